@@ -34,13 +34,13 @@ function isList(value: Json): value is readonly Json[] {
 
 function goJsonString(text: string): string {
   return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]|\\[bf]/g,
+    /[<>&\u2028\u2029]|\\[bf\\]/g,
     (found) => GO_ESCAPES[found] ?? `\\u${(found.codePointAt(0) ?? 0).toString(16).padStart(4, '0')}`,
   );
 }
 
-/** Go before 1.22 has no short escapes for these two characters. */
-const GO_ESCAPES: Readonly<Record<string, string>> = { '\\b': '\\u0008', '\\f': '\\u000c' };
+/** Go before 1.22 has no short escapes for the first two. An escaped backslash stays, whatever follows it. */
+const GO_ESCAPES: Readonly<Record<string, string>> = { '\\b': '\\u0008', '\\f': '\\u000c', '\\\\': '\\\\' };
 
 /** These fields of a message, named as in our JSON: `appliedRevision` becomes `applied_revision`. */
 export function snakeCase<Name extends string>(

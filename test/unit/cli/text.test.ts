@@ -33,6 +33,11 @@ describe('Go texts', () => {
     [Buffer.from('ü☃\u200b\u{1f600}'), '"ü☃\\u200b\u{1f600}"'],
   ])('%s', (bytes, quoted) => expect(goQuote(bytes)).toBe(quoted));
 
+  test('JSON: a backslash before b or f is not a control character', () => {
+    const text = 'C:\\bin\\foo \\\b';
+    expect(JSON.parse(goJson(text))).toBe(text);
+  });
+
   test('JSON: bare 64-bit numbers, base64, escapes', () => {
     expect(
       goJson({
