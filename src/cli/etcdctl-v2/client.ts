@@ -49,7 +49,8 @@ export class V2Client {
 
   constructor(options: ClientOptions) {
     this.#options = options;
-    this.#endpoints = options.endpoints.map((text) => endpointOf(text.trim(), options.tls !== undefined));
+    const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
+    this.#endpoints = options.endpoints.map((text) => endpointOf(text.trim(), hasCertificates));
   }
 
   get endpoints(): readonly string[] {

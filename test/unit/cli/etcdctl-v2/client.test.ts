@@ -112,3 +112,8 @@ test('user and password, and the requests as curl commands', async () => {
     ].join('\n'),
   );
 });
+
+test('an endpoint without a scheme uses no TLS if there are no certificates', async () => {
+  const server = await serveValue();
+  expect((await confetctl(['set', 'k', 'v', '-C', new URL(server.url).host])).stdout).toBe('v\n');
+});
