@@ -94,7 +94,8 @@ export class SimpleTokens implements Tokens {
 
   #first(text: string, letters: string): TokenHolder | undefined {
     const digest = digestOf(letters).toString('latin1');
-    const token = this.#unused.get(digest);
+    // Another request may have used it while this one waited for the log.
+    const token = this.#unused.get(digest) ?? this.#used.get(text);
     if (token === undefined || text !== `${letters}.${token.index}`) return undefined;
     this.#unused.delete(digest);
     token.name = text;

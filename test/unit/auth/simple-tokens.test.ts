@@ -20,7 +20,7 @@ function setUp() {
     tokens.add({ digest, user, index: n });
   };
   const isValid = (n: number) => tokens.find(`${letters(n)}.${n}`, log) !== undefined;
-  return { grant, isValid };
+  return { tokens, letters, grant, isValid };
 }
 
 test('the number of tokens is limited, and those in use survive', () => {
@@ -39,4 +39,12 @@ test('a user who logs in all the time ends only his own first tokens', () => {
   grant(0, 'other');
   for (let n = 1; n <= 60_000; n++) grant(n, 'u');
   expect([0, 1, 50_000, 50_001, 60_000].map(isValid)).toEqual([true, false, false, true, true]);
+});
+
+test('several requests with a new token all succeed at a member that is behind', async () => {
+  const { tokens, letters, grant } = setUp();
+  const behind = { appliedIndex: 6, linearizable: async () => {} } as TokenLog;
+  const found = [1, 2].map(async () => await tokens.find(`${letters(7)}.7`, behind));
+  grant(7, 'u');
+  expect(await Promise.all(found)).toMatchObject([{ user: 'u' }, { user: 'u' }]);
 });
