@@ -66,8 +66,9 @@ async function send(request: HttpRequest, { proxy, tls }: Route, signal: AbortSi
   if (url.protocol === 'https:') {
     const socket = await tunnel(proxy, url, signal);
     const host = url.hostname.replace(/^\[|\]$/g, '');
-    const createConnection = () => connectTls({ socket, host, servername: serverName(host) });
-    return await answerOf(open(url, { ...options, createConnection }));
+    const createConnection = () => connectTls({ ...tls, socket, host, servername: serverName(host) });
+    // Any agent, even `false`, would ignore createConnection and connect directly.
+    return await answerOf(open(url, { method, headers, signal, createConnection, defaultPort: 443 }));
   }
   const forwarded = { ...headers, ...authorization(proxy), Host: url.host };
   return await answerOf(open(proxy, { ...options, headers: forwarded, path: url.href }));

@@ -1,8 +1,12 @@
+import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import http, { type RequestListener } from 'node:http';
+import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { httpClient } from '../../../src/io/node/http.js';
+import { createCertificate } from '../../../src/io/node/x509.js';
+import { newKey, pemOf } from '../../../src/main/certificates/authority.js';
 
 const servers: http.Server[] = [];
 afterEach(() => {
@@ -90,4 +94,30 @@ test('a request for the headers alone follows no redirect and reads no body', as
   const ask = (path: string) => httpClient()({ ...get(new URL(path, url)), headersOnly: true }, forever);
   expect(await ask('/')).toMatchObject({ status: 302, text: '' });
   expect(await ask('/endless')).toMatchObject({ status: 200, text: '' });
+});
+
+test('a request for an https URL goes through the tunnel of the proxy', async () => {
+  const key = newKey();
+  const cert = Buffer.from(
+    await createCertificate({
+      subject: 'far',
+      issuer: 'far',
+      hosts: ['far.invalid'],
+      publicKey: createPublicKey(key),
+      signer: key,
+      validFromMs: 0,
+      validToMs: Date.now() + 3_600_000,
+    }),
+  );
+  const far = https.createServer({ cert, key: pemOf(key) }, ({ headers }, response) =>
+    response.end(headers.host),
+  );
+  const proxy = await serve(() => {});
+  servers[0]?.on('connect', (_request, socket) => {
+    socket.write('HTTP/1.1 200 OK\r\n\r\n', () => far.emit('connection', socket));
+  });
+  const request = get(new URL('https://far.invalid/'));
+  const send = httpClient(proxy, async () => ({ ca: cert }));
+  expect(await send(request, forever)).toMatchObject({ status: 200, text: 'far.invalid' });
+  await expect(httpClient(proxy)(request, forever)).rejects.toThrow(/self.signed/);
 });
