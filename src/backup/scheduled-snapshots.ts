@@ -1,6 +1,6 @@
 import { messageOf, systemCode } from '../base/errors.js';
 import { formatId } from '../cluster/identity.js';
-import type { Clock, Timer } from '../io/clock.js';
+import { type Clock, type Timer, within } from '../io/clock.js';
 import type { Disk } from '../io/disk.js';
 import type { Log } from '../io/log.js';
 import type { MemberService } from '../member/types.js';
@@ -61,20 +61,11 @@ export class ScheduledSnapshots {
     const { directory } = this.#schedule;
     this.#closing.abort();
     this.#timer?.cancel();
-    await new Promise<void>((resolve) => {
-      const timer = clock.schedule(CLOSE_MS, () => {
-        log.warn(
-          { directory },
-          'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not answer; stopping without waiting for it',
-        );
-        resolve();
-      });
-      const end = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      this.#running.then(end, end);
-    });
+    if ((await within(clock, CLOSE_MS, Promise.allSettled([this.#running]))) !== undefined) return;
+    log.warn(
+      { directory },
+      'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not answer; stopping without waiting for it',
+    );
   }
 
   async #start(): Promise<void> {

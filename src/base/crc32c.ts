@@ -1,17 +1,9 @@
 /** Reversed Castagnoli polynomial (iSCSI, RFC 3720 appendix B.4). */
 const POLYNOMIAL = 0x82f63b78;
 
+const table = () => new Int32Array(256);
 /** Table k, entry b: the CRC of byte b followed by k zero bytes; eight tables process eight bytes per step. */
-const TABLES = Array.from({ length: 8 }, () => new Int32Array(256)) as [
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-];
+const TABLES = [table(), table(), table(), table(), table(), table(), table(), table()] as const;
 const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES;
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte;

@@ -15,14 +15,6 @@ export function varintBytes(value: number): number {
 /** Divides a bigint into two numbers, because BigInt arithmetic is several times slower. */
 const LONG = new DataView(new ArrayBuffer(8));
 
-/** Like {@link varintBytes} for any 64-bit value; negative ones take ten bytes. */
-export function varint64Bytes(value: bigint): number {
-  LONG.setBigInt64(0, value);
-  const high = LONG.getUint32(0);
-  if (high < 0x100_0000) return varintBytes(high * 0x1_0000_0000 + LONG.getUint32(4));
-  return high < 0x8000_0000 ? 9 : 10;
-}
-
 /** Writes `value`, a safe non-negative integer, at `at`; returns the offset after it. */
 export function writeVarint(buffer: Buffer, at: number, value: number): number {
   let end = at;

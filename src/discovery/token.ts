@@ -1,4 +1,5 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
+import { isRecord, parseJson } from '../base/text/json.js';
 import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.js';
 import { parseEntry, type RegisteredMember } from './members.js';
 
@@ -156,7 +157,7 @@ export class DiscoveryToken {
 
   #answerOf({ status, headers, text }: HttpResponse): Answer {
     if (status >= 500 || status === 429) throw new TemporaryFailure(`it answered with status ${status}`);
-    const body = parsed(text);
+    const body = parseJson(text);
     const index = Number(headers['x-etcd-index'] ?? 0);
     if (isRecord(body)) {
       const { node, errorCode, message, cause } = body;
@@ -170,13 +171,7 @@ export class DiscoveryToken {
     throw this.#refused(`status ${status}, ${JSON.stringify(text.slice(0, 100))}`);
   }
 
-  #withoutSize({
-    errorCode,
-    message,
-  }: {
-    readonly errorCode: number;
-    readonly message: string;
-  }): ConfetdError {
+  #withoutSize({ errorCode, message }: Exclude<Answer, NodeAnswer>): ConfetdError {
     if (errorCode !== KEY_NOT_FOUND) return this.#refused(message);
     return new ConfetdError(
       'usage',
@@ -203,18 +198,6 @@ export class DiscoveryToken {
 
 function idOf(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1);
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function nodeOf(node: Readonly<Record<string, unknown>>): Node {

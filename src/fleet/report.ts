@@ -1,3 +1,4 @@
+import { isRecord, parseJson } from '../base/text/json.js';
 import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/render.js';
 
 /** The part of a host's status that is reported. */
@@ -133,22 +134,14 @@ function short(text: string): string {
 
 /** Reads a report. Returns undefined if it isn't one, for example because a newer version has written it. */
 export function parseReport(text: string): HostReport | undefined {
-  const value = parse(text);
+  const value = parseJson(text);
   return isReport(value) ? value : undefined;
 }
 
 /** Reads the list of a host's files; empty if there is none. */
 export function parseFiles(text = ''): readonly string[] {
-  const value = parse(text);
+  const value = parseJson(text);
   return isListOf<string>(value, (one) => typeof one === 'string') ? value : [];
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function isReport(value: unknown): value is HostReport {
@@ -172,9 +165,7 @@ function has(
   value: unknown,
   fields: Readonly<Record<string, 'number' | 'string'>>,
 ): value is Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null) return false;
-  const found = value as Readonly<Record<string, unknown>>;
-  return Object.entries(fields).every(([name, type]) => typeof found[name] === type);
+  return isRecord(value) && Object.entries(fields).every(([name, type]) => typeof value[name] === type);
 }
 
 function isListOf<Item>(value: unknown, isItem: (item: unknown) => boolean): value is readonly Item[] {

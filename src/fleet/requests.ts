@@ -1,4 +1,5 @@
 import { ConfetdError, type ErrorCode, messageOf } from '../base/errors.js';
+import { fieldsOf, parseJson } from '../base/text/json.js';
 import { type Clock, sleep } from '../io/clock.js';
 import type { ProcessLeases } from '../register/process-leases.js';
 import type { RegisterStore } from '../register/types.js';
@@ -179,12 +180,6 @@ export class RequestServer {
 
 /** Only members and hosts write these keys, so the rest of a message is as it should be. */
 function parse(text: string): Message | undefined {
-  try {
-    const message: unknown = JSON.parse(text);
-    return typeof message === 'object' && message !== null && 'state' in message
-      ? (message as Message)
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  const message = fieldsOf(parseJson(text));
+  return 'state' in message ? (message as Message) : undefined;
 }

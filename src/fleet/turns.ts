@@ -1,6 +1,6 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { backoffMs } from '../client/backoff.js';
-import { type Clock, sleep } from '../io/clock.js';
+import { type Clock, sleep, within } from '../io/clock.js';
 import type { Random } from '../io/random.js';
 import type { ProcessLeases } from '../register/process-leases.js';
 import { ALIVE, NEEDED_PERMISSION } from './keys.js';
@@ -63,9 +63,7 @@ export class Turns implements RolloutTurns {
   async close(): Promise<void> {
     this.#waiting.close();
     this.#closing.abort();
-    const ended = new AbortController();
-    void Promise.all(this.#ending.values()).then(() => ended.abort());
-    await sleep(this.#ports.clock, STOP_MS, ended.signal);
+    await within(this.#ports.clock, STOP_MS, Promise.all(this.#ending.values()));
   }
 
   async ask(request: TurnRequest): Promise<Admission> {

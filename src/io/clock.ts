@@ -35,5 +35,13 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
+/** Waits for a task, but resolves with undefined after `limitMs`. The task isn't cancelled. */
+export function within<T>(clock: Clock, limitMs: number, task: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.schedule(limitMs, () => resolve(undefined));
+    task.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}
+
 /** Pauses for the given number of milliseconds, or less if there is no time to wait. */
 export type Rest = (ms: number) => Promise<void>;

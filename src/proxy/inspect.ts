@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import { MessageReader } from '../base/message-reader.js';
+import { MessageReader } from '../base/grpc-framing.js';
 
 /** The request of a unary call: as received, and the message in it. */
 export interface UnaryRequest {

@@ -1,4 +1,5 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
+import { fieldsOf, parseJson } from '../base/text/json.js';
 import type { SendHttp } from '../io/http.js';
 import { connectError } from '../transport/calls/connect-error.js';
 
@@ -55,13 +56,12 @@ export async function askForMembers(
 }
 
 function parseMembers(text: string): Omit<MemberUrls, 'clusterId'> {
-  const members: unknown = parsed(text);
+  const members = parseJson(text);
   if (!Array.isArray(members) || members.length === 0) throw notMembers();
   const [peerUrls, clientUrls]: [string[], string[]] = [[], []];
   let isComplete = true;
   for (const member of members as readonly unknown[]) {
-    if (typeof member !== 'object' || member === null) throw notMembers();
-    const { peerURLs, clientURLs, isLearner } = member as Readonly<Record<string, unknown>>;
+    const { peerURLs, clientURLs, isLearner } = fieldsOf(member);
     peerUrls.push(...urlsOf(peerURLs));
     if (clientURLs === undefined) isComplete = false;
     if (isLearner !== true) clientUrls.push(...urlsOf(clientURLs ?? []).map(withClientPort));
@@ -88,12 +88,4 @@ export function isHttpUrl(url: string): boolean {
 
 function notMembers(): Error {
   return new Error('the response is not a list of members: expected the peer URL of a member');
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw notMembers();
-  }
 }

@@ -5,7 +5,7 @@ import { tlsOptions } from '../client/tls-options.js';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import type { PemFile } from '../io/node/pem.js';
-import { RenewableTls } from '../io/node/renewable-tls.js';
+import { followTlsFiles } from '../io/node/renewable-tls.js';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the
@@ -38,8 +38,7 @@ export async function openTls(
   names = SOURCE_FLAGS,
 ): Promise<LatestTls> {
   const paths = [files.certFile, files.keyFile, files.caFile].filter((path) => path !== undefined);
-  const { latest } = await RenewableTls.open(paths, { ...ports, read: () => readTls(files, names) });
-  return latest;
+  return await followTlsFiles(paths, { ...ports, read: () => readTls(files, names) });
 }
 
 /** Converts the options for Node.js's TLS and HTTPS modules. */

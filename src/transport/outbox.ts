@@ -9,10 +9,6 @@ export class Outbox {
   readonly #bulk = new Lane();
   #bytes = 0;
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get isEmpty(): boolean {
     return this.#urgent.isEmpty && this.#bulk.isEmpty;
   }

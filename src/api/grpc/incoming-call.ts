@@ -1,7 +1,6 @@
 import { unzip } from 'node:zlib';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { framed } from '../../base/grpc-framing.js';
-import { MessageReader, tooLarge } from '../../base/message-reader.js';
+import { framed, MessageReader, tooLarge } from '../../base/grpc-framing.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import { MessageReader } from '../../base/message-reader.js';
+import { MessageReader } from '../../base/grpc-framing.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';

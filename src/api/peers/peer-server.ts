@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { within } from '../../io/clock.js';
 import {
   type Hello,
   type PeerRequest,
@@ -108,13 +109,8 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     const stream = this.#streams.get(id);
     if (stream === undefined) return false;
     const { clock, limits } = this.#ports;
-    return await new Promise((resolve) => {
-      const timer = clock.schedule(limits.pingMs, () => resolve(false));
-      stream.ping(() => {
-        timer.cancel();
-        resolve(true);
-      });
-    });
+    const responded = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
+    return (await within(clock, limits.pingMs, responded)) ?? false;
   }
 
   began(stream: IncomingMessages, hello: Hello): void {

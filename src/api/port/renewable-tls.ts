@@ -1,4 +1,4 @@
-import { RenewableTls } from '../../io/node/renewable-tls.js';
+import { followTlsFiles } from '../../io/node/renewable-tls.js';
 import { DAY_MS, type ListenerTls, loadTls, type TlsFiles, type TlsPorts, warnOfDates } from './tls.js';
 
 /**
@@ -16,7 +16,7 @@ export async function renewableTls(
   if (paths.length === 0) return void (await loadTls(files, prefix, ports));
   // Undefined only if no file is configured.
   const read = async () => (await loadTls(files, prefix, ports)) as ListenerTls;
-  const { latest } = await RenewableTls.open(paths, { ...ports, read });
+  const latest = await followTlsFiles(paths, { ...ports, read });
   let checkedMs = ports.clock.wallMs();
   return async () => {
     const tls = await latest();

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { pino, stdTimeFunctions } from 'pino';
 import type { Log } from '../log.js';
 import { logDestination } from './log-destination.js';
@@ -11,14 +12,32 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  if (outputs !== 'terminal') {
-    const log: Log = pino(options, logDestination(outputs));
-    return log;
-  }
+  if (outputs !== 'terminal') return pino<never>(options, logDestination(outputs));
   const { default: pretty } = await import('pino-pretty');
-  const log: Log = pino(
+  return pino<never>(
     options,
     pretty({ destination: 2, sync: true, ignore: 'pid', translateTime: 'HH:MM:ss.l', singleLine: true }),
   );
-  return log;
+}
+
+/**
+ * Logs what libraries print with `console.error`, so that every line has the log's format. The exception is a full disk,
+ * which the store reports itself: lmdb prints it, after its C code has left a line of standard error unfinished.
+ */
+export function logConsoleErrors(
+  log: Log,
+  to: Pick<Console, 'error'> = console,
+  stderr: { write(text: string): unknown } = process.stderr,
+): void {
+  to.error = (...values: unknown[]) => {
+    if (values.some(isFullDisk)) stderr.write('\n');
+    else log.error({}, values.map((value) => (typeof value === 'string' ? value : inspect(value))).join(' '));
+  };
+}
+
+/** lmdb's errors have the number of the system's error as their code. */
+const ENOSPC = 28;
+
+function isFullDisk(value: unknown): boolean {
+  return value instanceof Error && 'code' in value && value.code === ENOSPC;
 }

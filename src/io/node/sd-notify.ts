@@ -53,10 +53,6 @@ export class SdNotify {
     return this.#send('READY=1', `STATUS=${oneLine(status)}`);
   }
 
-  status(status: string): Promise<void> {
-    return this.#send(`STATUS=${oneLine(status)}`);
-  }
-
   /** The process is shutting down. */
   stopping(): Promise<void> {
     return this.#send('STOPPING=1');

@@ -1,5 +1,6 @@
 import { createPublicKey, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
+import type { Extension } from '@peculiar/x509';
 
 export interface CertificateTerms {
   /** Common names. */
@@ -42,6 +43,17 @@ export async function createCertificate(terms: CertificateTerms): Promise<string
   const { hosts = [], usages = [], ca = false } = terms;
   const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  const extensions: Extension[] = [
+    new x509.BasicConstraintsExtension(ca, undefined, true),
+    // Some clients, such as Python's, refuse certificates without these identifiers.
+    await x509.SubjectKeyIdentifierExtension.create(publicKey),
+    await x509.AuthorityKeyIdentifierExtension.create(issuerKey),
+    new x509.KeyUsagesExtension(ca ? keyCertSign | cRLSign : digitalSignature, true),
+  ];
+  const purposes = usages.map((usage) => (usage === 'server' ? serverAuth : clientAuth));
+  if (purposes.length > 0) extensions.push(new x509.ExtendedKeyUsageExtension(purposes));
+  const names = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const);
+  if (names.length > 0) extensions.push(new x509.SubjectAlternativeNameExtension(names));
   const certificate = await x509.X509CertificateGenerator.create({
     subject: [{ CN: [terms.subject] }],
     issuer: [{ CN: [terms.issuer] }],
@@ -51,27 +63,7 @@ export async function createCertificate(terms: CertificateTerms): Promise<string
     publicKey,
     signingKey,
     signingAlgorithm: { ...CURVE, hash: 'SHA-256' },
-    extensions: [
-      new x509.BasicConstraintsExtension(ca, undefined, true),
-      // Some clients, such as Python's, refuse certificates without these identifiers.
-      await x509.SubjectKeyIdentifierExtension.create(publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(issuerKey),
-      new x509.KeyUsagesExtension(ca ? keyCertSign | cRLSign : digitalSignature, true),
-      ...(usages.length === 0
-        ? []
-        : [
-            new x509.ExtendedKeyUsageExtension(
-              usages.map((usage) => (usage === 'server' ? serverAuth : clientAuth)),
-            ),
-          ]),
-      ...(hosts.length === 0
-        ? []
-        : [
-            new x509.SubjectAlternativeNameExtension(
-              hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
-            ),
-          ]),
-    ],
+    extensions,
   });
   return `${certificate.toString('pem')}\n`;
 }

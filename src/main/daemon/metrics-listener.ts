@@ -22,7 +22,7 @@ import type { ListenerTls } from '../../api/port/tls.js';
 import { TlsRefusals } from '../../api/port/tls-refusals.js';
 import { guard, tlsServerOptions } from '../../api/port/tls-server.js';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
+import { type Clock, within } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { MemberService } from '../../member/types.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
@@ -253,17 +253,11 @@ async function answerOf(
   render: RenderControl,
   clock: Clock,
 ): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
-  return new Promise((resolve) => {
-    const timer = clock.schedule(PATIENCE_MS, () =>
-      resolve({ message: `the renderer did not respond within ${PATIENCE_MS / 1000} s` }),
-    );
-    const answered = render.status().then(
-      (status) => ({ status, message: '' }),
-      (error: unknown) => ({ message: messageOf(error) }),
-    );
-    void answered.then((answer) => {
-      timer.cancel();
-      resolve(answer);
-    });
-  });
+  try {
+    const status = await within(clock, PATIENCE_MS, render.status());
+    if (status !== undefined) return { status, message: '' };
+    return { message: `the renderer did not respond within ${PATIENCE_MS / 1000} s` };
+  } catch (error) {
+    return { message: messageOf(error) };
+  }
 }

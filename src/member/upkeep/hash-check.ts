@@ -1,5 +1,5 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import type { Clock, Timer } from '../../io/clock.js';
+import { type Clock, sleep, type Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
 import type { Store } from '../../store/store.js';
@@ -57,8 +57,7 @@ type Comparison = 'equal' | 'different' | undefined;
 export class HashCheck {
   readonly #ports: HashCheckPorts;
   #timer: Timer | undefined;
-  #endPause = (): void => {};
-  #stopped = false;
+  readonly #stop = new AbortController();
 
   constructor(ports: HashCheckPorts) {
     this.#ports = ports;
@@ -71,21 +70,17 @@ export class HashCheck {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#stop.abort();
     this.#timer?.cancel();
-    this.#endPause();
+  }
+
+  get #stopped(): boolean {
+    return this.#stop.signal.aborted;
   }
 
   /** Ends early on {@link stop}, so that no timer keeps the process alive. */
   #pause(ms: number): Promise<void> {
-    if (this.#stopped) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = this.#ports.clock.schedule(ms, resolve);
-      this.#endPause = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    return sleep(this.#ports.clock, ms, this.#stop.signal);
   }
 
   #run(work: () => Promise<void>): void {

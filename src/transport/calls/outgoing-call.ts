@@ -5,8 +5,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import { framed } from '../../base/grpc-framing.js';
-import { MessageReader } from '../../base/message-reader.js';
+import { framed, MessageReader } from '../../base/grpc-framing.js';
 import { connectError } from './connect-error.js';
 import { statusError } from './grpc-status.js';
 

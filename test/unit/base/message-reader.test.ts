@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { framed } from '../../../src/base/grpc-framing.js';
-import { MessageReader } from '../../../src/base/message-reader.js';
+import { framed, MessageReader } from '../../../src/base/grpc-framing.js';
 
 test('messages are found however their bytes are split, and stay as they are', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 });

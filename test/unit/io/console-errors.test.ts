@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../src/io/log.js';
-import { logConsoleErrors } from '../../../src/io/node/console-errors.js';
+import { logConsoleErrors } from '../../../src/io/node/log.js';
 
 test('what a library prints is logged, except for the full disk that the store reports itself', () => {
   const lines: string[] = [];

@@ -3,8 +3,7 @@ import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rm
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LineWriter } from '../../../src/io/node/line-writer.js';
-import { logDestination } from '../../../src/io/node/log-destination.js';
+import { LineWriter, logDestination } from '../../../src/io/node/log-destination.js';
 
 test('a full disk is reported once, and delays neither the process nor its exit', async () => {
   const fd = openSync('/dev/full', 'a');

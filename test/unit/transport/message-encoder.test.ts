@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MessageReader } from '../../../src/base/message-reader.js';
+import { MessageReader } from '../../../src/base/grpc-framing.js';
 import { MessageBatch } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import { MessageEncoder } from '../../../src/transport/message-encoder.js';

@@ -1,3 +1,4 @@
+import { fieldsOf } from '../../../base/text/json.js';
 import { command, type Invocation } from '../command.js';
 import { plainError, RequestError } from '../exit.js';
 import { bodyOf } from './members.js';
@@ -45,8 +46,7 @@ export function onlyName({ args: [name, ...more] }: Invocation, what: string): s
 export function namesOf(list: unknown, field: 'user' | 'role'): string[] {
   if (!Array.isArray(list)) return [];
   return list.map((each: unknown) => {
-    if (typeof each === 'string') return each;
-    const name: unknown = typeof each === 'object' && each !== null ? Reflect.get(each, field) : undefined;
+    const name = typeof each === 'string' ? each : fieldsOf(each)[field];
     if (typeof name !== 'string')
       throw new RequestError(`the server sent a list without the names of ${field}s`);
     return name;

@@ -1,11 +1,11 @@
 import { messageOf } from '../../../base/errors.js';
+import { fieldsOf, parseJson } from '../../../base/text/json.js';
 import { sleep } from '../../../io/clock.js';
 import { ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import type { V2Client } from '../client.js';
 import { command } from '../command.js';
 import { EXIT } from '../exit.js';
-import { objectOf } from '../keys/keys.js';
 import { type Member, membersOf } from './members.js';
 
 export const clusterHealth = command({
@@ -52,7 +52,7 @@ async function isHealthy(
   }
   for (const url of clientURLs) {
     try {
-      const { health } = objectOf(await client.read(`${url}/health`)) ?? {};
+      const { health } = fieldsOf(parseJson(await client.read(`${url}/health`)));
       const healthy = String(health) === 'true';
       const word = healthy ? 'healthy' : 'unhealthy';
       await print(`member ${id} is ${word}: got ${word} result from ${url}\n`);

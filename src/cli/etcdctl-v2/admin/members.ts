@@ -1,7 +1,7 @@
+import { fieldsOf, parseJson } from '../../../base/text/json.js';
 import type { V2Client } from '../client.js';
 import type { HttpResponse } from '../exchange.js';
 import { RequestError } from '../exit.js';
-import { objectOf } from '../keys/keys.js';
 
 export interface Member {
   readonly id: string;
@@ -23,7 +23,7 @@ export async function leaderOf(client: V2Client): Promise<Member> {
 
 /** Returns the body of a response with the expected status. Otherwise throws the reason that the server gave. */
 export function bodyOf(response: HttpResponse, status: number): Readonly<Record<string, unknown>> {
-  const body = objectOf(response.body) ?? {};
+  const body = fieldsOf(parseJson(response.body));
   if (response.status === status) return body;
   throw new RequestError(
     typeof body.message === 'string' ? body.message : `unexpected status code ${response.status}`,
@@ -31,8 +31,7 @@ export function bodyOf(response: HttpResponse, status: number): Readonly<Record<
 }
 
 export function memberOf(value: unknown): Member {
-  const fields: Readonly<Record<string, unknown>> =
-    typeof value === 'object' && value !== null ? { ...value } : {};
+  const fields = fieldsOf(value);
   const text = (name: string): string => {
     const given = fields[name];
     return typeof given === 'string' ? given : '';

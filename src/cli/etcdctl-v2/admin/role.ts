@@ -1,3 +1,4 @@
+import { fieldsOf } from '../../../base/text/json.js';
 import { flag } from '../../flag.js';
 import { command, type Invocation } from '../command.js';
 import { plainError, RequestError } from '../exit.js';
@@ -51,9 +52,7 @@ export const roleGet = command({
 });
 
 function pathsOf(permissions: unknown, access: 'read' | 'write'): string[] {
-  const fieldOf = (value: unknown, field: string): unknown =>
-    typeof value === 'object' && value !== null ? Reflect.get(value, field) : undefined;
-  const paths = fieldOf(fieldOf(permissions, 'kv'), access);
+  const paths = fieldsOf(fieldsOf(permissions).kv)[access];
   return Array.isArray(paths) ? paths.map(String) : [];
 }
 

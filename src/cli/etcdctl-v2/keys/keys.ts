@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { fieldsOf, parseJson } from '../../../base/text/json.js';
 import type { ApiRequest, V2Client } from '../client.js';
 import type { HttpResponse } from '../exchange.js';
 import { RequestError } from '../exit.js';
@@ -62,27 +63,17 @@ function send(client: V2Client, { key, ...request }: KeysRequest): Promise<HttpR
 }
 
 function decode({ status, headers, body }: HttpResponse): KeysResponse {
-  const parsed = objectOf(body);
+  const parsed = fieldsOf(parseJson(body));
   if (status === 200 || status === 201) {
     // A server that sends JSON with these fields speaks the v2 API, so the remaining fields have their types.
-    if (typeof parsed?.action === 'string' && typeof parsed.node === 'object' && parsed.node !== null) {
+    if (typeof parsed.action === 'string' && typeof parsed.node === 'object' && parsed.node !== null) {
       return { ...(parsed as Omit<KeysResponse, 'index'>), index: Number(headers['x-etcd-index'] ?? 0) };
     }
-  } else if (typeof parsed?.errorCode === 'number') {
+  } else if (typeof parsed.errorCode === 'number') {
     const { message, cause = '', index = 0 } = parsed;
     throw new RequestError(`${parsed.errorCode}: ${String(message)} (${String(cause)}) [${String(index)}]`);
   }
   throw new RequestError(
     'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint',
   );
-}
-
-/** Parses a JSON object; undefined if the text isn't one. */
-export function objectOf(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const parsed: unknown = JSON.parse(text);
-    return typeof parsed === 'object' && parsed !== null ? { ...parsed } : undefined;
-  } catch {
-    return undefined;
-  }
 }
