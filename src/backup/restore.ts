@@ -4,7 +4,6 @@ import type { BoltReader } from '../bbolt/reader.js';
 import { bootstrapEntries, type InitialCluster } from '../cluster/bootstrap.js';
 import { tokenDigest } from '../cluster/identity.js';
 import type { Clock } from '../io/clock.js';
-import type { Disk } from '../io/disk.js';
 import type { Random } from '../io/random.js';
 import { applyMemberChange } from '../member/apply/membership.js';
 import { drawId, prepareDirectory } from '../member/directory/data-directory.js';
@@ -30,7 +29,6 @@ export interface RestoreOptions {
 }
 
 export interface RestorePorts extends Omit<NewMemberPorts, 'walOptions'> {
-  readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
 }

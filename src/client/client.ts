@@ -1,5 +1,3 @@
-import type { Clock } from '../io/clock.js';
-import type { Random } from '../io/random.js';
 import {
   AlarmRequest,
   type AlarmResponse,
@@ -29,31 +27,11 @@ import {
   type TxnResponse,
 } from '../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
-import type { Login } from './authenticate.js';
-import type { CallOptions, ConnectionOptions, Method } from './connection.js';
+import type { CallOptions, Method } from './connection.js';
 import { parseEndpoint } from './endpoint.js';
 import { type KeepAliveOptions, keepAlive } from './keepalive.js';
-import { type Effect, Pool } from './pool.js';
-import type { TlsOptions } from './tls-options.js';
-import { type Watching, type WatchListener, type WatchOptions, watch } from './watch.js';
-
-export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 'maxReceiveBytes'> {
-  /** Members of one cluster: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
-  readonly endpoints: readonly string[];
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Timeout for finding an endpoint that accepts a connection; 2 s by default. */
-  readonly dialTimeoutMs?: number;
-  /** Timeout for each call; 5 s by default. */
-  readonly requestTimeoutMs?: number;
-  /** Called before each call. A different object means that the certificates were renewed. */
-  readonly tls?: () => Promise<TlsOptions>;
-  /** Credentials for etcd's authentication, used to log in on each connection. */
-  readonly login?: Login;
-}
-
-/** The fields to set in a request; all others keep protobuf's default values. */
-type Fields<Request> = { readonly [Key in keyof Request]?: Request[Key] };
+import { type ClientOptions, type ClientPorts, type Effect, Pool } from './pool.js';
+import { ResumingWatch, type Watching, type WatchListener, type WatchOptions } from './watch.js';
 
 /**
  * A client for etcd's v3 API and confetd's own Render service. Calls reject with a ConfetdError that has the server's
@@ -62,38 +40,38 @@ type Fields<Request> = { readonly [Key in keyof Request]?: Request[Key] };
  */
 export class Client {
   readonly #pool: Pool;
-  readonly #ports: { readonly clock: Clock; readonly random: Random; readonly requestTimeoutMs: number };
+  readonly #ports: ClientPorts;
 
   constructor(options: ClientOptions) {
-    const { dialTimeoutMs = 2_000, requestTimeoutMs = 5_000, clock, random } = options;
-    this.#pool = new Pool({ ...options, dialTimeoutMs });
+    const { requestTimeoutMs = 5_000, clock, random } = options;
+    this.#pool = new Pool(options);
     this.#ports = { clock, random, requestTimeoutMs };
   }
 
-  range(request: Fields<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
+  range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
     return this.call(KVService.range, RangeRequest.fromPartial(request), 'read', options);
   }
 
-  put(request: Fields<PutRequest>): Promise<PutResponse> {
+  put(request: Partial<PutRequest>): Promise<PutResponse> {
     return this.call(KVService.put, PutRequest.fromPartial(request), 'write');
   }
 
   deleteRange(
-    request: Fields<DeleteRangeRequest>,
+    request: Partial<DeleteRangeRequest>,
     options?: Partial<CallOptions>,
   ): Promise<DeleteRangeResponse> {
     return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial(request), 'write', options);
   }
 
-  txn(request: Fields<TxnRequest>): Promise<TxnResponse> {
+  txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
     return this.call(KVService.txn, { ...EMPTY_TXN, ...request }, 'write');
   }
 
-  compact(request: Fields<CompactionRequest>, options?: Partial<CallOptions>): Promise<CompactionResponse> {
+  compact(request: Partial<CompactionRequest>, options?: Partial<CallOptions>): Promise<CompactionResponse> {
     return this.call(KVService.compact, CompactionRequest.fromPartial(request), 'write', options);
   }
 
-  leaseGrant(request: Fields<LeaseGrantRequest>): Promise<LeaseGrantResponse> {
+  leaseGrant(request: Partial<LeaseGrantRequest>): Promise<LeaseGrantResponse> {
     return this.call(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial(request), 'write');
   }
 
@@ -115,14 +93,14 @@ export class Client {
   }
 
   watch(options: WatchOptions, listener: WatchListener): Watching {
-    return watch(this.#pool, this.#ports, options, listener);
+    return new ResumingWatch(this.#pool, this.#ports, options, listener);
   }
 
   memberList(linearizable = true): Promise<MemberListResponse> {
     return this.call(ClusterService.memberList, { linearizable }, 'read');
   }
 
-  alarm(request: Fields<AlarmRequest>): Promise<AlarmResponse> {
+  alarm(request: Partial<AlarmRequest>): Promise<AlarmResponse> {
     const effect = request.action === undefined || request.action === 0 ? 'read' : 'write';
     return this.call(MaintenanceService.alarm, AlarmRequest.fromPartial(request), effect);
   }

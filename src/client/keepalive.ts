@@ -1,17 +1,10 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
-import { type Clock, sleep, type Timer } from '../io/clock.js';
-import type { Random } from '../io/random.js';
+import { sleep, type Timer } from '../io/clock.js';
 import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/etcd_rpc.js';
 import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
-import type { Pool } from './pool.js';
-
-export interface KeepAlivePorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly requestTimeoutMs: number;
-}
+import type { ClientPorts, Pool } from './pool.js';
 
 export interface KeepAliveOptions {
   readonly id: bigint;
@@ -31,7 +24,7 @@ export interface KeepAliveOptions {
  */
 export async function keepAlive(
   pool: Pool,
-  ports: KeepAlivePorts,
+  ports: ClientPorts,
   options: KeepAliveOptions,
 ): Promise<'expired' | 'renewed' | 'stopped'> {
   const { clock, random, requestTimeoutMs } = ports;
@@ -42,7 +35,7 @@ export async function keepAlive(
     let connection: Connection | undefined;
     try {
       connection = await pool.ready(requestTimeoutMs, signal);
-      const end = await renewals(connection, ports, {
+      return await renewals(connection, ports, {
         ...options,
         renewed: (response) => {
           attempt = 0;
@@ -51,7 +44,6 @@ export async function keepAlive(
           options.renewed?.(response);
         },
       });
-      return end;
     } catch (error) {
       if (signal.aborted) break;
       // Tokens expire on the server, so one refusal is no outage.
@@ -75,7 +67,7 @@ export async function keepAlive(
  */
 function renewals(
   connection: Connection,
-  ports: KeepAlivePorts,
+  ports: ClientPorts,
   options: KeepAliveOptions,
 ): Promise<'expired' | 'renewed'> {
   const { clock, requestTimeoutMs } = ports;
@@ -91,16 +83,13 @@ function renewals(
       signal.removeEventListener('abort', stop);
       stream.cancel();
     };
+    const fail = (error: ConfetdError): void => {
+      stop();
+      reject(error);
+    };
     const send = (): void => {
-      patience = clock.schedule(requestTimeoutMs, () => {
-        stop();
-        reject(
-          new ConfetdError(
-            'deadline_exceeded',
-            `${endpoint} did not answer within ${requestTimeoutMs / 1000}s`,
-          ),
-        );
-      });
+      const late = `${endpoint} did not answer within ${requestTimeoutMs / 1000}s`;
+      patience = clock.schedule(requestTimeoutMs, () => fail(new ConfetdError('deadline_exceeded', late)));
       stream.write({ ID: id });
     };
     signal.addEventListener('abort', stop, { once: true });
@@ -120,14 +109,8 @@ function renewals(
       next?.cancel();
       next = clock.schedule((response.TTL * 1000) / 3, send);
     });
-    stream.on('error', (error: Error) => {
-      stop();
-      reject(callError(error, endpoint));
-    });
-    stream.on('end', () => {
-      stop();
-      reject(new ConfetdError('unavailable', `${endpoint} ended the stream`));
-    });
+    stream.on('error', (error: Error) => fail(callError(error, endpoint)));
+    stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the stream`)));
     send();
   });
 }

@@ -14,17 +14,23 @@ import { type Endpoint, parseEndpoint } from './endpoint.js';
 import { callError } from './errors.js';
 import type { TlsOptions } from './tls-options.js';
 
-export interface PoolOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 'maxReceiveBytes'> {
+export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 'maxReceiveBytes'> {
   /** Members of one cluster: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
   readonly endpoints: readonly string[];
   readonly clock: Clock;
   readonly random: Random;
-  /** Timeout for finding an endpoint that accepts a connection; each one is tried at least once. */
-  readonly dialTimeoutMs: number;
-  /** See ClientOptions. */
+  /** Timeout for finding an endpoint that accepts a connection; 2 s by default. Each one is tried at least once. */
+  readonly dialTimeoutMs?: number;
+  /** Timeout for each call; 5 s by default. */
+  readonly requestTimeoutMs?: number;
+  /** Called before each call. A different object means that the certificates were renewed. */
   readonly tls?: () => Promise<TlsOptions>;
+  /** Credentials for etcd's authentication, used to log in on each connection. */
   readonly login?: Login;
 }
+
+/** What calls and streams need besides a connection. */
+export type ClientPorts = Required<Pick<ClientOptions, 'clock' | 'random' | 'requestTimeoutMs'>>;
 
 /** Whether a call may be repeated: a `write` whose outcome is unknown is never sent again. */
 export type Effect = 'read' | 'write';
@@ -32,13 +38,13 @@ export type Effect = 'read' | 'write';
 /** The members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
   readonly endpoints: readonly Endpoint[];
-  readonly #options: PoolOptions;
+  readonly #options: ClientOptions;
   readonly #connections = new Map<string, Connection>();
   #grpc: Promise<Grpc> | undefined;
   #current = 0;
   #closed = false;
 
-  constructor(options: PoolOptions) {
+  constructor(options: ClientOptions) {
     this.#options = options;
     const given = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
     // Duplicate endpoints are removed, so that the next one is always a different one.
@@ -68,12 +74,12 @@ export class Pool {
 
   /** Returns an established connection. Rejects with `unavailable` and lists the endpoints that were tried. */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
-    const { clock, random, dialTimeoutMs } = this.#options;
+    const { clock, random, dialTimeoutMs = 2_000 } = this.#options;
     const boundMs = Math.min(dialTimeoutMs, timeoutMs);
     const startMs = clock.monotonicMs();
     const failures = new Map<string, string>();
     for (let attempt = 0; ; attempt++) {
-      const endpoint = this.#endpoint();
+      const endpoint = this.current;
       const connection = await this.connection(endpoint);
       try {
         await connection.ready(boundMs, signal);
@@ -98,7 +104,9 @@ export class Pool {
 
   /** The endpoint that currently receives the calls. */
   get current(): Endpoint {
-    return this.#endpoint();
+    const endpoint = this.endpoints[this.#current];
+    if (endpoint === undefined) throw new ConfetdError('usage', 'no endpoint is given');
+    return endpoint;
   }
 
   /**
@@ -159,13 +167,7 @@ export class Pool {
   }
 
   #leave(endpoint: Endpoint): void {
-    if (this.#endpoint() === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
-  }
-
-  #endpoint(): Endpoint {
-    const endpoint = this.endpoints[this.#current];
-    if (endpoint === undefined) throw new ConfetdError('usage', 'no endpoint is given');
-    return endpoint;
+    if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
   }
 }
 

@@ -1,8 +1,7 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { etcdMessage } from '../base/etcd-errors.js';
 import { isSameHistory } from '../base/store-history.js';
-import { type Clock, sleep } from '../io/clock.js';
-import type { Random } from '../io/random.js';
+import { sleep } from '../io/clock.js';
 import {
   KVService,
   RangeRequest,
@@ -11,7 +10,7 @@ import {
 } from '../proto/generated/etcd_rpc.js';
 import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
-import type { Pool } from './pool.js';
+import type { ClientPorts, Pool } from './pool.js';
 import { WatchStream } from './watch-stream.js';
 
 export interface WatchOptions {
@@ -70,25 +69,10 @@ export interface Watching {
   close(): void;
 }
 
-interface WatchPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly requestTimeoutMs: number;
-}
-
 /** Watches until it is closed or ended. After a broken stream it resumes at the next revision. */
-export function watch(
-  pool: Pool,
-  ports: WatchPorts,
-  options: WatchOptions,
-  listener: WatchListener,
-): Watching {
-  return new ResumingWatch(pool, ports, options, listener);
-}
-
-class ResumingWatch implements Watching {
+export class ResumingWatch implements Watching {
   readonly #pool: Pool;
-  readonly #ports: WatchPorts;
+  readonly #ports: ClientPorts;
   readonly #options: WatchOptions;
   readonly #listener: WatchListener;
   readonly #abort = new AbortController();
@@ -101,7 +85,7 @@ class ResumingWatch implements Watching {
   #seen: { readonly revision: number; readonly raftTerm: number };
   #lost = false;
 
-  constructor(pool: Pool, ports: WatchPorts, options: WatchOptions, listener: WatchListener) {
+  constructor(pool: Pool, ports: ClientPorts, options: WatchOptions, listener: WatchListener) {
     this.#pool = pool;
     this.#ports = ports;
     this.#options = options;

@@ -49,7 +49,7 @@ export async function discover(
 ): Promise<Discovered> {
   const token = new DiscoveryToken(options.url, ports.send, signal);
   const registration = new Registration(options, token, ports, signal);
-  return await persist(() => registration.next(), { token, ports, signal });
+  return await persist(() => registration.next(), token, ports, signal);
 }
 
 /**
@@ -69,21 +69,15 @@ export async function findRegistered(
     if (!(await token.changed(index))) await sleep(ports.clock, FIRST_RETRY_MS, signal);
     return 'listed';
   };
-  return await persist(next, { token, ports, signal });
+  return await persist(next, token, ports, signal);
 }
 
 /** Repeats `next` until it has a result, and while the service can't be reached. */
 async function persist<Result>(
   next: () => Promise<'registered' | 'listed' | Result>,
-  {
-    token,
-    ports,
-    signal,
-  }: {
-    readonly token: DiscoveryToken;
-    readonly ports: DiscoveryPorts;
-    readonly signal: AbortSignal;
-  },
+  token: DiscoveryToken,
+  ports: DiscoveryPorts,
+  signal: AbortSignal,
 ): Promise<Result> {
   let failures = 0;
   for (;;) {

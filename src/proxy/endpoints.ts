@@ -17,7 +17,8 @@ export class Endpoints {
   readonly #failed = new Map<string, Timer>();
   /** Resolves when the members have been asked for the first time, successfully or not. */
   readonly asked: Promise<void>;
-  #haveAsked: () => void = () => undefined;
+  /** To be called after each attempt to ask the members. */
+  haveAsked: () => void = () => undefined;
   /** Called when no member is left that could be used. */
   exhausted: () => void = () => undefined;
 
@@ -25,7 +26,7 @@ export class Endpoints {
   constructor(failureWaitMs: number, ports: EndpointsPorts) {
     this.#failureWaitMs = failureWaitMs;
     this.#ports = ports;
-    this.asked = new Promise((resolve) => (this.#haveAsked = resolve));
+    this.asked = new Promise((resolve) => (this.haveAsked = resolve));
   }
 
   get all(): readonly string[] {
@@ -42,11 +43,6 @@ export class Endpoints {
     return this.#all.length === 0
       ? 'this proxy knows no member of the cluster yet'
       : `this proxy can't reach any member: ${this.#all.join(', ')}`;
-  }
-
-  /** To be called after each attempt to ask the members. */
-  haveAsked(): void {
-    this.#haveAsked();
   }
 
   /** Keeps what is known of members that stay. */

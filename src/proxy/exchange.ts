@@ -1,10 +1,9 @@
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Readable, Transform } from 'node:stream';
+import { type Readable, Transform, type Writable } from 'node:stream';
 import { callbackify } from 'node:util';
 import type { Clock, Timer } from '../io/clock.js';
 import { endToEnd, hasBody } from './headers.js';
-import { pump } from './pump.js';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {
@@ -139,4 +138,54 @@ function readingFirst(request: IncomingMessage, clock: Clock): Readable {
       }),
     }),
   );
+}
+
+interface PumpLimits {
+  /** How long to wait for more data, and for the receiver to accept data, in milliseconds; 0: no limit. */
+  readonly readMs: number;
+  readonly writeMs: number;
+}
+
+/**
+ * Copies a body as fast as the receiver accepts it, and then ends the receiver. Calls `stalled` if one of them takes too
+ * long. Stops when `from` closes.
+ */
+function pump(
+  from: Readable,
+  to: Writable,
+  { readMs, writeMs }: PumpLimits,
+  clock: Clock,
+  stalled: () => void,
+): void {
+  // An earlier attempt has read it.
+  if (from.readableEnded) {
+    to.end();
+    return;
+  }
+  let timer: Timer | undefined;
+  const expect = (side: 'read' | 'write'): void => {
+    const ms = side === 'read' ? readMs : writeMs;
+    timer?.cancel();
+    timer = ms === 0 ? undefined : clock.schedule(ms, stalled);
+  };
+  const stop = (): void => timer?.cancel();
+  from.on('data', (chunk: Buffer) => {
+    if (to.write(chunk)) {
+      expect('read');
+      return;
+    }
+    from.pause();
+    expect('write');
+  });
+  to.on('drain', () => {
+    expect('read');
+    from.resume();
+  });
+  from.on('end', () => {
+    stop();
+    to.end();
+  });
+  from.on('close', stop);
+  to.on('close', stop);
+  expect('read');
 }

@@ -1,14 +1,20 @@
+import {
+  type ClientHttp2Stream,
+  constants,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from 'node:http2';
+import type { Readable } from 'node:stream';
 import { type GrpcStatus, Status } from '../api/grpc/status.js';
 import type { Http2Stream } from '../api/http2/stream.js';
 import { effectOf } from '../api/methods/checks/effects.js';
 import { messageOf } from '../base/errors.js';
+import { MessageReader } from '../base/grpc-framing.js';
 import type { Clock } from '../io/clock.js';
 import { ClientCall } from './client-call.js';
-import type { Connections } from './connections.js';
+import type { Connections, MemberConnection } from './connections.js';
 import type { Endpoints } from './endpoints.js';
-import type { Hops } from './hops.js';
-import { readRequest } from './inspect.js';
-import { relay } from './relay.js';
+import type { Hops } from './headers.js';
 import { CIRCLE, READ_ONLY, STOPPING } from './words.js';
 
 export interface GrpcForwarderOptions {
@@ -96,4 +102,86 @@ export class GrpcForwarder {
     this.#options.dropped();
     call.fail({ code, details });
   }
+}
+
+interface RelayOptions {
+  readonly headers: OutgoingHttpHeaders;
+  /** A part of the request that has been read already. */
+  readonly head: Buffer | undefined;
+  /** The client gave up, or the call's deadline passed, before the member sent a result. */
+  readonly gaveUp: () => void;
+  /** The member answered that it can't serve the call now, for example because it has no leader. */
+  readonly unavailable: () => void;
+}
+
+/**
+ * Passes a call on to a member: headers, messages and trailers unchanged, each direction as fast as its receiver reads.
+ * Returns when the call has begun; it never throws.
+ */
+function relay(client: ClientCall, connection: MemberConnection, options: RelayOptions): void {
+  const lost = (details: string) => client.fail({ code: Status.UNAVAILABLE, details: `confetd: ${details}` });
+  let call: ClientHttp2Stream;
+  try {
+    call = connection.call(options.headers);
+  } catch {
+    lost(connection.failure);
+    return;
+  }
+  const judge = ({ 'grpc-status': status }: IncomingHttpHeaders): void => {
+    if (Number(status) === Status.UNAVAILABLE) options.unavailable();
+    else if (Number(status) === Status.DEADLINE_EXCEEDED) options.gaveUp();
+  };
+  let trailers: IncomingHttpHeaders | undefined;
+  call.on('response', (headers, flags) => {
+    judge(headers);
+    connection.heard();
+    client.respond(headers, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0);
+  });
+  call.on('trailers', (received: IncomingHttpHeaders) => {
+    judge(received);
+    trailers = received;
+  });
+  call.on('data', (chunk: Buffer) => {
+    connection.heard();
+    if (!client.write(chunk)) call.pause();
+  });
+  client.onSent = () => void call.resume();
+  call.on('end', () => {
+    if (trailers !== undefined) client.end(trailers);
+  });
+  // The close event follows and decides what the client is told.
+  call.on('error', () => {});
+  call.on('close', () => {
+    if (connection.isLost || call.rstCode === constants.NGHTTP2_NO_ERROR)
+      lost(`lost the member during the call: ${connection.failure}`);
+    else client.reset(call.rstCode);
+  });
+  client.onLeft = () => {
+    if (call.destroyed || call.closed) return;
+    if (!client.hasBegun) options.gaveUp();
+    call.close(constants.NGHTTP2_CANCEL);
+  };
+  if (options.head !== undefined) call.write(options.head);
+  client.pipe(call);
+}
+
+/** The request of a unary call: as received, and the message in it. */
+interface UnaryRequest {
+  readonly raw: Buffer;
+  readonly message: Buffer;
+}
+
+/** Reads the whole request. Rejects if it is too long, compressed or incomplete. */
+async function readRequest(stream: Readable, maxBytes: number): Promise<UnaryRequest> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new Error(`the request is longer than ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  const raw = Buffer.concat(chunks);
+  const [message] = new MessageReader(maxBytes).read(raw);
+  if (message === undefined) throw new Error('the request is incomplete');
+  return { raw, message };
 }

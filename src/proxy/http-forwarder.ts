@@ -9,8 +9,7 @@ import type { PeerTls } from '../transport/calls/dial.js';
 import { parsePeerUrl } from '../transport/calls/peer-url.js';
 import type { Endpoints } from './endpoints.js';
 import { Exchange, type HttpTimeouts } from './exchange.js';
-import { hasBody, requestHeaders } from './headers.js';
-import type { Hops } from './hops.js';
+import { type Hops, hasBody, requestHeaders } from './headers.js';
 import { CIRCLE, READ_ONLY } from './words.js';
 
 export interface HttpForwarderOptions {

@@ -12,7 +12,7 @@ import { Connections } from './connections.js';
 import { Endpoints } from './endpoints.js';
 import type { HttpTimeouts } from './exchange.js';
 import { GrpcForwarder } from './grpc-forwarder.js';
-import { Hops } from './hops.js';
+import { Hops } from './headers.js';
 import { HttpForwarder } from './http-forwarder.js';
 import { type KnownPeers, Membership } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
@@ -61,17 +61,15 @@ export class ClusterProxy {
   readonly #membership: Membership;
   readonly #grpc: GrpcForwarder;
   readonly #http: HttpForwarder;
-  readonly #readOnly: boolean;
-  readonly #hosts: readonly string[];
+  readonly #options: ProxyOptions;
   #api: ProxyApi | undefined;
 
   constructor(options: ProxyOptions, ports: ProxyPorts) {
     const { clock, random, tls } = ports;
-    const { peers, readOnly, hosts = [], failureWaitMs, refreshMs, timeouts } = options;
+    const { peers, readOnly, failureWaitMs, refreshMs, timeouts } = options;
     const log = sparingLog(ports.log, clock);
     this.#ports = ports;
-    this.#readOnly = readOnly;
-    this.#hosts = hosts;
+    this.#options = options;
     this.#hops = new Hops(random);
     this.#endpoints = new Endpoints(failureWaitMs, { clock, random, log });
     this.#membership = new Membership(peers, this.#endpoints, refreshMs, {
@@ -109,8 +107,8 @@ export class ClusterProxy {
       registry: this.registry,
       grpc: this.#grpc,
       http: this.#http.serve,
-      hosts: this.#hosts,
-      pagesAt: this.#readOnly ? () => this.#endpoints.available : undefined,
+      hosts: this.#options.hosts ?? [],
+      pagesAt: this.#options.readOnly ? () => this.#endpoints.available : undefined,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
       clock,
       log,

@@ -78,17 +78,12 @@ function writeValue(writer: BinaryWriter, field: FieldDescriptor, value: NonNull
       break;
     case 'int32':
     case 'uint32':
+      writer.tag(number, WireType.Varint)[type](Number(integer(value, type, type)));
+      break;
     case 'int64':
     case 'uint64':
-      writeInteger(writer.tag(number, WireType.Varint), type, integer(value, type, type));
+      writer.tag(number, WireType.Varint)[type](integer(value, type, type));
   }
-}
-
-function writeInteger(writer: BinaryWriter, type: keyof typeof INTEGERS, value: bigint): void {
-  if (type === 'int64') writer.int64(value);
-  else if (type === 'uint64') writer.uint64(value);
-  else if (type === 'int32') writer.int32(Number(value));
-  else writer.uint32(Number(value));
 }
 
 function enumNumber(value: NonNullable<Json>, typeName: string): number {

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../base/errors.js';
+import { tooLarge } from '../../base/grpc-framing.js';
 import { METHODS } from '../../proto/generated/descriptors.js';
 import { WatchService } from '../../proto/generated/etcd_rpc.js';
 import {
@@ -160,6 +160,5 @@ function decode({ definition, messages }: Call, json: Json, { limits }: StreamCo
   const encoded = encodeJson(messages.request, json);
   const max = maxReceiveBytes(limits);
   if (encoded.length <= max) return definition.requestDeserialize(encoded);
-  const details = `grpc: received message larger than max (${encoded.length} vs. ${max})`;
-  throw new ConfetdError('resource_exhausted', details);
+  throw tooLarge(encoded.length, max);
 }

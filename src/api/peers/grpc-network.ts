@@ -39,17 +39,10 @@ export class GrpcNetwork implements PeerNetwork {
     this.#options = { ...options, log: sparingLog(options.log, options.clock) };
     this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
     const { clock, log, random, tls } = this.#options;
-    this.service = new PeerServer({ clock, log, limits: this.#limits, traffic: this.traffic });
+    const ports = { clock, log, limits: this.#limits, traffic: this.traffic };
+    this.service = new PeerServer(ports);
     this.#transport = new PeerTransport(
-      {
-        clock,
-        log,
-        random,
-        tls,
-        limits: this.#limits,
-        encoder: new MessageEncoder(),
-        traffic: this.traffic,
-      },
+      { ...ports, random, tls, encoder: new MessageEncoder() },
       (url, request, timeoutMs) => this.call(url, request, timeoutMs),
       this.service,
     );

@@ -5,6 +5,7 @@ import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { certificateIn, certificateWithKey } from '../../io/node/pem.js';
+import { followTlsFiles } from '../../io/node/renewable-tls.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
@@ -150,7 +151,7 @@ function refuseUnusable(cert: Buffer, key: Buffer, file: string, flag: string): 
 }
 
 /** Warns if a certificate isn't valid today, or won't be in a month. */
-export function warnOfDates(
+function warnOfDates(
   { cert, ca }: ListenerTls,
   { certFile, trustedCaFile = '', selfSigned = false }: TlsFiles,
   prefix: '' | 'peer-',
@@ -185,4 +186,31 @@ export function warnOfDates(
     warn(cert, certFile, `the certificate of --${prefix}auto-tls`, remedy);
   } else warn(cert, certFile, `--${prefix}cert-file ${certFile}`);
   if (ca !== undefined) warn(ca, trustedCaFile, `--${prefix}trusted-ca-file ${trustedCaFile}`);
+}
+
+/**
+ * Like {@link loadTls}, for files that may be renewed while this process runs: resolves with a function that returns
+ * the latest contents. It warns once a day of a certificate that has expired, or will soon.
+ */
+export async function renewableTls(
+  files: TlsFiles,
+  prefix: '' | 'peer-',
+  ports: TlsPorts,
+): Promise<(() => Promise<ListenerTls>) | undefined> {
+  const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
+  const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
+  // Finds settings that need a file, even if there is none.
+  if (paths.length === 0) return void (await loadTls(files, prefix, ports));
+  // Undefined only if no file is configured.
+  const read = async () => (await loadTls(files, prefix, ports)) as ListenerTls;
+  const latest = await followTlsFiles(paths, { ...ports, read });
+  let checkedMs = ports.clock.wallMs();
+  return async () => {
+    const tls = await latest();
+    if (ports.clock.wallMs() - checkedMs > DAY_MS) {
+      checkedMs = ports.clock.wallMs();
+      warnOfDates(tls, files, prefix, ports);
+    }
+    return tls;
+  };
 }

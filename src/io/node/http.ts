@@ -9,9 +9,11 @@ const MAX_BODY_BYTES = 1 << 20;
 const MAX_REDIRECTS = 10;
 
 /** Contents of PEM files for https:// URLs. */
-interface HttpTls
+export interface ConnectingTls
   extends Pick<ConnectionOptions, 'minVersion' | 'maxVersion' | 'ciphers' | 'checkServerIdentity'> {
+  /** CA certificates to verify servers with; by default the system's. */
   readonly ca?: Buffer;
+  /** Presented to servers that request a client certificate. */
   readonly cert?: Buffer;
   readonly key?: Buffer;
   /** Whether the server's certificate must be valid; true by default. */
@@ -19,7 +21,7 @@ interface HttpTls
 }
 
 /** An HTTP client with its own connection for each request, for rare requests. `proxy` is an HTTP proxy. */
-export function httpClient(proxy?: URL, tls?: () => Promise<HttpTls>): SendHttp {
+export function httpClient(proxy?: URL, tls?: () => Promise<ConnectingTls>): SendHttp {
   return async (request, signal) => {
     const timeout = AbortSignal.timeout(request.timeoutMs);
     try {
@@ -34,7 +36,7 @@ export function httpClient(proxy?: URL, tls?: () => Promise<HttpTls>): SendHttp 
 
 interface Route {
   readonly proxy: URL | undefined;
-  readonly tls: HttpTls;
+  readonly tls: ConnectingTls;
 }
 
 async function follow(request: HttpRequest, route: Route, signal: AbortSignal): Promise<HttpResponse> {

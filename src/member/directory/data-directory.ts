@@ -1,33 +1,25 @@
 import { dirname, resolve } from 'node:path';
 import { systemCode } from '../../base/errors.js';
 import { tokenDigest } from '../../cluster/identity.js';
-import type { Clock } from '../../io/clock.js';
 import type { Disk } from '../../io/disk.js';
-import type { Log } from '../../io/log.js';
 import type { Random } from '../../io/random.js';
-import type { Backend, Write } from '../../store/backend/backend.js';
-import type { Peer, PeerNetwork } from '../../transport/types.js';
+import type { Write } from '../../store/backend/backend.js';
+import type { Peer } from '../../transport/types.js';
 import type { WalOptions } from '../../wal/types.js';
 import type { Wal } from '../../wal/wal.js';
 import type { MemberOptions } from '../options.js';
 import { bootstrap } from './bootstrap.js';
+import type { BootstrapPorts } from './descriptions.js';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
 import { makeMember, stageOf } from './new-member.js';
-import { StateDirectory } from './state-directory.js';
+import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
 import { walDirectoryOf } from './wal-directory.js';
 
 const BOOT_ROW = 'boot';
 
-export interface DataDirectoryPorts {
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly log: Log;
+export interface DataDirectoryPorts extends StateDirectoryPorts, BootstrapPorts {
   readonly random: Random;
-  readonly network: PeerNetwork;
-  openBackend(path: string): Promise<Backend>;
-  importBackend(path: string, chunks: AsyncIterable<Buffer>): Promise<Backend>;
-  removeBackend(path: string): Promise<void>;
   readonly walOptions: WalOptions;
 }
 
@@ -105,12 +97,8 @@ export async function prepareDirectory(disk: Disk, directory: string): Promise<v
 async function create(options: MemberOptions, ports: DataDirectoryPorts): Promise<readonly Peer[]> {
   const { directory } = options;
   const instance = drawId(ports.random);
-  const { memberId, clusterId, entries, peers, joined, tokenDigest } = await bootstrap(
-    options,
-    ports,
-    instance,
-  );
-  const identity = { memberId, clusterId, instance, joined, tokenDigest };
+  const { entries, peers, ...found } = await bootstrap(options, ports, instance);
+  const identity = { ...found, instance };
   const fillLog = async (wal: Wal): Promise<void> => {
     if (entries.length > 0) await wal.append(entries, { term: 1, vote: 0n, commit: entries.length });
   };

@@ -6,19 +6,14 @@ import { type Description, type Hello, type PeerResponse, Refusal } from '../../
 import type { Entry } from '../../proto/generated/raft.js';
 import type { Peer, PeerNetwork } from '../../transport/types.js';
 import { howToReplace } from './expulsion.js';
+import type { DirectoryIdentity } from './identity.js';
 
 /** What a new member starts with. */
-export interface Bootstrap {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
+export interface Bootstrap extends Omit<DirectoryIdentity, 'instance'> {
   /** The first entries of its log, committed. Empty for a member that joins: it receives the log from the others. */
   readonly entries: Entry[];
   /** Peers to contact until the member's own table has the members. */
   readonly peers: readonly Peer[];
-  /** The member was added to a running cluster. */
-  readonly joined: boolean;
-  /** Digest of the cluster's token. */
-  readonly tokenDigest: Buffer;
 }
 
 export interface BootstrapPorts {
@@ -46,7 +41,7 @@ export interface Answer {
  * still starting, or not part of a cluster yet are left out. Each URL gets {@link ASK_TIMEOUT_MS}.
  */
 export async function askAll(
-  ports: { readonly network: Pick<PeerNetwork, 'call'>; readonly log: Log },
+  ports: BootstrapPorts,
   informants: readonly Informant[],
   hello: Hello,
   about: bigint,
@@ -61,7 +56,7 @@ export async function askAll(
 }
 
 async function ask(
-  { network, log }: { readonly network: Pick<PeerNetwork, 'call'>; readonly log: Log },
+  { network, log }: BootstrapPorts,
   { name, peerUrls }: Informant,
   hello: Hello,
   about: bigint,

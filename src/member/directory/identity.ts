@@ -17,6 +17,7 @@ export interface DirectoryIdentity {
   readonly instance: bigint;
   /** The member was added to a running cluster and isn't one of its first members. */
   readonly joined: boolean;
+  /** Digest of the cluster's token. */
   readonly tokenDigest: Buffer;
 }
 

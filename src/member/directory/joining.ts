@@ -82,7 +82,7 @@ async function findSelf(
       );
     }
     log.info(
-      { from: others.map(({ name, peerUrls }) => `${name}=${peerUrls.join(',')}`).join(' ') },
+      { from: listed(others) },
       answer === undefined
         ? 'waiting for a member of the cluster that knows this one'
         : 'waiting until the cluster knows of this member',

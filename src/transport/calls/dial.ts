@@ -4,23 +4,15 @@ import tls from 'node:tls';
 import { ConfetdError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import { KeepAlive } from '../../io/keep-alive.js';
+import type { ConnectingTls } from '../../io/node/http.js';
 import { serverName } from '../../io/node/server-name.js';
 import { keepAliveOf, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
-import { type PeerAddress, parsePeerUrl } from './peer-url.js';
+import { parsePeerUrl } from './peer-url.js';
 
-/** TLS settings for https:// peer URLs; the contents of PEM files. */
-export interface PeerTls
-  extends Pick<tls.ConnectionOptions, 'minVersion' | 'maxVersion' | 'ciphers' | 'checkServerIdentity'> {
-  /** CA certificates to verify peers with; by default the system's. */
-  readonly ca?: Buffer;
-  /** Presented to peers that request a client certificate. */
-  readonly cert?: Buffer;
-  readonly key?: Buffer;
-  /** Whether the peer's certificate must be valid; true by default. */
-  readonly rejectUnauthorized?: boolean;
-}
+/** TLS settings for https:// peer URLs. */
+export type PeerTls = ConnectingTls;
 
 export interface ConnectPorts {
   readonly clock: Clock;
@@ -106,13 +98,13 @@ export async function dial(
 /** Like {@link dial}, for any HTTP/2 server. */
 export async function connectHttp2(
   url: string,
-  { clock, tls: latest }: ConnectPorts,
+  ports: ConnectPorts,
   timeoutMs: number,
   signal?: AbortSignal,
   options: http2.ClientSessionOptions = {},
 ): Promise<ClientHttp2Session> {
   const address = parsePeerUrl(url);
-  const socket = await connectSocket(url, { clock, tls: latest }, 'h2', timeoutMs, signal);
+  const socket = await connectSocket(url, ports, 'h2', timeoutMs, signal);
   return http2.connect(`${address.tls ? 'https' : 'http'}://${address.authority}`, {
     createConnection: () => socket,
     maxOutstandingPings: MAX_PINGS,
@@ -131,11 +123,19 @@ export async function connectSocket(
   signal: AbortSignal | undefined,
 ): Promise<Socket> {
   const address = parsePeerUrl(url);
+  const { host, port } = address;
   const files = address.tls ? await latest?.() : undefined;
   return await new Promise((resolve, reject) => {
     const socket = address.tls
-      ? connectTls(address, protocol, files)
-      : net.connect(address.port, address.host);
+      ? tls.connect({
+          host,
+          port,
+          servername: serverName(host),
+          ALPNProtocols: [protocol],
+          minVersion: 'TLSv1.2',
+          ...files,
+        })
+      : net.connect(port, host);
     socket.setNoDelay(true);
     const stop = (): void => {
       timer.cancel();
@@ -146,15 +146,9 @@ export async function connectSocket(
       socket.destroy();
       reject(connectError(url, error));
     };
-    const abort = (): void => fail(new ConfetdError('unavailable', `${url}: connection attempt cancelled`));
-    const timer = clock.schedule(timeoutMs, () =>
-      fail(
-        new ConfetdError(
-          'unavailable',
-          `${url}: no connection within ${Number((timeoutMs / 1000).toPrecision(2))} s`,
-        ),
-      ),
-    );
+    const abort = (): void => fail(new Error('connection attempt cancelled'));
+    const seconds = Number((timeoutMs / 1000).toPrecision(2));
+    const timer = clock.schedule(timeoutMs, () => fail(new Error(`no connection within ${seconds} s`)));
     signal?.addEventListener('abort', abort, { once: true });
     // This listener stays: the socket may fail before the session owns it, and while it closes.
     socket.on('error', fail);
@@ -163,20 +157,5 @@ export async function connectSocket(
       resolve(socket);
     });
     if (signal?.aborted === true) abort();
-  });
-}
-
-function connectTls(
-  { host, port }: PeerAddress,
-  protocol: string,
-  files: PeerTls | undefined,
-): tls.TLSSocket {
-  return tls.connect({
-    host,
-    port,
-    servername: serverName(host),
-    ALPNProtocols: [protocol],
-    minVersion: 'TLSv1.2',
-    ...files,
   });
 }

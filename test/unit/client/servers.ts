@@ -1,12 +1,13 @@
-import type { ServiceDefinition } from '@grpc/grpc-js';
 import {
   status as grpcStatus,
   Server,
   ServerCredentials,
+  type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { Client, type ClientOptions } from '../../../src/client/client.js';
+import { Client } from '../../../src/client/client.js';
+import type { ClientOptions } from '../../../src/client/pool.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../src/io/node/random.js';
 import { freePort } from '../../etcd.js';

@@ -1,6 +1,5 @@
 import { parseListenUrl } from '../../../api/port/listen-url.js';
-import { renewableTls } from '../../../api/port/renewable-tls.js';
-import type { ListenerTls, TlsPorts } from '../../../api/port/tls.js';
+import { type ListenerTls, renewableTls, type TlsPorts } from '../../../api/port/tls.js';
 import { nodeTlsOptions, openTls } from '../../../source/tls.js';
 import type { PeerTls } from '../../../transport/calls/dial.js';
 import type { DaemonFlags } from '../../flags/flags.js';
