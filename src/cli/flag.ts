@@ -54,26 +54,18 @@ export type FlagSet = Readonly<Record<string, FlagSpec>>;
 
 type More<Flag extends FlagSpec> = Partial<Omit<Flag, 'kind' | 'usage'>>;
 
+function ofKind<Flag extends FlagSpec>(kind: Flag['kind'], empty: Flag['default']) {
+  return (usage: string, more?: More<Flag>) => ({ kind, default: empty, usage, ...more }) as Flag;
+}
+
+const duration = ofKind<DurationFlag>('duration', 0);
+const list = ofKind<ListFlag>('list', []);
+
 /** Declare a flag by its usage text. Unless `more` says otherwise, the default is empty, false or 0. */
 export const flag = {
-  string: (usage: string, more?: More<StringFlag>): StringFlag => ({
-    kind: 'string',
-    default: '',
-    usage,
-    ...more,
-  }),
-  boolean: (usage: string, more?: More<BooleanFlag>): BooleanFlag => ({
-    kind: 'boolean',
-    default: false,
-    usage,
-    ...more,
-  }),
-  integer: (usage: string, more?: More<IntegerFlag>): IntegerFlag => ({
-    kind: 'integer',
-    default: 0,
-    usage,
-    ...more,
-  }),
+  string: ofKind<StringFlag>('string', ''),
+  boolean: ofKind<BooleanFlag>('boolean', false),
+  integer: ofKind<IntegerFlag>('integer', 0),
   duration,
   /** A duration; a number without a unit is in seconds, and so is `value`, the default. */
   seconds: (usage: string, value = 0, more?: More<DurationFlag>): DurationFlag =>
@@ -86,11 +78,3 @@ export const flag = {
   values: (usage: string, more?: More<ListFlag>): ListFlag =>
     list(usage, { separator: ',', lastWins: true, ...more }),
 };
-
-function duration(usage: string, more?: More<DurationFlag>): DurationFlag {
-  return { kind: 'duration', default: 0, usage, ...more };
-}
-
-function list(usage: string, more?: More<ListFlag>): ListFlag {
-  return { kind: 'list', default: [], usage, ...more };
-}

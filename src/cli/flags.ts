@@ -132,7 +132,7 @@ function parseBool(text: string): boolean | undefined {
 }
 
 /** Maps every name of a flag (its main name, aliases and letter) to the main name. */
-function namesOf(flags: FlagSet): ReadonlyMap<string, string> {
+export function namesOf(flags: FlagSet): Map<string, string> {
   const names = new Map<string, string>();
   for (const [name, spec] of Object.entries(flags)) {
     for (const known of [name, ...(spec.aliases ?? []), ...(spec.short === undefined ? [] : [spec.short])]) {

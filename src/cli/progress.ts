@@ -1,4 +1,5 @@
 import { plain } from '../base/plain.js';
+import { someOf } from '../base/text/shorten.js';
 import type { Clock, Timer } from '../io/clock.js';
 import { type Log, logTo } from '../io/log.js';
 
@@ -38,7 +39,8 @@ const CLEAR = '\r\u001b[2K';
 export class Progress {
   readonly #stream: StatusStream;
   readonly #clock: Clock;
-  readonly #enabled: boolean;
+  /** Whether the stream is a terminal that can show a status line. */
+  readonly enabled: boolean;
   #describe: Description | undefined;
   #sinceMs = 0;
   #drawn = '';
@@ -48,17 +50,12 @@ export class Progress {
   constructor({ stream, clock, env, wanted = true }: ProgressOptions) {
     this.#stream = stream;
     this.#clock = clock;
-    this.#enabled = wanted && stream.isTTY === true && env.TERM !== 'dumb';
-  }
-
-  /** Whether the stream is a terminal that can show a status line. */
-  get enabled(): boolean {
-    return this.#enabled;
+    this.enabled = wanted && stream.isTTY === true && env.TERM !== 'dumb';
   }
 
   /** Starts an operation, or replaces the current one; it lasts until `done`. */
   show(describe: Description): void {
-    if (!this.#enabled) return;
+    if (!this.enabled) return;
     const isFirst = this.#describe === undefined;
     this.#describe = describe;
     this.#sinceMs = this.#clock.monotonicMs();
@@ -86,7 +83,7 @@ export class Progress {
 
   /** Wraps a log so that the status line is cleared before each entry. */
   log(log: Log): Log {
-    if (!this.#enabled) return log;
+    if (!this.enabled) return log;
     return logTo((level, fields, message) => this.around(() => log[level](fields, message)));
   }
 
@@ -128,8 +125,7 @@ export function waited(elapsedMs: number): string {
 
 /** Lists at most three names, and how many more there are. */
 export function few(names: readonly string[]): string {
-  const more = names.length - 3;
-  return more > 0 ? `${names.slice(0, 3).join(', ')} and ${more} more` : names.join(', ');
+  return someOf(names, 3);
 }
 
 /**

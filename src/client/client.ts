@@ -11,10 +11,8 @@ import {
   KVService,
   LeaseGrantRequest,
   type LeaseGrantResponse,
-  type LeaseLeasesResponse,
   type LeaseRevokeResponse,
   LeaseService,
-  type LeaseTimeToLiveResponse,
   MaintenanceService,
   type MemberListResponse,
   PutRequest,
@@ -77,14 +75,6 @@ export class Client {
 
   leaseRevoke(id: bigint): Promise<LeaseRevokeResponse> {
     return this.call(LeaseService.leaseRevoke, { ID: id }, 'write');
-  }
-
-  leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTimeToLiveResponse> {
-    return this.call(LeaseService.leaseTimeToLive, { ID: id, keys }, 'read');
-  }
-
-  leases(): Promise<LeaseLeasesResponse> {
-    return this.call(LeaseService.leaseLeases, {}, 'read');
   }
 
   /** Renews the lease until it has expired or the signal aborts: see {@link keepAlive}. */

@@ -61,17 +61,22 @@ export function onlyArgument({ args: [text, ...more] }: Invocation, message: str
 /** Parses a lease ID in hex. The error message begins with `what`. */
 export function leaseId(text: string, what = 'bad lease ID arg'): bigint {
   const [, sign, digits] = /^([+-]?)([0-9a-f]+)$/i.exec(text) ?? [];
-  if (digits === undefined) {
-    throw badArguments(
-      `${what} (strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax), expecting ID in Hex`,
-    );
-  }
+  const bad = (why: string) =>
+    badArguments(`${what} (strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}), expecting ID in Hex`);
+  if (digits === undefined) throw bad('invalid syntax');
   const id = BigInt(`0x${digits}`) * (sign === '-' ? -1n : 1n);
-  if (id !== BigInt.asIntN(64, id)) {
-    throw badArguments(
-      `${what} (strconv.ParseInt: parsing ${JSON.stringify(text)}: value out of range), expecting ID in Hex`,
-    );
-  }
+  if (id !== BigInt.asIntN(64, id)) throw bad('value out of range');
+  return id;
+}
+
+/**
+ * Parses a member ID in hex, as etcdctl does. If it is malformed, throws the error that `fail` builds from the reason.
+ */
+export function memberIdOf(text: string, fail: (why: string) => Error): bigint {
+  const quoted = JSON.stringify(text);
+  if (!/^[0-9a-f]+$/i.test(text)) throw fail(`strconv.ParseUint: parsing ${quoted}: invalid syntax`);
+  const id = BigInt(`0x${text}`);
+  if (id !== BigInt.asUintN(64, id)) throw fail(`strconv.ParseUint: parsing ${quoted}: value out of range`);
   return id;
 }
 
@@ -83,4 +88,13 @@ export function wholeNumber(text: string): number | undefined {
 
 export function utf8(text: string): Buffer {
   return Buffer.from(text, 'utf8');
+}
+
+/** The optional argument of the command `name`, which is a revision. */
+export function revisionOf({ args: [text, ...more] }: Invocation, name: string): number | undefined {
+  if (more.length > 0) throw badArguments(`${name} takes one revision`);
+  if (text === undefined) return undefined;
+  const revision = wholeNumber(text);
+  if (revision !== undefined && revision >= 1) return revision;
+  throw badArguments(`${name}: ${JSON.stringify(text)} is not a revision: expected a number from 1 on`);
 }

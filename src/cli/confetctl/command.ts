@@ -1,10 +1,11 @@
 import type { Login } from '../../client/authenticate.js';
 import type { Client } from '../../client/client.js';
+import type { Method } from '../../client/connection.js';
+import type { Effect } from '../../client/pool.js';
 import type { TlsOptions } from '../../client/tls-options.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/format.js';
-import { printerFor } from '../output/printer.js';
 import { Progress } from '../progress.js';
 import { type Globals, tlsOf } from './globals.js';
 import { lineReader } from './lines.js';
@@ -34,6 +35,11 @@ export class Invocation {
   async client(requestTimeoutMs?: number): Promise<Client> {
     this.#client ??= await this.clientOf(this.globals.endpoints, requestTimeoutMs);
     return this.#client;
+  }
+
+  /** Makes one call with {@link client}. */
+  async call<Request, Response>(method: Method<Request, Response>, request: Request, effect: Effect) {
+    return await (await this.client()).call(method, request, effect);
   }
 
   /** Creates a separate client, which the caller must close. */
@@ -71,8 +77,23 @@ export class Invocation {
     });
   }
 
-  printer(valueOnly = false): Promise<Printer> {
-    return printerFor(this.globals['write-out'], { hex: this.globals.hex, valueOnly });
+  /** The printer for `--write-out`. Each one is loaded on demand. */
+  async printer(valueOnly = false): Promise<Printer> {
+    const { 'write-out': format, hex } = this.globals;
+    switch (format) {
+      case 'simple':
+        return (await import('../output/simple.js')).simplePrinter({ hex, valueOnly });
+      case 'fields':
+        return (await import('../output/fields.js')).fieldsPrinter(hex);
+      case 'json':
+        return (await import('../output/json.js')).jsonPrinter(hex);
+      case 'protobuf':
+        return (await import('../output/protobuf.js')).protobufPrinter;
+      case 'table':
+        return (await import('../output/table.js')).tablePrinter;
+      default:
+        throw new ExitError(EXIT.badFeature, 'unsupported output format');
+    }
   }
 
   /** Creates the status line of a command that waits. Callers must end it before they print. */

@@ -59,7 +59,7 @@ export async function endpointsOf(globals: Globals, dns: Dns): Promise<readonly 
   return found.map((endpoint) => (endpoint.includes('://') ? endpoint : `https://${endpoint}`));
 }
 
-export type TlsFlags = Pick<Globals, 'cacert' | 'cert' | 'key' | 'insecure-skip-tls-verify'>;
+export type TlsFlags = Pick<Globals, 'cacert' | 'cert' | 'key'> & Partial<Globals>;
 
 const TLS_FLAGS = { cacert: 'cacert', cert: 'cert', key: 'key' };
 
@@ -81,7 +81,7 @@ export async function tlsOf(globals: TlsFlags, ports: Ports, flags = TLS_FLAGS):
     ca: await read(flags.cacert, cacert),
     cert: await read(flags.cert, cert),
     key: await read(flags.key, key),
-    skipVerify: globals['insecure-skip-tls-verify'],
+    skipVerify: globals['insecure-skip-tls-verify'] ?? false,
   };
   // Imported on demand: it loads Node's TLS, which `version` and `--help` don't need.
   const { tlsOptions } = await import('../../client/tls-options.js');

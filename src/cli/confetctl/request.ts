@@ -14,8 +14,7 @@ export async function change<Request, Response extends { readonly header: Respon
   request: Request,
   text: string,
 ): Promise<void> {
-  const client = await invocation.client();
-  const response = await client.call(method, request, 'write');
+  const response = await invocation.call(method, request, 'write');
   await show(invocation, method, response, { text, fields: '' });
 }
 

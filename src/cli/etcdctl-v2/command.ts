@@ -8,7 +8,7 @@ import type { Ports } from '../confetctl/ports.js';
 import { srvEndpoints } from '../endpoints.js';
 import { membersOf } from './admin/members.js';
 import { V2Client } from './client.js';
-import { EXIT, plainError, RequestError } from './exit.js';
+import { badArguments, EXIT, plainError, RequestError } from './exit.js';
 import type { Globals } from './globals.js';
 import type { KeysResponse } from './keys/keys.js';
 import { formatResponse } from './output.js';
@@ -88,7 +88,7 @@ export class Invocation {
     const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key } = this.globals;
     try {
       const flags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
-      return await tlsOf({ cacert, cert, key, 'insecure-skip-tls-verify': false }, this.ports, flags);
+      return await tlsOf({ cacert, cert, key }, this.ports, flags);
     } catch (error) {
       throw plainError(messageOf(error));
     }
@@ -101,3 +101,8 @@ export class Invocation {
 
 export type Command = CommandFor<Invocation>;
 export const command = commandsFor<Invocation>();
+
+export function keyOf({ args: [key] }: Invocation): string {
+  if (key === undefined) throw badArguments('key required');
+  return key;
+}

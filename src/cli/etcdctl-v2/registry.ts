@@ -5,11 +5,8 @@ import { GLOBAL_FLAGS } from './globals.js';
 
 const auth = () => import('./admin/auth.js');
 const clusterHealth = () => import('./admin/cluster-health.js');
-const execWatch = () => import('./keys/exec-watch.js');
 const member = () => import('./admin/member.js');
-const mkdir = () => import('./keys/mkdir.js');
 const read = () => import('./keys/read.js');
-const rm = () => import('./keys/rm.js');
 const role = () => import('./admin/role.js');
 const store = () => import('./keys/store.js');
 const user = () => import('./admin/user.js');
@@ -24,7 +21,7 @@ const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
     'backup copies the directory of a stopped etcd: use `snapshot save FILE`, which backs up a running member, and later `snapshot restore FILE`',
   ),
   'cluster-health': from(clusterHealth, 'clusterHealth', 'checks the health of each member'),
-  'exec-watch': from(execWatch, 'execWatch', 'runs a command for each change to a key or a directory'),
+  'exec-watch': from(watch, 'execWatch', 'runs a command for each change to a key or a directory'),
   get: from(read, 'get', 'reads a key'),
   import: unsupported(
     'not supported; use `set`',
@@ -36,9 +33,9 @@ const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
   'member remove': from(member, 'memberRemove', 'remove an existing member from the etcd cluster'),
   'member update': from(member, 'memberUpdate', 'update an existing member in the etcd cluster'),
   mk: from(store, 'mk', 'creates a key'),
-  mkdir: from(mkdir, 'mkdir', 'creates a directory'),
-  rm: from(rm, 'rm', 'deletes a key or a directory'),
-  rmdir: from(rm, 'rmdir', 'deletes an empty directory'),
+  mkdir: from(store, 'mkdir', 'creates a directory'),
+  rm: from(store, 'rm', 'deletes a key or a directory'),
+  rmdir: from(store, 'rmdir', 'deletes an empty directory'),
   'role add': from(role, 'roleAdd', 'add a new role for the etcd cluster'),
   'role get': from(role, 'roleGet', 'get details for a role'),
   'role list': from(role, 'roleList', 'list all roles'),
@@ -46,9 +43,9 @@ const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
   'role grant': from(role, 'roleGrant', 'grant path matches to an etcd role'),
   'role revoke': from(role, 'roleRevoke', 'revoke path matches for an etcd role'),
   set: from(store, 'set', 'stores a key'),
-  setdir: from(mkdir, 'setdir', 'creates a directory, also in place of a key'),
+  setdir: from(store, 'setdir', 'creates a directory, also in place of a key'),
   update: from(store, 'update', 'changes an existing key'),
-  updatedir: from(mkdir, 'updatedir', 'changes the TTL of a directory'),
+  updatedir: from(store, 'updatedir', 'changes the TTL of a directory'),
   'user add': from(user, 'userAdd', 'add a new user for the etcd cluster'),
   'user get': from(user, 'userGet', 'get details for a user'),
   'user list': from(user, 'userList', 'list all current users'),

@@ -1,9 +1,9 @@
 import { formatDuration } from '../../base/duration.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
-import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
+import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { alarmName, hexId } from './cells.js';
 import { type EndpointStatus, operation, type Printer, unsupported } from './format.js';
-import { goQuote } from './go-text.js';
+import { asLines, goQuote } from './go-text.js';
 
 type Value = string | number | bigint | boolean;
 
@@ -18,7 +18,7 @@ export function fieldsPrinter(hex: boolean): Printer {
   const id = (name: string, value: bigint, digits = 0): string =>
     line(name, hex ? hexId(value).padStart(digits, '0') : value);
   const printer: Printer = {
-    put: ({ header, prevKv }) => head(header) + (prevKv === undefined ? '' : pair('Prev', prevKv)),
+    put: ({ header, prevKv }) => head(header) + pair('Prev', prevKv),
     get: ({ header, kvs, more, count }) =>
       head(header) + kvs.map((kv) => pair('', kv)).join('') + line('More', more) + line('Count', count),
     del: ({ header, deleted, prevKvs }) =>
@@ -33,11 +33,10 @@ export function fieldsPrinter(hex: boolean): Printer {
         .map(
           ({ type, kv, prevKv }) =>
             line('Type', type === Event_EventType.DELETE ? 'DELETE' : 'PUT') +
-            (prevKv === undefined ? '' : pair('Prev', prevKv)) +
-            (kv === undefined ? '' : pair('', kv)),
+            pair('Prev', prevKv) +
+            pair('', kv),
         )
         .join(''),
-    compaction: (_response, revision) => `compacted revision ${revision}\n`,
     leaseGrant: ({ header, ID, TTL }) => head(header) + id('ID', ID, LEASE_DIGITS) + line('TTL', TTL),
     leaseTimeToLive: ({ header, ID, TTL, grantedTTL, keys }) =>
       head(header) +
@@ -48,46 +47,33 @@ export function fieldsPrinter(hex: boolean): Printer {
     leaseKeepAlive: ({ header, ID, TTL }) => head(header) + id('ID', ID, LEASE_DIGITS) + line('TTL', TTL),
     leases: ({ header, leases }) =>
       head(header) + leases.map(({ ID }) => id('ID', ID, LEASE_DIGITS)).join(''),
-    memberList: ({ header, members }) =>
-      head(header) +
-      members
-        .map(
-          ({ ID, name, peerURLs, clientURLs, isLearner }) =>
-            `${id('ID', ID)}${line('Name', goQuote(name))}${peerURLs
-              .map((url) => line('PeerURL', goQuote(url)))
-              .join(
-                '',
-              )}${clientURLs.map((url) => line('ClientURL', goQuote(url))).join('')}${line('IsLearner', isLearner)}\n`,
-        )
-        .join(''),
+    memberList: ({ header, members }) => head(header) + asLines(members.map(member)),
     memberAdd: unsupported('fields'),
     memberChange: unsupported('fields'),
     alarm: ({ header, alarms }) =>
       (header === undefined ? '' : head(header)) +
-      alarms
-        .map((alarm) => `${id('MemberID', alarm.memberID)}${line('AlarmType', alarmName(alarm))}\n`)
-        .join(''),
-    endpointStatus: (statuses) => statuses.map((each) => `${status(each)}\n`).join(''),
+      asLines(alarms.map((alarm) => id('MemberID', alarm.memberID) + line('AlarmType', alarmName(alarm)))),
+    endpointStatus: (statuses) => asLines(statuses.map(status)),
     endpointHashKv: (hashes) =>
-      hashes
-        .map(
+      asLines(
+        hashes.map(
           ({ endpoint, hash }) =>
-            `${head(hash.header)}${line('Endpoint', goQuote(endpoint))}${line('Hash', hash.hash)}${line(
-              'HashRevision',
-              hash.hashRevision,
-            )}\n`,
-        )
-        .join(''),
+            head(hash.header) +
+            line('Endpoint', goQuote(endpoint)) +
+            line('Hash', hash.hash) +
+            line('HashRevision', hash.hashRevision),
+        ),
+      ),
     endpointHealth: (healths) =>
-      healths
-        .map(
+      asLines(
+        healths.map(
           ({ endpoint, healthy, tookMs, error }) =>
-            `${line('Endpoint', goQuote(endpoint))}${line('Health', healthy)}${line(
-              'Took',
-              formatDuration(tookMs),
-            )}${line('Error', error)}\n`,
-        )
-        .join(''),
+            line('Endpoint', goQuote(endpoint)) +
+            line('Health', healthy) +
+            line('Took', formatDuration(tookMs)) +
+            line('Error', error),
+        ),
+      ),
     message: ({ header, fields }) => (fields === undefined ? unsupported('fields')() : head(header) + fields),
   };
 
@@ -98,6 +84,16 @@ export function fieldsPrinter(hex: boolean): Printer {
       // Responses about members and leases have no revision.
       (header?.revision ? line('Revision', header.revision) : '') +
       line('RaftTerm', header?.raftTerm ?? 0)
+    );
+  }
+
+  function member({ ID, name, peerURLs, clientURLs, isLearner }: Member): string {
+    return (
+      id('ID', ID) +
+      line('Name', goQuote(name)) +
+      peerURLs.map((url) => line('PeerURL', goQuote(url))).join('') +
+      clientURLs.map((url) => line('ClientURL', goQuote(url))).join('') +
+      line('IsLearner', isLearner)
     );
   }
 
@@ -120,7 +116,8 @@ export function fieldsPrinter(hex: boolean): Printer {
     );
   }
 
-  function pair(prefix: string, kv: KeyValue): string {
+  function pair(prefix: string, kv: KeyValue | undefined): string {
+    if (kv === undefined) return '';
     return (
       line(`${prefix}Key`, goQuote(kv.key)) +
       line(`${prefix}CreateRevision`, kv.createRevision) +

@@ -1,6 +1,5 @@
 import type {
   AlarmResponse,
-  CompactionResponse,
   DeleteRangeResponse,
   HashKVResponse,
   LeaseGrantResponse,
@@ -61,7 +60,6 @@ export interface Printer {
   del(response: DeleteRangeResponse): Output;
   txn(response: TxnResponse): Output;
   watch(response: WatchResponse): Output;
-  compaction(response: CompactionResponse, revision: number): Output;
   leaseGrant(response: LeaseGrantResponse): Output;
   leaseTimeToLive(response: LeaseTimeToLiveResponse, keys: boolean): Output;
   leaseKeepAlive(response: LeaseKeepAliveResponse): Output;

@@ -1,13 +1,6 @@
 /** Input of {@link goJson}: undefined fields are omitted, bigints are written as numbers, and bytes as base64. */
-export type Json =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | Buffer
-  | readonly Json[]
-  | { readonly [field: string]: Json | undefined };
+export type Json = string | number | bigint | boolean | null | Buffer | readonly Json[] | Fields;
+export type Fields = { readonly [field: string]: Json | undefined };
 
 /** Writes JSON like Go's encoding/json: fields keep their order, and `<`, `>` and `&` are escaped. */
 export function goJson(value: Json): string {
@@ -52,9 +45,7 @@ export function snakeCase<Name extends string>(
 }
 
 /** Applies Go's omitempty to all fields: zero, false and empty texts, bytes and lists are omitted. */
-export function omitEmpty(fields: { readonly [field: string]: Json | undefined }): {
-  readonly [field: string]: Json | undefined;
-} {
+export function omitEmpty(fields: Fields): Fields {
   const isEmpty = (value: Json | undefined): boolean =>
     Buffer.isBuffer(value) || Array.isArray(value)
       ? value.length === 0

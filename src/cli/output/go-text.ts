@@ -10,3 +10,8 @@ export function goQuote(bytes: Buffer | string): string {
 export function hexBytes(bytes: Buffer): string {
   return bytes.toString('hex').replace(/../g, '\\x$&');
 }
+
+/** Ends each text with a newline. */
+export function asLines(texts: readonly string[]): string {
+  return texts.map((text) => `${text}\n`).join('');
+}

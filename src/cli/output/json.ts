@@ -14,12 +14,10 @@ import type {
 } from '../../proto/generated/etcd_rpc.js';
 import { hexId } from './cells.js';
 import type { Printer } from './format.js';
-import { type Json, jsonLine, omitEmpty, snakeCase } from './go-json.js';
+import { type Fields, type Json, jsonLine, omitEmpty, snakeCase } from './go-json.js';
 
 /** How an ID is written. */
 type IdForm = (id: bigint) => Json;
-
-type Fields = { readonly [field: string]: Json | undefined };
 
 /** One JSON value per line, with the protobuf messages encoded as Go's encoding/json encodes etcd's structs. */
 export function jsonPrinter(hex: boolean): Printer {
@@ -28,20 +26,19 @@ export function jsonPrinter(hex: boolean): Printer {
 
 /** Responses about members, with their IDs in this form. As in etcdctl, --hex changes no others. */
 function membersWith(id: IdForm) {
-  const list = ({ header, members }: MemberListResponse): string =>
-    jsonLine(omitEmpty({ header: head(header, id), members: members.map((each) => member(each, id)) }));
-  return {
-    memberList: list,
-    memberChange: list,
-    memberAdd: ({ header, member: added, members }: MemberAddResponse): string =>
-      jsonLine(
-        omitEmpty({
-          header: head(header, id),
-          member: added && member(added, id),
-          members: members.map((each) => member(each, id)),
-        }),
-      ),
-  };
+  const list = ({
+    header,
+    member: added,
+    members,
+  }: MemberListResponse & Partial<MemberAddResponse>): string =>
+    jsonLine(
+      omitEmpty({
+        header: head(header, id),
+        member: added && member(added, id),
+        members: members.map((each) => member(each, id)),
+      }),
+    );
+  return { memberList: list, memberChange: list, memberAdd: list };
 }
 
 const printer: Printer = {
@@ -57,7 +54,6 @@ const printer: Printer = {
       Canceled: canceled,
       Created: created,
     }),
-  compaction: (_response, revision) => `compacted revision ${revision}\n`,
   leaseGrant: ({ header, ID, TTL, error }) => jsonLine({ ...head(header), ID, TTL, Error: error }),
   leaseTimeToLive: ({ header, ID, TTL, grantedTTL, keys }) =>
     jsonLine({

@@ -21,7 +21,6 @@ export const protobufPrinter: Printer = {
   del: (response) => DeleteRangeResponse.encode(response).finish(),
   txn: (response) => TxnResponse.encode(response).finish(),
   watch: (response) => WatchResponse.encode({ ...response, watchId: 0n }).finish(),
-  compaction: (_response, revision) => `compacted revision ${revision}\n`,
   leaseGrant: ({ header }) => head(header),
   leaseTimeToLive: ({ header }) => head(header),
   leaseKeepAlive: ({ header }) => head(header),

@@ -3,7 +3,7 @@ import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js
 import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.js';
 import { alarmName, type Columns, cellsOf, HASHES, hexId, hexLease, MEMBERS, STATUS } from './cells.js';
 import { type Output, operation, type Printer, type SimpleOptions } from './format.js';
-import { goQuote, hexBytes } from './go-text.js';
+import { asLines, goQuote, hexBytes } from './go-text.js';
 
 /** The default format: keys and values on lines of their own, for people and shell loops. */
 export function simplePrinter(options: SimpleOptions): Printer {
@@ -30,7 +30,6 @@ export function simplePrinter(options: SimpleOptions): Printer {
           ...pair(kv),
         ]),
       ),
-    compaction: (_response, revision) => `compacted revision ${revision}\n`,
     leaseGrant: ({ ID, TTL }) => `lease ${hexLease(ID)} granted with TTL(${TTL}s)\n`,
     leaseTimeToLive: ({ ID, TTL, grantedTTL, keys }, withKeys) => {
       if (grantedTTL === 0 && TTL === -1) return `lease ${hexLease(ID)} already expired\n`;
@@ -41,9 +40,7 @@ export function simplePrinter(options: SimpleOptions): Printer {
     },
     leaseKeepAlive: ({ ID, TTL }) => `lease ${hexLease(ID)} keepalived with TTL(${TTL})\n`,
     leases: ({ leases }) =>
-      [`found ${leases.length} leases`, ...leases.map(({ ID }) => hexLease(ID))]
-        .map((line) => `${line}\n`)
-        .join(''),
+      asLines([`found ${leases.length} leases`, ...leases.map(({ ID }) => hexLease(ID))]),
     memberList: ({ members }) => rows(MEMBERS, members),
     memberAdd: added,
     memberChange: ({ header }, id, change) =>
@@ -75,16 +72,14 @@ function added({ header, member, members }: MemberAddResponse, name: string): st
   const cluster = names
     .filter((each) => each.name !== '')
     .flatMap((each) => each.peerURLs.map((url) => `${each.name}=${url}`));
-  return [
+  return asLines([
     `Member ${wideId(member?.ID)} added${member?.isLearner ? ' as learner' : ''} to cluster ${wideId(header?.clusterId)}`,
     '',
     `ETCD_NAME=${goQuote(name)}`,
     `ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(','))}`,
     `ETCD_INITIAL_ADVERTISE_PEER_URLS=${goQuote(member?.peerURLs.join(',') ?? '')}`,
     'ETCD_INITIAL_CLUSTER_STATE="existing"',
-  ]
-    .map((line) => `${line}\n`)
-    .join('');
+  ]);
 }
 
 /** Pads with spaces instead of leading zeros, like Go's %16x. */
@@ -93,9 +88,7 @@ function wideId(id = 0n): string {
 }
 
 function rows<Item>(columns: Columns<Item>, items: readonly Item[]): string {
-  return cellsOf(columns, items)
-    .map((row) => `${row.join(', ')}\n`)
-    .join('');
+  return asLines(cellsOf(columns, items).map((row) => row.join(', ')));
 }
 
 function join(parts: readonly Output[]): Buffer {

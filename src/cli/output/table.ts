@@ -10,7 +10,6 @@ export const tablePrinter: Printer = {
   del: no,
   txn: no,
   watch: no,
-  compaction: (_response, revision) => `compacted revision ${revision}\n`,
   leaseGrant: no,
   leaseTimeToLive: no,
   leaseKeepAlive: no,

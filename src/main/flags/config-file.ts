@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import { hintAt } from '../../base/text/nearest.js';
 import type { FlagSet } from '../../cli/flag.js';
-import { visibleNames } from '../../cli/flags.js';
+import { namesOf, visibleNames } from '../../cli/flags.js';
 import { Positions } from '../../confdir/toml/positions.js';
 import { parseToml, type TomlTable } from '../../confdir/toml/toml.js';
 import type { ConfigText } from './exec-settings.js';
@@ -29,6 +29,8 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
   const entries: Record<string, unknown> = {};
   const warnings: string[] = [];
   const names = namesOf(flags);
+  // These flags locate the file or make the process exit, so they can't be set in it.
+  for (const name of ['config-file', 'version']) names.delete(name);
   for (const { key, value, where, prefix = '' } of found) {
     const flag = names.get(key.replaceAll('_', '-'));
     if (flag === undefined) {
@@ -75,16 +77,6 @@ function parse(
       return { key, value, where: place === undefined ? path : `${path}:${place.line}:${place.column}` };
     });
   return { table, entries };
-}
-
-function namesOf(flags: FlagSet): ReadonlyMap<string, string> {
-  const names = new Map<string, string>();
-  for (const [name, spec] of Object.entries(flags)) {
-    for (const known of [name, ...(spec.aliases ?? [])]) names.set(known, name);
-  }
-  // These flags locate the file or make the process exit, so they can't be set in it.
-  for (const name of ['config-file', 'version']) names.delete(name);
-  return names;
 }
 
 function contents(path: string): string | undefined {

@@ -7,8 +7,7 @@ import { show } from '../request.js';
 export const authStatus = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('auth status command does not accept any arguments');
-    const client = await invocation.client();
-    const response = await client.call(AuthService.authStatus, {}, 'read');
+    const response = await invocation.call(AuthService.authStatus, {}, 'read');
     const { enabled, authRevision } = response;
     await show(invocation, AuthService.authStatus, response, {
       text: `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
@@ -22,18 +21,17 @@ export const authEnable = command({
     'The user root must exist: create it with `user add root`. Its role root is created if it doesn’t exist.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('auth enable command does not accept any arguments');
-    const client = await invocation.client();
-    const enable = () => client.call(AuthService.authEnable, {}, 'write');
+    const enable = () => invocation.call(AuthService.authEnable, {}, 'write');
     try {
       await enable();
     } catch (error) {
       if (messageOf(error) !== etcdMessage('rootRoleMissing')) throw error;
       const name = 'root';
-      await client.call(AuthService.roleAdd, { name }, 'write').catch((failure: unknown) => {
+      await invocation.call(AuthService.roleAdd, { name }, 'write').catch((failure: unknown) => {
         // The role exists, and only has to be granted.
         if (messageOf(failure) !== etcdMessage('roleExists')) throw failure;
       });
-      await client.call(AuthService.userGrantRole, { user: name, role: name }, 'write');
+      await invocation.call(AuthService.userGrantRole, { user: name, role: name }, 'write');
       await enable();
     }
     await invocation.print('Authentication Enabled\n');
@@ -43,8 +41,7 @@ export const authEnable = command({
 export const authDisable = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('auth disable command does not accept any arguments');
-    const client = await invocation.client();
-    await client.call(AuthService.authDisable, {}, 'write');
+    await invocation.call(AuthService.authDisable, {}, 'write');
     await invocation.print('Authentication Disabled\n');
   },
 });

@@ -40,8 +40,7 @@ export const roleGet = command({
   synopsis: '<role name>',
   async run(invocation) {
     const role = onlyArgument(invocation, 'role get command requires role name as its argument');
-    const client = await invocation.client();
-    const response = await client.call(AuthService.roleGet, { role }, 'read');
+    const response = await invocation.call(AuthService.roleGet, { role }, 'read');
     await showRole(invocation, role, response);
   },
 });
@@ -80,8 +79,7 @@ function rangeText({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): str
 export const roleList = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('role list command requires no arguments');
-    const client = await invocation.client();
-    const response = await client.call(AuthService.roleList, {}, 'read');
+    const response = await invocation.call(AuthService.roleList, {}, 'read');
     const { roles } = response;
     await show(invocation, AuthService.roleList, response, {
       text: roles.map((role) => `${role}\n`).join(''),

@@ -79,8 +79,7 @@ export const userGet = command({
   },
   async run(invocation, flags) {
     const name = onlyArgument(invocation, 'user get command requires user name as its argument');
-    const client = await invocation.client();
-    const response = await client.call(AuthService.userGet, { name }, 'read');
+    const response = await invocation.call(AuthService.userGet, { name }, 'read');
     const { roles } = response;
     if (!flags.detail) {
       await show(invocation, AuthService.userGet, response, {
@@ -91,7 +90,7 @@ export const userGet = command({
     }
     await invocation.print(`User: ${name}\n`);
     for (const role of roles) {
-      const found = await client.call(AuthService.roleGet, { role }, 'read');
+      const found = await invocation.call(AuthService.roleGet, { role }, 'read');
       await invocation.print('\n');
       await showRole(invocation, role, found);
     }
@@ -101,8 +100,7 @@ export const userGet = command({
 export const userList = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('user list command requires no arguments');
-    const client = await invocation.client();
-    const response = await client.call(AuthService.userList, {}, 'read');
+    const response = await invocation.call(AuthService.userList, {}, 'read');
     const { users } = response;
     await show(invocation, AuthService.userList, response, {
       text: users.map((user) => `${user}\n`).join(''),

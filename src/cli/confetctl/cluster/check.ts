@@ -2,6 +2,7 @@ import type { Client } from '../../../client/client.js';
 import { parseEndpoint } from '../../../client/endpoint.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
+import type { FlagValues } from '../../flags.js';
 import { goQuote } from '../../output/go-text.js';
 import { selection, utf8 } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
@@ -31,34 +32,23 @@ const WORKLOAD_NAMES: Readonly<Record<string, Workload>> = {
   xLarge: WORKLOADS.xl,
 };
 
-const CHECK_FLAGS = {
+const checkFlags = (prefix: string) => ({
   load: flag.string('workload: s(mall), m(edium), l(arge) or xl (xLarge)', {
     default: 's',
     suggestions: Object.keys(WORKLOADS),
   }),
   'auto-compact': flag.boolean('compact the history afterwards'),
   'auto-defrag': flag.boolean('defragment the endpoints afterwards'),
-};
+  prefix: flag.string('prefix of the keys, which must not exist yet', { default: prefix }),
+});
 
-const prefixFlag = (value: string) =>
-  ({
-    prefix: flag.string('prefix of the keys, which must not exist yet', { default: value }),
-  }) as const;
-
-interface CleanupFlags {
-  readonly prefix: string;
-  readonly 'auto-compact': boolean;
-  readonly 'auto-defrag': boolean;
-}
+type CheckFlags = FlagValues<ReturnType<typeof checkFlags>>;
 
 export const checkPerf = command({
   synopsis: '[flags]',
   description:
     'Puts keys for a minute and then deletes them. The workloads write 150, 1000, 8000 or 15000 keys per second.',
-  flags: {
-    ...CHECK_FLAGS,
-    ...prefixFlag('/etcdctl-check-perf/'),
-  },
+  flags: checkFlags('/etcdctl-check-perf/'),
   async run(invocation, flags) {
     const { clients, rate } = workloadOf(flags.load);
     const load = { prefix: flags.prefix, keyBytes: 256, valueBytes: 1024, rate, durationMs: PERF_MS };
@@ -95,7 +85,7 @@ export const checkDatascale = command({
   description:
     'Puts 10000, 100000, 1000000 or 3000000 keys through the first endpoint, compares the memory that it uses before and\n' +
     'after, and deletes them.',
-  flags: { ...CHECK_FLAGS, ...prefixFlag('/etcdctl-check-datascale/') },
+  flags: checkFlags('/etcdctl-check-datascale/'),
   async run(invocation, flags) {
     const { clients, keys } = workloadOf(flags.load);
     const before = await residentBytes(invocation);
@@ -132,7 +122,7 @@ async function runLoad(
   invocation: Invocation,
   load: Load,
   count: number,
-  flags: CleanupFlags,
+  flags: CheckFlags,
   beforeCleanup: () => Promise<void> = async () => {},
 ): Promise<PutLoad> {
   const { clock, random } = invocation.ports;
@@ -168,7 +158,7 @@ async function cleanUp(
   invocation: Invocation,
   client: Client,
   range: ReturnType<typeof selection>,
-  flags: CleanupFlags,
+  flags: CheckFlags,
 ): Promise<void> {
   const { header } = await client.deleteRange(range, { timeoutMs: CLEANUP_MS });
   const revision = header?.revision ?? 0;

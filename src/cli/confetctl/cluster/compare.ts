@@ -18,15 +18,8 @@ const RESULTS: Readonly<Record<string, Result>> = {
 export function compareOf(line: string): Compare {
   const malformed = (why = ''): ExitError =>
     new ExitError(EXIT.invalidInput, `malformed comparison: ${line}${why === '' ? '' : ` (${why})`}`);
-  const [, target, quotedKey, operator, quotedValue] = SHAPE.exec(line) ?? [];
-  if (
-    target === undefined ||
-    quotedKey === undefined ||
-    quotedValue === undefined ||
-    operator === undefined
-  ) {
-    throw malformed('expected target("key") operator "value"');
-  }
+  const [whole, target, quotedKey = '', operator = '', quotedValue = ''] = SHAPE.exec(line) ?? [];
+  if (whole === undefined) throw malformed('expected target("key") operator "value"');
   const key = goUnquote(quotedKey);
   const value = goUnquote(quotedValue);
   if (key === undefined || value === undefined) throw malformed('invalid escape sequence in a quoted string');

@@ -20,10 +20,9 @@ export const downgradeCancel = command({
 });
 
 async function downgrade(invocation: Invocation, action: Action, version: string): Promise<void> {
-  const client = await invocation.client();
   const request = { action, version };
   const method = MaintenanceService.downgrade;
-  const response = await client.call(method, request, action === Action.Validate ? 'read' : 'write');
+  const response = await invocation.call(method, request, action === Action.Validate ? 'read' : 'write');
   await show(invocation, method, response, {
     text: `Downgrade ${Action[action].toLowerCase()} success, cluster version ${response.version}\n`,
     json: { version: response.version },

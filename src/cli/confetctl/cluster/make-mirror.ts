@@ -42,16 +42,8 @@ export const makeMirror = command({
     }
     const interrupted = ports.interruption();
     const source = await invocation.client();
-    const tls = await tlsOf(
-      {
-        cacert: flags['dest-cacert'],
-        cert: flags['dest-cert'],
-        key: flags['dest-key'],
-        'insecure-skip-tls-verify': false,
-      },
-      ports,
-      { cacert: 'dest-cacert', cert: 'dest-cert', key: 'dest-key' },
-    );
+    const files = { cacert: flags['dest-cacert'], cert: flags['dest-cert'], key: flags['dest-key'] };
+    const tls = await tlsOf(files, ports, { cacert: 'dest-cacert', cert: 'dest-cert', key: 'dest-key' });
     const login = await loginOf(
       { user: flags['dest-user'], password: flags['dest-password'] },
       invocation,

@@ -2,9 +2,8 @@ import type { Method } from '../../../client/connection.js';
 import { ClusterService, type MemberListResponse } from '../../../proto/generated/etcd_rpc.js';
 import { flag } from '../../flag.js';
 import { peerUrlsOf } from '../../peer-urls.js';
-import { CONSISTENCY, isLinearizable } from '../arguments.js';
+import { CONSISTENCY, isLinearizable, memberIdOf } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { memberIdOf } from './member-id.js';
 
 const PEER_URLS = {
   'peer-urls': flag.string('peer URLs that the member advertises, comma-separated'),
@@ -34,9 +33,8 @@ export const memberAdd = command({
     if (name === undefined) throw badArguments('member name not provided');
     if (more.length > 0) throw badArguments('too many arguments');
     const peerURLs = givenPeerUrls(flags['peer-urls']);
-    const client = await invocation.client();
     const request = { peerURLs, isLearner: flags.learner };
-    const response = await client.call(ClusterService.memberAdd, request, 'write');
+    const response = await invocation.call(ClusterService.memberAdd, request, 'write');
     await invocation.print((await invocation.printer()).memberAdd(response, name));
   },
 });
@@ -70,8 +68,7 @@ async function change<Request extends { readonly ID: bigint }>(
   request: Request,
   what: string,
 ): Promise<void> {
-  const client = await invocation.client();
-  const response = await client.call(method, request, 'write');
+  const response = await invocation.call(method, request, 'write');
   await invocation.print((await invocation.printer()).memberChange(response, request.ID, what));
 }
 

@@ -1,10 +1,9 @@
 import type { Client } from '../../../client/client.js';
 import { MaintenanceService, type Member, type StatusResponse } from '../../../proto/generated/etcd_rpc.js';
 import { hexId } from '../../output/cells.js';
-import { onlyArgument } from '../arguments.js';
+import { memberIdOf, onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { show } from '../request.js';
-import { memberIdOf } from './member-id.js';
 
 /** An endpoint of the leader, and its member ID. */
 interface Leader {

@@ -7,8 +7,8 @@ import { sleep } from '../../../io/clock.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { few, waited } from '../../progress.js';
-import { wholeNumber } from '../arguments.js';
-import { badArguments, command, type Invocation } from '../command.js';
+import { revisionOf } from '../arguments.js';
+import { command, type Invocation } from '../command.js';
 import { withText } from '../render/status-text.js';
 import { explainDenial, NO_HOSTS, readHosts } from './hosts.js';
 
@@ -23,13 +23,7 @@ export const fleetWait = command({
     timeout: flag.seconds('maximum time to wait', 60),
   },
   async run(invocation, { timeout }) {
-    const [given, ...more] = invocation.args;
-    if (more.length > 0) throw badArguments('fleet wait takes one revision');
-    const asked = given === undefined ? undefined : wholeNumber(given);
-    if (given !== undefined && (asked === undefined || asked < 1))
-      throw badArguments(
-        `fleet wait: ${JSON.stringify(given)} is not a revision: expected a number from 1 on`,
-      );
+    const asked = revisionOf(invocation, 'fleet wait');
     const client = await invocation.client();
     const revision =
       asked ?? (await client.range({ key: Buffer.of(0), keysOnly: true })).header?.revision ?? 0;

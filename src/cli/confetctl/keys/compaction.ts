@@ -23,15 +23,14 @@ export const compaction = command({
     }
     const client = await invocation.client();
     // The header of any linearizable read holds the newest revision.
-    const { header } =
-      given === undefined ? await client.range({ key: Buffer.of(0) }) : { header: undefined };
-    const revision = given ?? header?.revision ?? 0;
-    const response = await client.compact({ revision, physical: flags.physical }).catch((error: unknown) => {
+    const revision = given ?? (await client.range({ key: Buffer.of(0) })).header?.revision ?? 0;
+    await client.compact({ revision, physical: flags.physical }).catch((error: unknown) => {
       // Nothing has changed since the last compaction, so there is nothing left to compact.
-      if (flags.latest && messageOf(error) === etcdError('compacted').message) return { header };
+      if (flags.latest && messageOf(error) === etcdError('compacted').message) return;
       throw error;
     });
-    const printer = await invocation.printer();
-    await invocation.print(printer.compaction(response, revision));
+    // All formats print the same text, but an unknown one is an error.
+    await invocation.printer();
+    await invocation.print(`compacted revision ${revision}\n`);
   },
 });

@@ -2,7 +2,7 @@ import { authorText, type NamedAuthor } from '../../../base/text/author-text.js'
 import { type ChangeOrigin, type KeyChange, KeyChange_Kind } from '../../../proto/generated/history.js';
 import { hexId } from '../../output/cells.js';
 import { jsonLine } from '../../output/go-json.js';
-import { goQuote, hexBytes } from '../../output/go-text.js';
+import { asLines, goQuote, hexBytes } from '../../output/go-text.js';
 import { table } from '../../output/table.js';
 
 export interface ChangeOptions {
@@ -30,15 +30,8 @@ const KEY_COLUMN = HEAD.indexOf('key');
 export function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
   const rows = changes.map((change) => cellsOf(change, options));
   const widths = HEAD.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  return rows
-    .map(
-      (row) =>
-        `${row
-          .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-          .join('  ')
-          .trimEnd()}\n`,
-    )
-    .join('');
+  const padded = (cell: string, column: number) => cell.padEnd(widths[column] ?? 0);
+  return asLines(rows.map((row) => row.map(padded).join('  ').trimEnd()));
 }
 
 export function changesTable(changes: readonly KeyChange[], options: ChangeOptions): string {

@@ -14,14 +14,12 @@ export const PUT_FLAGS = {
   'ignore-lease': flag.boolean("keep the key's lease"),
 };
 
-type PutFields = Pick<PutRequest, 'key' | 'value' | 'lease' | 'prevKv' | 'ignoreValue' | 'ignoreLease'>;
-
 /** Builds the request for `put <key> [value]`; calls `readValue` if the value isn't an argument. */
 export async function putRequest(
   args: readonly (string | Buffer)[],
   flags: FlagValues<typeof PUT_FLAGS>,
   readValue: () => Promise<Buffer>,
-): Promise<PutFields> {
+): Promise<PutRequest> {
   const [key, value] = args.map((arg) => (typeof arg === 'string' ? utf8(arg) : arg));
   const ignoreValue = flags['ignore-value'];
   if (key === undefined) throw badArguments(NEEDS_VALUE);

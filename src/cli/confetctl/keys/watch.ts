@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.js';
-import type { WatchEnd, Watching } from '../../../client/watch.js';
+import type { WatchEnd, Watching, WatchOptions } from '../../../client/watch.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
@@ -8,7 +8,7 @@ import { type FlagValues, parseFlags } from '../../flags.js';
 import type { Printer } from '../../output/format.js';
 import { goQuote } from '../../output/go-text.js';
 import { settle } from '../../settings.js';
-import { type Selection, selection, utf8 } from '../arguments.js';
+import { selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { linesOf } from '../lines.js';
 import type { ChildEnd, Ports } from '../ports.js';
@@ -21,10 +21,7 @@ const WATCH_FLAGS = {
   'progress-notify': flag.boolean('print the revision from time to time while nothing changes'),
 };
 
-interface Wanted extends Selection {
-  readonly revision: number;
-  readonly prevKv: boolean;
-  readonly progressNotify: boolean;
+interface Wanted extends WatchOptions {
   /** Command to run for each event; empty if there is none. */
   readonly exec: readonly string[];
 }
@@ -73,45 +70,40 @@ function wantedOf(
     throw badArguments('`range_end` and `--prefix` are mutually exclusive');
   return {
     ...selection(key, end, flags.prefix, false),
-    revision: flags.rev,
+    startRevision: flags.rev,
     prevKv: flags['prev-kv'],
     progressNotify: flags['progress-notify'],
     exec,
   };
 }
 
-interface Followed extends Watching {
+interface Followed {
+  readonly watching: Watching;
   readonly ended: Promise<WatchEnd>;
 }
 
 /** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
 function follow(client: Client, wanted: Wanted, printer: Printer, ports: Ports): Followed {
   let queue: Promise<void> = Promise.resolve();
-  let close = (): void => {};
-  let requestProgress = (): void => {};
+  let watching!: Watching;
   const ended = new Promise<WatchEnd>((resolve, reject) => {
     const next = (task: () => Promise<void>): Promise<void> => {
       queue = queue.then(task);
       queue.catch(reject);
       return queue;
     };
-    const watching = client.watch(
-      { ...wanted, startRevision: wanted.revision },
-      {
-        events: (response) => next(() => show(response, wanted.exec, printer, ports)),
-        progress: (response) =>
-          void next(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
-        lost: (reason) => void next(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
-        ended: (end) => void next(async () => resolve(end)),
-      },
-    );
-    close = () => watching.close();
-    requestProgress = () => watching.requestProgress();
+    watching = client.watch(wanted, {
+      events: (response) => next(() => show(response, wanted.exec, printer, ports)),
+      progress: (response) =>
+        void next(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
+      lost: (reason) => void next(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+      ended: (end) => void next(async () => resolve(end)),
+    });
   });
   // The caller that awaits the promise handles the failure; this prevents an unhandled rejection while an interactive
   // watch reads the next line.
   ended.catch(() => {});
-  return { ended, close: () => close(), requestProgress: () => requestProgress() };
+  return { ended, watching };
 }
 
 async function show(
@@ -162,7 +154,7 @@ async function interactive(invocation: Invocation, printer: Printer): Promise<vo
     if (failed.signal.aborted) break;
     const [verb, ...words] = wordsOf(line).map((word) => word.toString('latin1'));
     if (verb === 'progress' && words.length === 0) {
-      for (const each of followed) each.requestProgress();
+      for (const each of followed) each.watching.requestProgress();
     } else if (verb === undefined) {
       await ports.stderr(`Invalid command: ${line} (watch and progress supported)\n`);
     } else if (verb !== 'watch') {
@@ -182,6 +174,6 @@ async function interactive(invocation: Invocation, printer: Printer): Promise<vo
       );
     }
   }
-  for (const each of followed) each.close();
+  for (const each of followed) each.watching.close();
   throw new ExitError(EXIT.invalidInput, 'Error reading watch request line: EOF');
 }

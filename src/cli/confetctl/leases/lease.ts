@@ -46,16 +46,18 @@ export const leaseTimeToLive = command({
   async run(invocation, flags) {
     const text = onlyArgument(invocation, 'lease timetolive command needs lease ID as argument');
     const id = leaseId(text);
-    const client = await invocation.client();
-    const response = await client.leaseTimeToLive(id, flags.keys);
+    const response = await invocation.call(
+      LeaseService.leaseTimeToLive,
+      { ID: id, keys: flags.keys },
+      'read',
+    );
     await invocation.print((await invocation.printer()).leaseTimeToLive(response, flags.keys));
   },
 });
 
 export const leaseList = command({
   async run(invocation) {
-    const client = await invocation.client();
-    const response = await client.leases();
+    const response = await invocation.call(LeaseService.leaseLeases, {}, 'read');
     await invocation.print((await invocation.printer()).leases(response));
   },
 });

@@ -120,11 +120,8 @@ async function waitForOlder(
 ): Promise<number | undefined> {
   while (!interrupted.aborted) {
     const { kvs, header } = await client.range({
-      key: prefix,
-      rangeEnd: endOf(prefix),
+      ...oldestOf(prefix),
       maxCreateRevision,
-      limit: 1,
-      sortTarget: RangeRequest_SortTarget.Create,
       sortOrder: RangeRequest_SortOrder.Descend,
     });
     const revision = header?.revision ?? 0;

@@ -14,9 +14,8 @@ export const renderAccept = command({
   async run(invocation, { all, host }) {
     const dest = destOf(invocation, 'render accept');
     if (all === (dest !== undefined)) throw badArguments('render accept needs the path of a file, or --all');
-    const client = await invocation.client();
     const { dests } = await askRenderer(
-      client.call(RenderService.accept, { dest: dest ?? '', host }, 'write'),
+      invocation.call(RenderService.accept, { dest: dest ?? '', host }, 'write'),
     );
     const accepted = dest === undefined ? dests : [dest];
     await invocation.print(
@@ -34,8 +33,7 @@ export const renderRetry = command({
   flags: HOST,
   async run(invocation, { host }) {
     const dest = destOf(invocation, 'render retry') ?? '';
-    const client = await invocation.client();
-    const { dests } = await askRenderer(client.call(RenderService.retry, { dest, host }, 'write'));
+    const { dests } = await askRenderer(invocation.call(RenderService.retry, { dest, host }, 'write'));
     const status = `confetctl ${host === '' ? 'render' : 'fleet'} status`;
     await invocation.print(
       dests.length === 0
@@ -56,9 +54,8 @@ export const renderPause = command({
   async run(invocation, flags) {
     const dest = destOf(invocation, 'render pause');
     if (flags.for < 0) throw badArguments('--for must not be negative');
-    const client = await invocation.client();
     const request = { dest: dest ?? '', forMs: Math.ceil(flags.for), host: flags.host };
-    await askRenderer(client.call(RenderService.pause, request, 'write'));
+    await askRenderer(invocation.call(RenderService.pause, request, 'write'));
     const until = flags.for === 0 ? 'until it is resumed' : `for ${formatDuration(flags.for)}`;
     await invocation.print(`${dest ?? 'every file'} is paused ${until}\n`);
   },
@@ -70,8 +67,7 @@ export const renderResume = command({
   flags: HOST,
   async run(invocation, { host }) {
     const dest = destOf(invocation, 'render resume');
-    const client = await invocation.client();
-    await askRenderer(client.call(RenderService.resume, { dest: dest ?? '', host }, 'write'));
+    await askRenderer(invocation.call(RenderService.resume, { dest: dest ?? '', host }, 'write'));
     await invocation.print(`${dest ?? 'every file'} is rendered again\n`);
   },
 });

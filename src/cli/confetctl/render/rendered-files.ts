@@ -1,10 +1,11 @@
 import { relative } from 'node:path';
 import { ConfetdError } from '../../../base/errors.js';
+import type { Client } from '../../../client/client.js';
+import type { Clock, Timer } from '../../../io/clock.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import type { Json } from '../../output/go-json.js';
 import { few, waited } from '../../progress.js';
 import type { Invocation } from '../command.js';
-import { AwaitedFiles } from './awaited-files.js';
 
 /** Longest wait that a single call may request from the daemon, in milliseconds. */
 const MAX_CALL_MS = 600_000;
@@ -91,4 +92,43 @@ export function shownError(error: string): string {
 
 export function milliseconds(ms: number): string {
   return `${ms.toFixed(1)} ms`;
+}
+
+/** Interval between two status requests, in milliseconds. */
+const POLL_MS = 1_000;
+
+/** Polls the daemon for the files that are still pending, to show them while a command waits. */
+class AwaitedFiles {
+  readonly #client: Pick<Client, 'renderStatus'>;
+  readonly #clock: Clock;
+  #timer: Timer | undefined;
+  #closed = false;
+  /** Pending files according to the last request; empty before the first one. */
+  dests: readonly string[] = [];
+
+  constructor(client: Pick<Client, 'renderStatus'>, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#askIn(POLL_MS / 2);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#timer?.cancel();
+  }
+
+  #askIn(delayMs: number): void {
+    this.#timer = this.#clock.schedule(delayMs, () => void this.#ask());
+  }
+
+  async #ask(): Promise<void> {
+    try {
+      const { resources } = await this.#client.renderStatus();
+      this.dests = resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest);
+    } catch {
+      // The list is only displayed; errors are reported by the wait itself.
+      this.dests = [];
+    }
+    if (!this.#closed) this.#askIn(POLL_MS);
+  }
 }

@@ -1,5 +1,4 @@
 import { formatDuration } from '../../../base/duration.js';
-import { ConfetdError } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
 import type {
   RenderStatusResponse,
@@ -10,7 +9,7 @@ import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { jsonLine } from '../../output/go-json.js';
 import { few } from '../../progress.js';
-import { wholeNumber } from '../arguments.js';
+import { revisionOf } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { askRenderer } from './dest.js';
 import {
@@ -18,6 +17,7 @@ import {
   type ChangedFile,
   fileLines,
   filesJson,
+  isWithoutRenderer,
   shownError,
   shownPath,
 } from './rendered-files.js';
@@ -33,10 +33,8 @@ export const renderWait = command({
     timeout: flag.seconds('maximum time to wait', 30),
   },
   async run(invocation, { timeout }) {
-    const [given, ...more] = invocation.args;
-    if (more.length > 0) throw badArguments('render wait takes one revision');
+    const asked = revisionOf(invocation, 'render wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
-    const asked = given === undefined ? undefined : revisionOf(given);
     const format = textOrJson(invocation.globals['write-out'], text, json);
     const client = await invocation.client();
     const before = await askRenderer(client.renderStatus());
@@ -112,13 +110,6 @@ function outcomeOf(
   }
 }
 
-function revisionOf(word: string): number {
-  const revision = wholeNumber(word);
-  if (revision === undefined || revision < 1)
-    throw badArguments(`render wait: ${JSON.stringify(word)} is not a revision: expected a number from 1 on`);
-  return revision;
-}
-
 /**
  * Reads the store's newest revision with a linearizable read, so that it includes every write that was acknowledged
  * before.
@@ -128,7 +119,7 @@ async function newestRevision(client: Pick<Client, 'range'>): Promise<number> {
     const { header } = await client.range({ key: Buffer.of(0), keysOnly: true });
     return header?.revision ?? 0;
   } catch (error) {
-    if (error instanceof ConfetdError && error.code === 'unimplemented')
+    if (isWithoutRenderer(error))
       throw failure(
         'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION',
       );

@@ -20,9 +20,8 @@ export const renderWhy = command({
     if (name === undefined || name === '') throw badArguments('render why needs the path of a file');
     if (more.length > 0) throw badArguments('render why takes one file');
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
-    const client = await invocation.client();
     const request = { dest: resolve(name), resource: name, limit, host };
-    const response = await askRenderer(client.call(RenderService.why, request, 'read'));
+    const response = await askRenderer(invocation.call(RenderService.why, request, 'read'));
     await invocation.print(format(response, invocation.ports.clock.wallMs()));
   },
 });

@@ -1,5 +1,6 @@
 import { exitCodeOf } from '../../../exec/child.js';
 import type { ExecEnd } from '../../../exec/types.js';
+import { sleep } from '../../../io/clock.js';
 import { ProcessLeases } from '../../../register/process-leases.js';
 import { Registration } from '../../../register/registration.js';
 import { remainsText, stateText } from '../../../register/state-text.js';
@@ -9,8 +10,7 @@ import type { Probe } from '../../../service/types.js';
 import { ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import type { FlagValues } from '../../flags.js';
-import { badArguments, command } from '../command.js';
-import { drained } from './drain.js';
+import { badArguments, command, type Invocation } from '../command.js';
 import { StopRequests } from './stop-requests.js';
 
 const FLAGS = {
@@ -108,4 +108,41 @@ function settingsOf(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Prob
 
 function endText(end: ExecEnd): string {
   return end.failure ?? (end.signal === undefined ? `exit ${end.exitCode}` : `killed by ${end.signal}`);
+}
+
+/** Time limit for renderers that take longer than asked, for example because they wait for their next reload. */
+const RENDERING_MS = 15_000;
+
+/** A key was removed; `revision` is undefined if the store didn't answer. */
+interface Removal {
+  readonly key: string;
+  readonly revision: number | undefined;
+  readonly leastMs: number;
+}
+
+/**
+ * Waits for `leastMs`, and until the renderers at all endpoints have applied a removed key, so that no load balancer
+ * uses the server any more.
+ */
+async function drained(
+  invocation: Invocation,
+  { key, revision, leastMs }: Removal,
+  requestMs: number,
+): Promise<void> {
+  const { endpoints } = invocation.globals;
+  await Promise.all([
+    sleep(invocation.ports.clock, leastMs),
+    ...(revision === undefined ? [] : endpoints.map((endpoint) => rendered(endpoint, revision))),
+  ]);
+
+  async function rendered(endpoint: string, revision: number): Promise<void> {
+    const client = await invocation.clientOf([endpoint], requestMs);
+    try {
+      await client.renderWait(revision, RENDERING_MS, Buffer.from(key, 'utf8'));
+    } catch {
+      // An etcd has no renderer, and a host that is down needs none.
+    } finally {
+      client.close();
+    }
+  }
 }

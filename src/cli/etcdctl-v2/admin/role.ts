@@ -1,5 +1,6 @@
 import { fieldsOf } from '../../../base/text/json.js';
 import { flag } from '../../flag.js';
+import { asLines } from '../../output/go-text.js';
 import { command, type Invocation } from '../command.js';
 import { plainError, RequestError } from '../exit.js';
 import { authRequest, namesOf, noArguments, onlyName } from './auth.js';
@@ -60,11 +61,7 @@ export const roleList = command({
   async run(invocation) {
     noArguments(invocation);
     const { roles } = await authRequest(invocation, 'GET', 'roles');
-    await invocation.ports.stdout(
-      namesOf(roles, 'role')
-        .map((role) => `${role}\n`)
-        .join(''),
-    );
+    await invocation.ports.stdout(asLines(namesOf(roles, 'role')));
   },
 });
 

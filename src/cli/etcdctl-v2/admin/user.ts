@@ -1,5 +1,6 @@
 import { ask, splitUser } from '../../confetctl/access/password.js';
 import { flag } from '../../flag.js';
+import { asLines } from '../../output/go-text.js';
 import { command, type Invocation } from '../command.js';
 import { plainError } from '../exit.js';
 import { authRequest, namesOf, noArguments, onlyName } from './auth.js';
@@ -50,11 +51,7 @@ export const userList = command({
   async run(invocation) {
     noArguments(invocation);
     const { users } = await authRequest(invocation, 'GET', 'users');
-    await invocation.ports.stdout(
-      namesOf(users, 'user')
-        .map((user) => `${user}\n`)
-        .join(''),
-    );
+    await invocation.ports.stdout(asLines(namesOf(users, 'user')));
   },
 });
 

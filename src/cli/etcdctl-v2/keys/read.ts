@@ -1,6 +1,5 @@
 import { flag } from '../../flag.js';
-import { keyOf } from '../arguments.js';
-import { command, type Invocation } from '../command.js';
+import { command, type Invocation, keyOf } from '../command.js';
 import { plainError } from '../exit.js';
 import { type KeyNode, type KeysResponse, keysRequest } from './keys.js';
 
