@@ -4,7 +4,6 @@ import { flagLines } from '../cli/usage.js';
 import { packageVersion } from '../cli/version.js';
 import { type Config, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
-import { exitCodeOf } from './wiring/exit-code.js';
 
 export const USAGE = `confetd is a replicated key-value store like etcd that renders configuration files from its keys like confd.
 
@@ -92,4 +91,15 @@ async function run(): Promise<number> {
     process.stderr.write(`confetd: ${messageOf(error)}\n`);
     return exitCodeOf(error);
   }
+}
+
+/**
+ * The exit code after a failed start or a member that halted. 2: usage error. 78 (EX_CONFIG): the data directory needs
+ * an operator, and a restart would only repeat the error, so packaging/confetd.service doesn't restart. 1: any other
+ * error, which may be temporary.
+ */
+function exitCodeOf(error: unknown): number {
+  const code = error instanceof ConfetdError ? error.code : undefined;
+  if (code === 'usage') return 2;
+  return code === 'data_folder' || code === 'wal_corrupt' ? 78 : 1;
 }

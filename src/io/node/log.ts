@@ -1,8 +1,7 @@
 import { inspect } from 'node:util';
 import { pino, stdTimeFunctions } from 'pino';
-import type { Log } from '../log.js';
+import type { Log, LogLevel } from '../log.js';
 import { logDestination } from './log-destination.js';
-import type { LogLevel } from './log-level.js';
 
 /** Logs JSON lines to `outputs` (see {@link logDestination}), or readable lines to a terminal. */
 export async function createLog(level: LogLevel, outputs: readonly string[] | 'terminal'): Promise<Log> {

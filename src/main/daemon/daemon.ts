@@ -5,13 +5,12 @@ import type { ListenerTls } from '../../api/port/tls.js';
 import { RenderApi, type RenderApiOptions } from '../../api/render-api.js';
 import { type ConfetdError, messageOf } from '../../base/errors.js';
 import { formatId } from '../../cluster/identity.js';
-import type { Log } from '../../io/log.js';
+import type { Log, LogLevel } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { nodeDns } from '../../io/node/dns.js';
 import { httpClient } from '../../io/node/http.js';
 import { createLog, logConsoleErrors } from '../../io/node/log.js';
-import type { LogLevel } from '../../io/node/log-level.js';
 import { terminal } from '../../render/report/terminal.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -20,11 +19,9 @@ import { FleetTurns, nameOfHost } from '../registering/fleet-turns.js';
 import { OwnStore } from '../registering/own-store.js';
 import { Registrations } from '../registering/registrations.js';
 import { Rendering } from '../rendering/rendering.js';
-import { announceSource } from '../wiring/announce-source.js';
-import { sourceSpec } from '../wiring/source-spec.js';
+import { announceSource, sourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { daemonTextLog } from '../wiring/text-log.js';
-import { demoHint } from './demo.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { Exposure } from './exposure.js';
@@ -33,12 +30,10 @@ import { memberFeed } from './member-feed.js';
 import { type MemberHost, startMemberHost } from './member-host.js';
 import type { MetricsListener, MetricsSubjects } from './metrics-listener.js';
 import { commandWithOtherPorts } from './other-ports.js';
-import { DaemonProgress } from './progress.js';
-import { findPeerUrls, proxyConfig } from './proxy-config.js';
-import { type ProxyHost, startProxyHost, throughProxy } from './proxy-host.js';
-import { isWell, readyStatus, takeNotify } from './service-notify.js';
-import { withStateDirectory } from './state-directory.js';
+import { DaemonProgress, demoHint } from './progress.js';
+import { findPeerUrls, type ProxyHost, proxyConfig, startProxyHost, throughProxy } from './proxy-host.js';
 import { Supervision } from './supervision.js';
+import { isWell, readyStatus, takeNotify, withStateDirectory } from './systemd.js';
 import { clientTls, localUrl } from './tls/client-tls.js';
 
 /**
@@ -189,7 +184,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
     if (trouble !== undefined) void notify.ready(`serving clients; the renderer can't start: ${trouble}`);
     return await ending.reached;
   } finally {
-    progress.end();
+    progress.done();
     const told = notify.stopping();
     await end(
       [...metrics, rendering, reports, turns, registrations, ownStore, supervision, renderApi, proxy, host],

@@ -28,13 +28,15 @@ const SAME_REQUEST_MS = 500;
 export class Ending {
   /** The exit code. Rejects if an error ends the daemon. */
   readonly reached: Promise<number>;
-  #reach: (code: number) => void = () => undefined;
-  #fail: (reason: Error) => void = () => undefined;
+  /** Ends the daemon with this exit code. Only the first call counts. */
+  reach: (code: number) => void = () => undefined;
+  /** Ends the daemon because of this error, which is then the last thing that it prints. */
+  fail: (reason: Error) => void = () => undefined;
 
   constructor(process: SignalledProcess, clock: Clock, { onTerminal, reload, log }: EndingOptions) {
     this.reached = new Promise((resolve, reject) => {
-      this.#reach = resolve;
-      this.#fail = reject;
+      this.reach = resolve;
+      this.fail = reject;
     });
     // The error may come while the daemon is still starting, when nothing waits for the end yet.
     this.reached.catch(() => {});
@@ -45,7 +47,7 @@ export class Ending {
       if (last !== undefined) process.exit(1);
       last = { signal, atMs };
       log.info({}, `${signal}: stopping`);
-      this.#reach(0);
+      this.reach(0);
     };
     process.on('SIGTERM', end('SIGTERM'));
     process.on('SIGINT', end('SIGINT'));
@@ -58,15 +60,5 @@ export class Ending {
             reload();
           },
     );
-  }
-
-  /** Ends the daemon with this exit code. Only the first call counts. */
-  reach(exitCode: number): void {
-    this.#reach(exitCode);
-  }
-
-  /** Ends the daemon because of this error, which is then the last thing that it prints. */
-  fail(reason: Error): void {
-    this.#fail(reason);
   }
 }

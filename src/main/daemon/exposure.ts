@@ -2,11 +2,6 @@ import { hostPort, isLoopback } from '../../api/port/listen-url.js';
 import { requiresPeerCertificate } from '../flags/client-tls-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
-export interface BoundAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
 /** What anyone who can connect to a port without authentication is able to do. */
 const RISKS = {
   clients: 'read and change all keys, and so the files made from them',
@@ -39,7 +34,7 @@ export class Exposure {
   }
 
   /** `url` is the one that was asked for. */
-  add(service: Service, url: string, bound: BoundAddress): void {
+  add(service: Service, url: string, bound: { host: string; port: number }): void {
     if (isLoopback(bound.host)) return;
     this.#ports.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
   }

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { parseDuration } from '../../base/duration.js';
 import { ConfetdError } from '../../base/errors.js';
 import { type InitialCluster, parseInitialCluster } from '../../cluster/bootstrap.js';
 import type { CompactionPolicy } from '../../member/options.js';
 import type { Config } from '../flags/config.js';
-import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
-import { compactionPolicy } from './auto-compaction.js';
+import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 
 /** The member's configuration. */
 export interface MemberConfig {
@@ -60,4 +60,35 @@ export function memberConfig(
     quotaBytes,
     autoCompaction: compactionPolicy(flags, quotaBytes),
   };
+}
+
+const HOUR_MS = 3_600_000;
+const DEFAULT_RETENTION_MS = 7 * 24 * HOUR_MS;
+/** Share of the quota that history may use by default. */
+const DEFAULT_SHARE = 0.25;
+
+/** The compaction policy set by --auto-compaction-mode and --auto-compaction-retention, in etcd's formats. */
+function compactionPolicy(flags: DaemonFlags, quotaBytes: number): CompactionPolicy {
+  const { 'auto-compaction-mode': mode, 'auto-compaction-retention': retention } = flags;
+  if (retention === '') {
+    return { mode: 'periodic', retentionMs: DEFAULT_RETENTION_MS, maxBytes: quotaBytes * DEFAULT_SHARE };
+  }
+  const bare = /^\+?\d+$/.test(retention) ? Number(retention) : undefined;
+  const kept = bare === undefined ? parseDuration(retention) : mode === 'revision' ? bare : bare * HOUR_MS;
+  if (kept === 0) return { mode: 'off' };
+  if (mode === 'revision') {
+    if (bare === undefined || !Number.isSafeInteger(bare))
+      throw invalid(retention, 'a number of revisions, because --auto-compaction-mode is revision');
+    return { mode, revisions: bare };
+  }
+  if (kept === undefined || kept < 0 || !Number.isSafeInteger(Math.ceil(kept)))
+    throw invalid(retention, 'hours, or a duration such as 30m or 72h; 0: no automatic compaction');
+  return { mode: 'periodic', retentionMs: kept };
+}
+
+function invalid(retention: string, expected: string): ConfetdError {
+  return new ConfetdError(
+    'usage',
+    `invalid value ${JSON.stringify(retention)} for --auto-compaction-retention: expected ${expected}`,
+  );
 }

@@ -1,8 +1,8 @@
+import { basename, dirname, join, relative } from 'node:path';
 import { few, Progress, type StatusStream, waited } from '../../cli/progress.js';
 import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
 import type { SourceSpec } from '../../source/spec.js';
-import { placesOf } from '../wiring/announce-source.js';
+import { placesOf } from '../wiring/source-spec.js';
 
 /** The part of a member that tells whether a start is waiting for a leader. */
 export interface Led {
@@ -11,34 +11,24 @@ export interface Led {
 }
 
 /** The status line on a terminal during a slow start. Afterwards the log reports what happens. */
-export class DaemonProgress {
-  readonly #progress: Progress;
+export class DaemonProgress extends Progress {
   #member: Led | undefined;
   #isRendered = false;
   #source: string | undefined;
 
   /** `person`: standard output and standard error are a terminal. */
   constructor(clock: Clock, person: boolean, stream: StatusStream = process.stderr, env = process.env) {
-    this.#progress = new Progress({ stream, clock, env, wanted: person });
+    super({ stream, clock, env, wanted: person });
   }
-
-  log(log: Log): Log {
-    return this.#progress.log(log);
-  }
-
-  /** Writes to standard output, clearing the status line first. */
-  readonly write = (text: string): void => {
-    this.#progress.around(() => process.stdout.write(text));
-  };
 
   /** The data directory is being opened; other members may have to be queried. */
   starting(): void {
-    this.#progress.show((elapsedMs) => `starting the member for ${waited(elapsedMs)}`);
+    this.show((elapsedMs) => `starting the member for ${waited(elapsedMs)}`);
   }
 
   /** The member has registered with a discovery service and waits for others. */
   readonly discovering = (registered: number, size: number): void => {
-    this.#progress.show(
+    this.show(
       (elapsedMs) =>
         `${registered} of ${size} members have registered; waiting for the others for ${waited(elapsedMs)}`,
     );
@@ -49,17 +39,13 @@ export class DaemonProgress {
     this.#member = member;
     this.#isRendered = source === undefined;
     if (source !== undefined && source.type !== 'embedded') this.#source = few(placesOf(source));
-    this.#progress.show((elapsedMs) => this.#describe(elapsedMs));
+    this.show((elapsedMs) => this.#describe(elapsedMs));
   }
 
   /** Every file has been rendered or has failed once. */
   rendered(): void {
     this.#isRendered = true;
     this.#endIfDone();
-  }
-
-  end(): void {
-    this.#progress.done();
   }
 
   #describe(elapsedMs: number): string | undefined {
@@ -71,7 +57,31 @@ export class DaemonProgress {
 
   #endIfDone(): boolean {
     if (!this.#isRendered || this.#member?.leader === 0n) return false;
-    this.#progress.done();
+    this.done();
     return true;
   }
+}
+
+/** The port that confetctl connects to by default. */
+const DEFAULT_PORT = '2379';
+
+/** Printed by --demo once the samples are rendered: a command that works as it is when pasted. */
+export function demoHint(
+  clientUrl: string,
+  { argv, cwd, env }: Pick<NodeJS.Process, 'argv' | 'env'> & { readonly cwd: string },
+): string {
+  const { hostname, port, protocol, origin } = new URL(clientUrl);
+  const plain = port === DEFAULT_PORT ? '' : ` --endpoints ${hostname}:${port || '80'}`;
+  const endpoint = protocol === 'https:' ? ` --endpoints ${origin} --insecure-skip-tls-verify` : plain;
+  return (
+    '\nNow type in another terminal, in this directory:\n' +
+    `  ${confetctl(argv[1] ?? '', cwd, env)}${endpoint} put --wait /services/web/a 127.0.0.1:8001\n`
+  );
+}
+
+/** The confetctl that belongs to the running confetd: started from a checkout or as an installed command. */
+function confetctl(program: string, cwd: string, env: NodeJS.ProcessEnv): string {
+  if (env.npm_command !== undefined) return 'npx confetctl';
+  if (basename(program) !== 'confetd.cjs') return 'confetctl';
+  return `node ${relative(cwd, join(dirname(program), 'confetctl.cjs'))}`;
 }

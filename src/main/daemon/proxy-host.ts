@@ -1,7 +1,9 @@
-import type { Registry } from 'prom-client';
-import type { RenderControl } from '../../api/methods/render/render-control.js';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { registerCertificateMetrics } from '../../api/metrics/certificates.js';
-import type { ListenerTls } from '../../api/port/tls.js';
+import { parseMembers } from '../../cluster/bootstrap.js';
+import { findRegistered } from '../../discovery/discover.js';
+import { findSrvUrls } from '../../discovery/srv.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { acquire } from '../../io/node/directory-lock.js';
@@ -11,23 +13,79 @@ import { NodeRandom } from '../../io/node/random.js';
 import { prepareDirectory } from '../../member/directory/data-directory.js';
 import { ClusterProxy } from '../../proxy/proxy.js';
 import { SavedPeers } from '../../proxy/saved-peers.js';
+import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { type DiscoveryNetwork, discoveryProxy, refuseConflictingFlags } from './discovery.js';
 import type { Exposure } from './exposure.js';
+import type { MemberHost } from './member-host.js';
 import { commandWithOtherPorts } from './other-ports.js';
-import { configuredPeerUrls, otherClusterWarning } from './proxy-config.js';
 import { clientTls, localUrl, memberTls, ownCertificate } from './tls/client-tls.js';
 import { peerTls } from './tls/peer-tls.js';
 
-/** A proxy that has locked its data directory. */
-export interface ProxyHost {
-  /** The registry behind /metrics. */
-  readonly registry: Registry;
-  /** What {@link clientTls} has loaded. */
-  readonly tls: (() => Promise<ListenerTls>) | undefined;
-  /** Like {@link MemberHost.serve}. */
-  serve(render: RenderControl | undefined): Promise<void>;
-  close(): Promise<void>;
+interface ProxyConfig {
+  readonly directory: string;
+  /** Messages to log. */
+  readonly warnings: readonly string[];
 }
+
+/**
+ * The configuration of a proxy, or undefined if this daemon is a member. As in etcd, existing data decides: a daemon
+ * that has become a proxy stays one, and a member keeps its vote whatever --proxy says.
+ */
+export function proxyConfig(
+  { flags }: Pick<Config, 'flags'>,
+  exists: (path: string) => boolean = existsSync,
+): ProxyConfig | undefined {
+  if (flags.backend !== 'embedded') return undefined;
+  const directory = resolve(flags['data-dir'] || `${flags.name}.etcd`);
+  const [isMember, isProxy] = [exists(join(directory, 'member')), exists(join(directory, 'proxy'))];
+  if (isMember || (flags.proxy === 'off' && !isProxy)) return undefined;
+  if (flags.proxy !== 'off') return { directory, warnings: [] };
+  return {
+    directory,
+    warnings: [
+      `this daemon goes on as a proxy, because it was one before; to make it a member, stop it, remove ${join(directory, 'proxy')} and add it with \`confetctl member add\``,
+    ],
+  };
+}
+
+/** The peer URLs of the initial members, from the flags, the discovery service or DNS. */
+export async function findPeerUrls(
+  flags: DaemonFlags,
+  network: DiscoveryNetwork,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  refuseConflictingFlags(flags);
+  if (flags.discovery !== '') {
+    const send = network.http(discoveryProxy(flags['discovery-proxy']));
+    const members = await findRegistered(flags.discovery, { ...network, send }, signal);
+    return members.flatMap(({ peerUrls }) => peerUrls);
+  }
+  if (flags['discovery-srv'] !== '')
+    return await findSrvUrls(flags['discovery-srv'], flags['discovery-srv-name'], network.dns);
+  return configuredPeerUrls(flags);
+}
+
+/** The peer URLs in --initial-cluster. As in etcd, the default is a member on this host. */
+function configuredPeerUrls(flags: DaemonFlags): readonly string[] {
+  if (flags['initial-cluster'] === '') return flags['initial-advertise-peer-urls'];
+  return [...parseMembers(flags['initial-cluster']).values()].flat();
+}
+
+/** A warning if the saved members aren't those that the user has configured, as after a move to another cluster. */
+export function otherClusterWarning(
+  flags: DaemonFlags,
+  saved: readonly string[],
+  directory: string,
+): string | undefined {
+  if (flags['initial-cluster'] === '') return undefined;
+  const configured = configuredPeerUrls(flags);
+  if (configured.some((url) => saved.includes(url))) return undefined;
+  return `proxy: --initial-cluster has no effect, because this proxy already uses a cluster with other members (${saved.join(', ')}): to change the cluster, stop confetd and delete ${join(directory, 'proxy')}`;
+}
+
+/** A proxy that has locked its data directory. */
+export type ProxyHost = Omit<MemberHost, 'member'>;
 
 /** `findPeers` returns the peer URLs of the initial members; it isn't called if the members are known from before. */
 export async function startProxyHost(

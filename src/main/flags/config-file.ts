@@ -3,12 +3,18 @@ import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import { hintAt } from '../../base/text/nearest.js';
 import type { FlagSet } from '../../cli/flag.js';
 import { namesOf, visibleNames } from '../../cli/flags.js';
+import { Fields } from '../../confdir/toml/fields.js';
 import { Positions } from '../../confdir/toml/positions.js';
 import { parseToml, type TomlTable } from '../../confdir/toml/toml.js';
-import type { ConfigText } from './exec-settings.js';
+import type { Problem } from '../../confdir/types.js';
+import { readExec } from '../../exec/settings.js';
+import type { ExecSettings } from '../../exec/types.js';
 import { type FileEntry, yamlEntries } from './yaml-entries.js';
 
-export interface ConfigFile extends ConfigText {
+export interface ConfigFile {
+  readonly path: string;
+  readonly text: string;
+  readonly table: TomlTable;
   /** Entries by flag name. */
   readonly entries: Readonly<Record<string, unknown>>;
   /** Messages about keys that match no flag. */
@@ -90,4 +96,26 @@ function contents(path: string): string | undefined {
     if (systemCode(error) === 'ENOENT' || systemCode(error) === 'ENOTDIR') return undefined;
     throw new ConfetdError('config', `--config-file ${path} can't be read: ${messageOf(error)}`);
   }
+}
+
+/**
+ * The command to supervise: `[exec]` of the file, overridden by the arguments after `--`. Undefined if there is none.
+ * Fails with `config`, naming the file, the line and what was expected.
+ */
+export function execSettings(
+  file: ConfigFile | undefined,
+  command: readonly string[] | undefined,
+): ExecSettings | undefined {
+  const { path, text, table } = file ?? { path: '', text: '', table: {} };
+  const problems: Problem[] = [];
+  const root = new Fields(table, [], path, new Positions(text), problems);
+  const section = root.table('exec', '{ command = "…" }');
+  const fields = section ?? new Fields({}, ['exec'], path, new Positions(''), problems);
+  const settings = section === undefined && command === undefined ? undefined : readExec(fields, command);
+  const wrong = problems.filter(({ severity }) => severity === 'error');
+  if (wrong.length === 0) return settings;
+  throw new ConfetdError(
+    'config',
+    wrong.map(({ line, column, message }) => `${path}:${line}:${column}: ${message}`).join('\n'),
+  );
 }

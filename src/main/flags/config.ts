@@ -4,23 +4,20 @@ import { ConfetdError } from '../../base/errors.js';
 import { nearest } from '../../base/text/nearest.js';
 import { type GivenFlags, parseFlags } from '../../cli/flags.js';
 import type { Origin, Settings } from '../../cli/settings.js';
+import type { LoadOptions } from '../../confdir/load.js';
 import { defaultWait } from '../../confdir/reloading.js';
-import { PREFIX_MODES, type PrefixMode, type Selection } from '../../confdir/resource.js';
-import type { ResourceDefaults } from '../../confdir/types.js';
+import { PREFIX_MODES, type Selection } from '../../confdir/resource.js';
 import type { ExecSettings } from '../../exec/types.js';
-import { type LogLevel, parseLogLevel } from '../../io/node/log-level.js';
+import type { LogLevel } from '../../io/log.js';
 import { SAMPLES } from '../samples.js';
-import { withBackendAsFlag } from './backend.js';
 import { checkClientTls } from './client-tls-flags.js';
 import { BACKENDS } from './confd-flags.js';
 import { WITHOUT_EFFECT } from './confd-fork-flags.js';
-import { ETCD_WITHOUT_EFFECT } from './etcd-idle-flags.js';
+import { execSettings } from './config-file.js';
+import { ETCD_WITHOUT_EFFECT, FEATURE_GATES, featureGates } from './etcd-idle-flags.js';
 import { TLS_FILE_FLAGS } from './etcd-tls-flags.js';
-import { execSettings } from './exec-settings.js';
-import { FEATURE_GATES, featureGates } from './feature-gates.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { refuseUnsupported } from './refuse-unsupported.js';
-import { readSettings } from './settings.js';
+import { readSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
 
 /**
@@ -39,6 +36,17 @@ export interface Config {
   /** Messages to log once the log exists. */
   readonly warnings: readonly string[];
 }
+
+/** Flags with which the program does one thing and exits. */
+const RUN_ONCE = ['onetime', 'noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
+
+/** Each level, and the names of etcd and confd that are nearest to it. */
+const LOG_LEVELS: readonly (readonly [LogLevel, readonly string[]])[] = [
+  ['debug', ['debug', 'trace']],
+  ['info', ['info', 'notice']],
+  ['warn', ['warn', 'warning']],
+  ['error', ['error', 'dpanic', 'panic', 'fatal', 'crit', 'critical']],
+];
 
 /**
  * Returns undefined if help was requested. Fails with `usage` or `config`, naming the flag, the variable or the file.
@@ -62,7 +70,8 @@ export function readConfig(
   const timeout = ownTimeout ? asked['preflight-timeout'] : asked.timeout;
   const confdir = asked.demo && origins.confdir === 'default' ? SAMPLES : asked.confdir;
   const flags = { ...asked, ...withSchemes(asked), backend, confdir, timeout };
-  const logLevel = flags.debug ? 'debug' : parseLogLevel(flags['log-level']);
+  const levelName = flags['log-level'].toLowerCase();
+  const logLevel = flags.debug ? 'debug' : LOG_LEVELS.find(([, names]) => names.includes(levelName))?.[0];
   if (logLevel === undefined) {
     throw new ConfetdError(
       'config',
@@ -100,9 +109,7 @@ export function readConfig(
     );
   }
   checkSnapshotFlags(flags, origins, isMember);
-  const runsOnce = (['onetime', 'noop', 'diff', 'check-config', 'validate', 'preflight'] as const).some(
-    (flag) => flags[flag],
-  );
+  const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
   if (!runsOnce && (flags.backend === 'embedded' || listens))
     warnings.push(...checkClientTls(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
@@ -141,12 +148,7 @@ function withSchemes(flags: DaemonFlags) {
 const SELECTIONS: Readonly<Record<string, Selection>> = { file: 'text', consul: 'text', env: 'variables' };
 
 /** The flags that affect how conf.d is read. */
-export function confdirOptions(flags: DaemonFlags): {
-  readonly prefix: string | undefined;
-  readonly prefixMode: PrefixMode;
-  readonly selection: Selection;
-  readonly defaults: ResourceDefaults;
-} {
+export function confdirOptions(flags: DaemonFlags): LoadOptions {
   return {
     prefix: flags.prefix || undefined,
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
@@ -158,6 +160,18 @@ export function confdirOptions(flags: DaemonFlags): {
       reloadTimeoutMs: flags['reload-cmd-timeout'],
       wait: defaultWait(flags.debounce, flags['batch-interval']),
     },
+  };
+}
+
+/** The flags that affect each pass of the renderer. */
+export function passOptions(flags: DaemonFlags) {
+  return {
+    noop: flags.noop,
+    skipsUnavailable: flags.demo,
+    strict: flags.strict,
+    syncOnly: flags['sync-only'],
+    keepStage: flags['keep-stage-file'],
+    acceptSource: flags['accept-source'],
   };
 }
 
@@ -223,13 +237,35 @@ function expectedFor(extra: string): string {
 
 /** Refuses a supervised command unless this is a daemon that renders files. */
 function refuseCommand(flags: DaemonFlags): void {
-  const flag = (
-    ['onetime', 'noop', 'diff', 'check-config', 'validate', 'preflight', 'no-render'] as const
-  ).find((name) => flags[name]);
+  const flag = [...RUN_ONCE, 'no-render' as const].find((name) => flags[name]);
   if (flag !== undefined) {
     throw new ConfetdError(
       'usage',
       `--${flag} runs no command: remove -- and the command, or remove --${flag}`,
     );
   }
+}
+
+/** Fails with `config` if a flag asks for something that a member can't do yet, so that it isn't ignored silently. */
+function refuseUnsupported(flags: DaemonFlags): void {
+  if (flags.backend !== 'embedded') return;
+  const discovery = (['discovery-endpoints', 'discovery-token'] as const).find((name) => flags[name] !== '');
+  if (discovery !== undefined) {
+    refuse(
+      `--${discovery} is not supported: confetd finds other members with --discovery, --discovery-srv or --initial-cluster`,
+    );
+  }
+  const check = flags['experimental-initial-corrupt-check']
+    ? '--experimental-initial-corrupt-check'
+    : '--feature-gates=InitialCorruptCheck=true';
+  const isAsked =
+    flags['experimental-initial-corrupt-check'] ||
+    featureGates(flags['feature-gates']).get('InitialCorruptCheck');
+  if (isAsked === true && flags['corrupt-check-time'] === 0) {
+    refuse(`--corrupt-check-time=0 turns off the comparison that ${check} asks for: remove one of them`);
+  }
+}
+
+function refuse(sentence: string): never {
+  throw new ConfetdError('config', sentence);
 }

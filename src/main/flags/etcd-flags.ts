@@ -48,3 +48,39 @@ export const ETCD_FLAGS = {
   'feature-gates': flag.string('no effect', { hidden: true }),
   ...ETCD_IDLE_FLAGS,
 } satisfies FlagSet;
+
+/** etcd's flags for finding the first members of a cluster. Like --initial-cluster, they apply to the first start. */
+export const DISCOVERY_FLAGS = {
+  discovery: flag.string('URL of a discovery token with which the initial members find each other'),
+  'discovery-token': flag.string('not supported', { hidden: true }),
+  'discovery-endpoints': flag.string('not supported', { hidden: true }),
+  'discovery-fallback': flag.string(
+    'what to do if the cluster already has all of its initial members: exit or proxy',
+    { default: 'proxy', oneOf: ['exit', 'proxy'] },
+  ),
+  'discovery-proxy': flag.string('HTTP proxy for requests to the discovery service'),
+  'discovery-srv': flag.string(
+    'domain whose SRV records _etcd-server-ssl._tcp and _etcd-server._tcp list the initial members',
+  ),
+  'discovery-srv-name': flag.string('suffix of these SRV records: _etcd-server-SUFFIX._tcp'),
+} satisfies FlagSet;
+
+/** etcd's flags for a daemon that forwards requests to a cluster instead of being a member. */
+export const PROXY_FLAGS = {
+  proxy: flag.string('forward requests to the cluster instead of being a member: off, readonly or on', {
+    default: 'off',
+    oneOf: ['off', 'readonly', 'on'],
+  }),
+  'proxy-failure-wait': flag.milliseconds('how long a proxy avoids a member that failed', 5_000),
+  'proxy-refresh-interval': flag.milliseconds('how often a proxy updates its list of members', 30_000),
+  'proxy-dial-timeout': flag.milliseconds(
+    'how long a proxy waits for a connection to a member; 0: no limit',
+    1000,
+  ),
+  'proxy-write-timeout': flag.milliseconds(
+    'how long a proxy takes to send a request to a member; 0: no limit',
+    5000,
+    { aliases: ['proxy-writer-timeout'] },
+  ),
+  'proxy-read-timeout': flag.milliseconds('how long a proxy waits for a response of a member; 0: no limit'),
+} satisfies FlagSet;

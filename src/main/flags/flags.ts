@@ -3,10 +3,8 @@ import type { FlagValues } from '../../cli/flags.js';
 import { ETCD_API_VERSION } from '../../cli/version.js';
 import { CONFD_FLAGS } from './confd-flags.js';
 import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
-import { DISCOVERY_FLAGS } from './discovery-flags.js';
-import { ETCD_FLAGS } from './etcd-flags.js';
+import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';
 import { ETCD_TLS_FLAGS } from './etcd-tls-flags.js';
-import { PROXY_FLAGS } from './proxy-flags.js';
 import { SNAPSHOT_FLAGS } from './snapshot-flags.js';
 
 const GiB = 2 ** 30;

@@ -2,10 +2,9 @@ import { ConfetdError } from '../../base/errors.js';
 import { type FlagSet, flag } from '../../cli/flag.js';
 import { type FlagValues, parseFlags } from '../../cli/flags.js';
 import { settle } from '../../cli/settings.js';
-import { backendWord } from './backend.js';
 import { BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { readSettings } from './settings.js';
+import { backendWord, readSettings } from './settings.js';
 
 const { backend, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
 

@@ -8,10 +8,9 @@ import type { OnceFile, OnceOptions, OnceResult } from '../../render/onetime.js'
 import { usesColor } from '../../render/report/diff-colors.js';
 import { outermost } from '../../source/subtree.js';
 import type { Source } from '../../source/types.js';
-import { type Config, confdirOptions } from '../flags/config.js';
-import { announceSource } from '../wiring/announce-source.js';
+import { type Config, confdirOptions, passOptions } from '../flags/config.js';
 import { openForCommand } from '../wiring/open-source.js';
-import { onetimeSourceSpec } from '../wiring/source-spec.js';
+import { announceSource, onetimeSourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { plainLog } from '../wiring/text-log.js';
 import { OnetimeProgress } from './progress.js';
@@ -49,17 +48,8 @@ export async function onetime(config: Config): Promise<number> {
     const options: OnceOptions = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
-      pass: {
-        noop: flags.noop,
-        skipsUnavailable: flags.demo,
-        strict: flags.strict,
-        diffs: out.isTTY === true,
-        diffContext: flags['diff-context'],
-        syncOnly: flags['sync-only'],
-        keepStage: flags['keep-stage-file'],
-        acceptSource: flags['accept-source'],
-      },
-      onEvent: terminal({ write: (text) => progress.out(text), color, cwd: process.cwd() }),
+      pass: { ...passOptions(flags), diffs: out.isTTY === true, diffContext: flags['diff-context'] },
+      onEvent: terminal({ write: progress.write, color, cwd: process.cwd() }),
       onActivity: progress.take,
       signal: abort.signal,
     };
@@ -67,7 +57,7 @@ export async function onetime(config: Config): Promise<number> {
       flags['failure-mode'] === 'fail-fast'
         ? await oneByOne(generation.resources, (resource) => renderOnce([resource], early, ports, options))
         : await renderOnce(generation.resources, early, ports, options);
-    progress.end();
+    progress.done();
     if (flags.noop) {
       for (const { dest, status, diff } of result.files) {
         if (diff !== undefined)
@@ -78,7 +68,7 @@ export async function onetime(config: Config): Promise<number> {
     return result.ok && !broken ? 0 : 1;
   } finally {
     timer.cancel();
-    progress.end();
+    progress.done();
     await source.close();
   }
 }

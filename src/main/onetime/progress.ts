@@ -1,41 +1,30 @@
 import { relative } from 'node:path';
 import { few, Progress, type StatusStream, waited } from '../../cli/progress.js';
 import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
 import type { Activity } from '../../render/pass/facts.js';
 import type { SourceSpec } from '../../source/spec.js';
-import { placesOf } from '../wiring/announce-source.js';
+import { placesOf } from '../wiring/source-spec.js';
 
 /**
  * The status line on a terminal while a one-shot run or a preview is slow: the backend, the file or the command that it
  * waits for.
  */
-export class OnetimeProgress {
-  readonly #progress: Progress;
+export class OnetimeProgress extends Progress {
   #count = 0;
   readonly #begun = new Set<string>();
 
   /** No status line with `format` `json`, whose output is for a program. */
   constructor(clock: Clock, format: string, stream: StatusStream = process.stderr, env = process.env) {
-    this.#progress = new Progress({ stream, clock, env, wanted: format !== 'json' });
-  }
-
-  /** Wraps a log so that the status line is cleared before each message. */
-  log(log: Log): Log {
-    return this.#progress.log(log);
-  }
-
-  out(text: string): void {
-    this.#progress.around(() => process.stdout.write(text));
+    super({ stream, clock, env, wanted: format !== 'json' });
   }
 
   loading(spec: SourceSpec): void {
     const places = few(placesOf(spec));
-    this.#progress.show((elapsedMs) => `waiting for the backend at ${places} for ${waited(elapsedMs)}`);
+    this.show((elapsedMs) => `waiting for the backend at ${places} for ${waited(elapsedMs)}`);
   }
 
   readonly take = (activity: Activity): void => {
-    if (!this.#progress.enabled) return;
+    if (!this.enabled) return;
     switch (activity.type) {
       case 'files':
         // With --failure-mode fail-fast, resources are counted one by one.
@@ -44,19 +33,15 @@ export class OnetimeProgress {
       case 'rendering': {
         this.#begun.add(`${activity.revision} ${activity.dest}`);
         const at = `rendering ${this.#begun.size} of ${Math.max(this.#count, this.#begun.size)}`;
-        this.#progress.show(() => `${at}: ${short(activity.dest)}`);
+        this.show(() => `${at}: ${short(activity.dest)}`);
         return;
       }
       case 'command': {
         const files = few(activity.dests.map(short));
-        this.#progress.show((elapsedMs) => `running ${activity.kind} of ${files} for ${waited(elapsedMs)}`);
+        this.show((elapsedMs) => `running ${activity.kind} of ${files} for ${waited(elapsedMs)}`);
       }
     }
   };
-
-  end(): void {
-    this.#progress.done();
-  }
 }
 
 function short(dest: string): string {

@@ -1,4 +1,4 @@
-import { access } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { formatProblem, load } from '../../confdir/load.js';
@@ -7,9 +7,8 @@ import type { Log } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import type { Source } from '../../source/types.js';
 import { type Config, confdirOptions } from '../flags/config.js';
-import { announceSource } from '../wiring/announce-source.js';
 import { openForCommand } from '../wiring/open-source.js';
-import { onetimeSourceSpec } from '../wiring/source-spec.js';
+import { announceSource, onetimeSourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { plainLog } from '../wiring/text-log.js';
 
@@ -26,7 +25,7 @@ export async function checks(config: Config): Promise<number> {
   for (const warning of config.warnings) log.warn({}, warning);
   const generation = await load(flags.confdir, confdirOptions(flags));
   if (flags.preflight) return await preflight(config, generation, log);
-  const only = flags.resource === '' ? undefined : await resourceFile(flags.confdir, flags.resource);
+  const only = flags.resource === '' ? undefined : resourceFile(flags.confdir, flags.resource);
   for (const problem of generation.problems) {
     if (problem.severity === 'warning' && isWanted(problem.file, only)) log.warn({}, formatProblem(problem));
   }
@@ -38,7 +37,7 @@ export async function checks(config: Config): Promise<number> {
   }
   for (const resource of generation.resources) {
     const own = faults.get(resource.position.file);
-    if (flags['check-config']) own?.push(...(await pathFaults(resource)));
+    if (flags['check-config']) own?.push(...pathFaults(resource));
   }
   if (flags.validate) {
     const { templateFaults } = await import('./template-checks.js');
@@ -107,20 +106,15 @@ async function hasKeys(
 }
 
 /** Errors that confd reports only when it renders. */
-async function pathFaults({ position, srcPath, dest, createDestDirs }: Resource): Promise<string[]> {
+function pathFaults({ position, srcPath, dest, createDestDirs }: Resource): string[] {
   const faults: string[] = [];
-  const at = formatPlace(position);
-  if (!(await exists(srcPath))) faults.push(`${at}: Missing template: ${srcPath}`);
-  if (!createDestDirs && !(await exists(dirname(dest)))) {
+  if (!existsSync(srcPath)) faults.push(`Missing template: ${srcPath}`);
+  if (!createDestDirs && !existsSync(dirname(dest))) {
     faults.push(
-      `${at}: the directory ${dirname(dest)} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`,
+      `the directory ${dirname(dest)} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`,
     );
   }
-  return faults;
-}
-
-function formatPlace({ file, line, column }: Resource['position']): string {
-  return line === 0 ? file : `${file}:${line}:${column}`;
+  return faults.map((message) => formatProblem({ severity: 'error', ...position, message }));
 }
 
 function filesOf({ resources, hooks, registers, problems }: Generation): readonly string[] {
@@ -140,15 +134,8 @@ function isWanted(file: string, only: string | undefined): boolean {
 }
 
 /** Fails with `config` if the file doesn't exist. */
-export async function resourceFile(confdir: string, name: string): Promise<string> {
+export function resourceFile(confdir: string, name: string): string {
   const path = isAbsolute(name) ? name : join(resolve(confdir, 'conf.d'), name);
-  if (await exists(path)) return path;
+  if (existsSync(path)) return path;
   throw new ConfetdError('config', `resource file not found: ${path}`);
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
 }

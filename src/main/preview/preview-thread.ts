@@ -12,7 +12,7 @@ import type { Subtree } from '../../source/types.js';
 import { Calls, methodsOf } from '../rendering/calls.js';
 import type { WorkerSettings } from '../rendering/messages.js';
 import { renderPorts } from '../rendering/ports.js';
-import type { FromPreviews, PreviewCalls, ToPreviews } from './messages.js';
+import type { FromPreviews, PreviewCalls, ToPreviews } from './previews.js';
 
 /** The thread that renders files with proposed values; see {@link Previews}. */
 const port = parentPort;
@@ -39,9 +39,8 @@ async function proposal(keys: readonly ProposedKey[], revision: number): Promise
   const source = await opened;
   // Whoever waits for too long ends the thread.
   const { signal } = new AbortController();
-  const { confdir, prefix, prefixMode, selection, defaults, dataDirectory, cwd, pass } = settings;
-  const options = { prefix, prefixMode, selection, defaults, dataDirectory, cwd, env };
-  const { resources } = await load(confdir, options);
+  const { confdir, pass } = settings;
+  const { resources } = await load(confdir, { ...settings, env });
   const previewer = new Previewer({ ports, confdir, strict: pass.strict === true, signal });
   const keysAt = (subtrees: readonly Subtree[], at: number) =>
     at === 0

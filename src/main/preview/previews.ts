@@ -2,11 +2,19 @@ import { Worker } from 'node:worker_threads';
 import { ConfetdError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Proposal, ProposedKey } from '../../preview/proposal.js';
-import type { EmbeddedFeed } from '../../source/embedded/feed.js';
+import type { EmbeddedFeed, FeedMessage, FeedRequest } from '../../source/embedded/feed.js';
 import { FeedServer } from '../../source/embedded/feed-server.js';
-import { Calls, type Thread } from '../rendering/calls.js';
+import { type CallMessage, Calls, type Thread } from '../rendering/calls.js';
 import type { WorkerSettings } from '../rendering/messages.js';
-import type { FromPreviews, PreviewCalls, ToPreviews } from './messages.js';
+
+export interface PreviewCalls {
+  /** See `propose` in preview/. */
+  propose(keys: readonly ProposedKey[], revision: number): Promise<Proposal>;
+}
+
+export type ToPreviews = CallMessage | { readonly type: 'feed'; readonly message: FeedMessage };
+
+export type FromPreviews = CallMessage | { readonly type: 'feed'; readonly request: FeedRequest };
 
 export type PreviewThread = Thread<ToPreviews, FromPreviews>;
 

@@ -20,8 +20,13 @@ import { openForCommand } from '../wiring/open-source.js';
 import { onetimeSourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { mockSpec } from './mock.js';
-import { endedBySignals, sentenceLog } from './ports.js';
-import { type Environment, print, runPreviewCommand } from './preview-command.js';
+import {
+  type Environment,
+  endedBySignals,
+  print,
+  runPreviewCommand,
+  sentenceLog,
+} from './preview-command.js';
 
 const USAGE = `confetd render previews the files that conf.d describes, without writing them.
 
@@ -113,10 +118,10 @@ async function run(line: Line, env: Environment): Promise<number> {
     const outcome = await (revisions === undefined
       ? lookAtOne(look, own['at-revision'] || undefined, { disk: own.diff || own['exit-code'] })
       : lookAtTwo(look, revisions));
-    progress.end();
+    progress.done();
     return tell(line, generation, outcome);
   } finally {
-    progress.end();
+    progress.done();
     timer.cancel();
     release();
     await source.close();

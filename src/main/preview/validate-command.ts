@@ -14,8 +14,13 @@ import { type PreviewLine, VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { renderPorts } from '../rendering/ports.js';
 import { resourceFile } from './checks.js';
 import { renderMock } from './mock.js';
-import { endedBySignals, sentenceLog } from './ports.js';
-import { type Environment, print, runPreviewCommand } from './preview-command.js';
+import {
+  type Environment,
+  endedBySignals,
+  print,
+  runPreviewCommand,
+  sentenceLog,
+} from './preview-command.js';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without using a store.
 
@@ -60,7 +65,7 @@ async function find(line: Line, env: Environment): Promise<Findings> {
   const log = sentenceLog();
   for (const warning of line.warnings) log.warn({}, warning);
   const confdir = resolve(flags.confdir);
-  const only = own.resource === '' ? undefined : await resourceFile(confdir, own.resource);
+  const only = own.resource === '' ? undefined : resourceFile(confdir, own.resource);
   const isWanted = (file: string): boolean => only === undefined || file === only;
   const generation = await load(confdir, confdirOptions(flags));
   const resources = [...generation.resources, ...(generation.refused ?? [])].filter(({ position }) =>

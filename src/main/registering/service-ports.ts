@@ -1,11 +1,12 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServicePorts } from '../../cli/confetctl/ports.js';
 import { childStarter } from '../../exec/child.js';
 import { FORWARDED_SIGNALS } from '../../exec/supervisor.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { thisProcess } from '../../register/process-leases.js';
+import type { ProcessInfo } from '../../service/host.js';
 import { linuxProcesses } from '../../service/linux/processes.js';
 import { checks } from './checks.js';
-import { endOfNpx } from './npx.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 
@@ -32,8 +33,26 @@ export const servicePorts: ServicePorts = {
     };
     for (const signal of SIGNALS) process.on(signal, take);
     // After Ctrl-C, npx may end first.
-    void endOfNpx(linuxProcesses).then(() => {
+    void endOfNpx().then(() => {
       if (!hasSignal) take('SIGTERM');
     });
   },
 };
+
+const LOOK_MS = 1_000;
+/** npm names its process after its command line. */
+const TITLE = /^npm exec\b/;
+
+/**
+ * Resolves when the npx that has started this process has ended. npx doesn't pass on the signals that it gets, so that
+ * is all that shows that somebody has stopped it. Never resolves if another program has started this process.
+ */
+async function endOfNpx(): Promise<void> {
+  const parent = await linuxProcesses.find(process.ppid);
+  // npx runs its command in a shell.
+  const ancestors = [parent, parent && (await linuxProcesses.find(parent.parent))];
+  const npx = ancestors.find((one): one is ProcessInfo => one !== undefined && TITLE.test(one.program));
+  if (npx === undefined) return new Promise(() => undefined);
+  while ((await linuxProcesses.find(npx.pid))?.started === npx.started)
+    await sleep(LOOK_MS, undefined, { ref: false });
+}

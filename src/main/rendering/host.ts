@@ -43,12 +43,7 @@ export class RenderHost {
     };
     this.#calls = new Calls((message) => port.postMessage(message), methodsOf(served));
     this.#feed =
-      feed === undefined
-        ? undefined
-        : new FeedServer(feed, {
-            post: (message) => port.postMessage({ type: 'feed', message }),
-            clock,
-          });
+      feed && new FeedServer(feed, { post: (message) => port.postMessage({ type: 'feed', message }), clock });
     turns?.onFree((rollout) => port.postMessage({ type: 'turn is free', rollout }));
     port.on('message', (message) => this.#receive(message));
   }

@@ -1,6 +1,6 @@
 import type { RenderControl } from '../../api/methods/render/render-control.js';
-import type { PrefixMode, Selection } from '../../confdir/resource.js';
-import type { Problem, Register, ResourceDefaults } from '../../confdir/types.js';
+import type { LoadOptions } from '../../confdir/load.js';
+import type { Problem, Register } from '../../confdir/types.js';
 import type { RolloutTurns } from '../../fleet/types.js';
 import type { Log, LogLevel } from '../../io/log.js';
 import type { PassOptions } from '../../render/pass/context.js';
@@ -10,21 +10,9 @@ import type { SourceSpec } from '../../source/spec.js';
 import type { CallMessage } from './calls.js';
 
 /** The settings of a renderer's worker. Plain data, so that the worker could become a separate process. */
-export interface WorkerSettings {
+export interface WorkerSettings extends Omit<LoadOptions, 'env'> {
   /** Contains conf.d and templates. */
   readonly confdir: string;
-  /** Replaces every resource's prefix. */
-  readonly prefix: string | undefined;
-  /** Applies to resources that don't set it; default `replace`. */
-  readonly prefixMode?: PrefixMode;
-  /** What `keys` selects in this backend; default `paths`. */
-  readonly selection?: Selection;
-  /** Applies to resources that don't set them; by default those of confdir. */
-  readonly defaults?: ResourceDefaults;
-  /** No destination may be inside this directory. */
-  readonly dataDirectory: string | undefined;
-  /** Relative destinations are resolved against this directory. */
-  readonly cwd: string;
   readonly stateDirectory: string | undefined;
   readonly intervalMs: number;
   /** If false, conf.d and templates are read again only on `reload`. */

@@ -14,7 +14,7 @@ import type {
 } from '../../proto/generated/render.js';
 import type { RenderEvent } from '../../render/report/events.js';
 import type { EmbeddedFeed } from '../../source/embedded/feed.js';
-import { confdirOptions } from '../flags/config.js';
+import { confdirOptions, passOptions } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { Previews } from '../preview/previews.js';
 import type { Registrations } from '../registering/registrations.js';
@@ -179,29 +179,16 @@ export class Rendering implements RenderControl {
 
   #settings(): WorkerSettings {
     const { flags, dataDirectory, diffs, logLevel } = this.#options;
-    const stateDirectory =
-      flags['state-dir'] !== ''
-        ? resolve(flags['state-dir'])
-        : dataDirectory === undefined
-          ? undefined
-          : join(dataDirectory, 'render');
+    const inData = dataDirectory && join(dataDirectory, 'render');
     return {
       confdir: resolve(flags.confdir),
       ...confdirOptions(flags),
       dataDirectory,
       cwd: process.cwd(),
-      stateDirectory,
+      stateDirectory: flags['state-dir'] === '' ? inData : resolve(flags['state-dir']),
       intervalMs: flags.interval,
       watchFiles: flags['watch-files'],
-      pass: {
-        diffs,
-        noop: flags.noop,
-        skipsUnavailable: flags.demo,
-        strict: flags.strict,
-        syncOnly: flags['sync-only'],
-        keepStage: flags['keep-stage-file'],
-        acceptSource: flags['accept-source'],
-      },
+      pass: { ...passOptions(flags), diffs },
       logLevel,
       source: sourceSpec(flags),
     };

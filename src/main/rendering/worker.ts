@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import { type LoadOptions, readCopies, readFiles, reservedDirectories } from '../../confdir/load.js';
+import { readCopies, readFiles, reservedDirectories } from '../../confdir/load.js';
 import { settle } from '../../confdir/settle.js';
 import type { Generation } from '../../confdir/types.js';
 import { type Watching, watchConfdir, watchPaths } from '../../confdir/watch.js';
@@ -38,48 +38,29 @@ export interface WorkerPorts extends Omit<RenderPorts, 'log'> {
 
 /** Serves a renderer over a port: see {@link WorkerCalls}. */
 export function serveRenderer(port: WorkerPort, ports: WorkerPorts): void {
-  const worker = new RenderWorker(port, ports);
-  port.on('message', (message) => worker.receive(message));
-}
-
-class RenderWorker {
-  readonly #port: WorkerPort;
-  readonly #ports: WorkerPorts;
-  readonly #embedded: EmbeddedSource;
-  readonly #calls: Calls<MainCalls>;
-  #running: Promise<Running> | undefined;
+  const calls = new Calls<MainCalls>((message) => port.postMessage(message), serve);
+  const embedded = new EmbeddedSource({ post: (request) => port.postMessage({ type: 'feed', request }) });
+  let started: Promise<Running> | undefined;
   /** Called when it may be this host's turn in a rollout. */
-  #turnIsFree: (rollout: string) => void = () => {};
+  let turnIsFree: (rollout: string) => void = () => {};
 
-  constructor(port: WorkerPort, ports: WorkerPorts) {
-    this.#port = port;
-    this.#ports = ports;
-    this.#calls = new Calls(
-      (message) => port.postMessage(message),
-      (name, values) => this.#serve(name, values),
-    );
-    this.#embedded = new EmbeddedSource({
-      post: (request) => port.postMessage({ type: 'feed', request }),
-    });
-  }
+  port.on('message', (message) => {
+    if (message.type === 'feed') embedded.receive(message.message);
+    else if (message.type === 'turn is free') turnIsFree(message.rollout);
+    else calls.receive(message);
+  });
 
-  receive(message: ToWorker): void {
-    if (message.type === 'feed') this.#embedded.receive(message.message);
-    else if (message.type === 'turn is free') this.#turnIsFree(message.rollout);
-    else this.#calls.receive(message);
-  }
-
-  async #serve(name: string, values: readonly unknown[]): Promise<unknown> {
-    if (name === 'start') this.#running = this.#start(values[0] as WorkerSettings);
-    const running = await this.#running;
+  async function serve(name: string, values: readonly unknown[]): Promise<unknown> {
+    if (name === 'start') started = start(values[0] as WorkerSettings);
+    const running = await started;
     if (running === undefined) throw new ConfetdError('failed_precondition', 'the renderer was not started');
     return name === 'start' ? running.problems : await methodsOf(running.calls)(name, values);
   }
 
-  async #start(settings: WorkerSettings): Promise<Running> {
-    const { clock, random, env } = this.#ports;
+  async function start(settings: WorkerSettings): Promise<Running> {
+    const { clock, random, env } = ports;
     const log = logTo(
-      (level, fields, message) => this.#port.postMessage({ type: 'log', level, fields, message }),
+      (level, fields, message) => port.postMessage({ type: 'log', level, fields, message }),
       settings.logLevel,
     );
     const source = await openSource(settings.source, {
@@ -88,16 +69,16 @@ class RenderWorker {
       log,
       env,
       watch: (paths, tell) => watchPaths(paths, { clock, ...tell }),
-      embedded: () => this.#embedded,
+      embedded: () => embedded,
     });
     const turns: RolloutTurns = {
-      ask: (request) => this.#calls.call('ask', request),
-      end: (...outcome) => this.#calls.call('end', ...outcome),
+      ask: (request) => calls.call('ask', request),
+      end: (...outcome) => calls.call('end', ...outcome),
       onFree: (listener) => {
-        this.#turnIsFree = listener;
+        turnIsFree = listener;
       },
     };
-    const running = new Running(settings, source, { ...this.#ports, log, turns }, this.#ports, this.#port);
+    const running = new Running(settings, source, { ...ports, log, turns }, port);
     await running.start();
     return running;
   }
@@ -139,13 +120,7 @@ class Running {
     shutdown: (reloadTimeoutMs) => this.#shutdown(reloadTimeoutMs),
   };
 
-  constructor(
-    settings: WorkerSettings,
-    source: Source,
-    ports: RenderPorts,
-    { companion }: Pick<WorkerPorts, 'companion'>,
-    port: WorkerPort,
-  ) {
+  constructor(settings: WorkerSettings, source: Source, ports: RenderPorts & WorkerPorts, port: WorkerPort) {
     this.#settings = settings;
     this.#source = source;
     this.#ports = ports;
@@ -157,7 +132,7 @@ class Running {
       pass: settings.pass,
       onEvent: (event) => port.postMessage({ type: 'event', event }),
     });
-    this.#companion = companion?.(source, ports.log);
+    this.#companion = ports.companion?.(source, ports.log);
     this.#port = port;
   }
 
@@ -168,7 +143,7 @@ class Running {
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.#renderer.start();
-    const files = readCopies(copies, confdir, this.#loadOptions());
+    const files = readCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
     this.#current = { resources: [], hooks: [], registers: [], problems: [], files };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
@@ -205,7 +180,7 @@ class Running {
 
   async #read(): Promise<void> {
     const { confdir } = this.#settings;
-    const options = this.#loadOptions();
+    const options = { ...this.#settings, env: this.#ports.env };
     const found = await readFiles(confdir, options, this.#current.files);
     const sources = found.files.flatMap(({ resources }) => resources.map(({ srcPath }) => srcPath));
     this.#current = await settle(found, {
@@ -220,11 +195,6 @@ class Running {
     this.#companion?.setGeneration(this.#current);
     this.#port.postMessage({ type: 'registers', registers: this.#current.registers });
     await this.#renderer.setGeneration(this.#current);
-  }
-
-  #loadOptions(): LoadOptions {
-    const { prefix, prefixMode, selection, defaults, dataDirectory, cwd } = this.#settings;
-    return { prefix, prefixMode, selection, defaults, dataDirectory, cwd, env: this.#ports.env };
   }
 
   async #shutdown(reloadTimeoutMs: number): Promise<void> {

@@ -36,7 +36,7 @@ describe('a one-shot', () => {
     progress.take({ type: 'command', kind: 'reload', dests: ['/a', '/b'] });
     clock.advance(2_000);
     expect(line.text).toBe('running reload of /a, /b for 2 s');
-    progress.end();
+    progress.done();
     expect([line.text, clock.timers]).toEqual(['', 0]);
   });
 
@@ -50,7 +50,7 @@ describe('a one-shot', () => {
     }
     clock.advance(100);
     expect(line.text).toBe('rendering 2 of 2: /b');
-    progress.end();
+    progress.done();
   });
 
   test('counts a file once for each revision that it is rendered from', () => {
@@ -63,7 +63,7 @@ describe('a one-shot', () => {
       clock.advance(100);
     }
     expect(line.text).toBe('rendering 4 of 4: /b');
-    progress.end();
+    progress.done();
   });
 
   test('names no password of a backend', () => {
@@ -71,7 +71,7 @@ describe('a one-shot', () => {
     progress.loading({ type: 'zookeeper', nodes: ['zk://user:secret@h:2181'], intervalMs: 1, watch: true });
     clock.advance(500);
     expect(line.text).toBe('waiting for the backend at zk://h:2181 for 0 s');
-    progress.end();
+    progress.done();
   });
 
   test('tells nothing where its log is JSON', () => {
@@ -115,7 +115,7 @@ describe('a daemon', () => {
     remote.progress.serving(undefined, { type: 'etcdv3', endpoints: ['http://h:2379'] });
     remote.clock.advance(1_000);
     expect(remote.line.text).toBe('waiting for the keys from http://h:2379 for 1 s');
-    remote.progress.end();
+    remote.progress.done();
     expect(remote.clock.timers).toBe(0);
   });
 

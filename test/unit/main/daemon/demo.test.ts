@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { demoHint } from '../../../../src/main/daemon/demo.js';
+import { demoHint } from '../../../../src/main/daemon/progress.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 
 const argv = ['node', '/src/confetd/bin/confetd.cjs'];

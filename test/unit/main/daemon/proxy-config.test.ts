@@ -2,8 +2,12 @@ import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/io/log.js';
 import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js';
-import { findPeerUrls, otherClusterWarning, proxyConfig } from '../../../../src/main/daemon/proxy-config.js';
-import { throughProxy } from '../../../../src/main/daemon/proxy-host.js';
+import {
+  findPeerUrls,
+  otherClusterWarning,
+  proxyConfig,
+  throughProxy,
+} from '../../../../src/main/daemon/proxy-host.js';
 import { type Config, readConfig } from '../../../../src/main/flags/config.js';
 import { FakeService } from '../../discovery/fake-service.js';
 import { ManualClock } from '../../render/rig.js';

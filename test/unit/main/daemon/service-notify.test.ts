@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/io/log.js';
-import { takeNotify } from '../../../../src/main/daemon/service-notify.js';
+import { takeNotify } from '../../../../src/main/daemon/systemd.js';
 import { ManualClock } from '../../render/rig.js';
 
 test.each([

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withStateDirectory } from '../../../../src/main/daemon/state-directory.js';
+import { withStateDirectory } from '../../../../src/main/daemon/systemd.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 
 const HERE = `${process.cwd()}/default.etcd`;

@@ -1,7 +1,12 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import type { FromPreviews, PreviewCalls, ToPreviews } from '../../../../src/main/preview/messages.js';
-import { Previews, type PreviewThread } from '../../../../src/main/preview/previews.js';
+import {
+  type FromPreviews,
+  type PreviewCalls,
+  Previews,
+  type PreviewThread,
+  type ToPreviews,
+} from '../../../../src/main/preview/previews.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
 import { ManualClock } from '../../render/rig.js';
 
