@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { certificateIn, certificateWithKey } from '../../io/node/pem.js';
+import { certificateIn, certificateWithKey, type PemFile } from '../../io/node/pem.js';
 import { followTlsFiles } from '../../io/node/renewable-tls.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
 
@@ -91,19 +91,16 @@ export async function loadTls(
   }
   const cert = await read(certFile, certFlag);
   const key = await read(keyFile, keyFlag);
-  certificateWithKey(
-    { name: `${certFlag} ${certFile}`, pem: cert },
-    { name: `${keyFlag} ${keyFile}`, pem: key },
-  );
-  refuseUnusable(cert, key, certFile, certFlag);
+  certificateWithKey(cert, key);
+  refuseUnusable(cert, key);
   const ca = trustedCaFile === '' ? undefined : await read(trustedCaFile, caFlag);
-  if (ca !== undefined) certificateIn({ name: `${caFlag} ${trustedCaFile}`, pem: ca });
+  if (ca !== undefined) certificateIn(ca);
   const { allowed, protocol } = files;
   const tls: ListenerTls = {
-    cert,
-    key,
+    cert: cert.pem,
+    key: key.pem,
     clientCertAuth,
-    ...(ca === undefined ? {} : { ca }),
+    ...(ca === undefined ? {} : { ca: ca.pem }),
     ...(crlFile === '' ? {} : { revoked: await readRevoked(crlFile, crlFlag, ports.clock) }),
     ...(allowed === undefined ? {} : { allowed }),
     ...(protocol === undefined ? {} : { protocol }),
@@ -120,21 +117,21 @@ function allowedFlag(allowed: AllowedNames | undefined, prefix: '' | 'peer-'): s
 }
 
 async function readRevoked(file: string, flag: string, clock: Clock): Promise<RevokedSerials> {
-  const bytes = await read(file, flag);
+  const { name, pem } = await read(file, flag);
   try {
-    return await parseRevocationList(bytes, clock);
+    return await parseRevocationList(pem, clock);
   } catch (error) {
     throw new ConfetdError(
       'usage',
-      `${flag} ${file} can't be used: ${messageOf(error)}: expected a CRL in PEM or DER format`,
+      `${name} can't be used: ${messageOf(error)}: expected a CRL in PEM or DER format`,
       { cause: error },
     );
   }
 }
 
-async function read(file: string, flag: string): Promise<Buffer> {
+async function read(file: string, flag: string): Promise<PemFile> {
   try {
-    return await readFile(file);
+    return { name: `${flag} ${file}`, pem: await readFile(file) };
   } catch (error) {
     const why = systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error);
     throw new ConfetdError('usage', `${flag} ${file}: ${why}`, { cause: error });
@@ -142,11 +139,11 @@ async function read(file: string, flag: string): Promise<Buffer> {
 }
 
 /** Refuses files that parse but that OpenSSL won't use, such as keys that are too short. */
-function refuseUnusable(cert: Buffer, key: Buffer, file: string, flag: string): void {
+function refuseUnusable(cert: PemFile, key: PemFile): void {
   try {
-    createSecureContext({ cert, key });
+    createSecureContext({ cert: cert.pem, key: key.pem });
   } catch (error) {
-    throw new ConfetdError('usage', `${flag} ${file} can't be used: ${messageOf(error)}`, { cause: error });
+    throw new ConfetdError('usage', `${cert.name} can't be used: ${messageOf(error)}`, { cause: error });
   }
 }
 

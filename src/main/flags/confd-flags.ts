@@ -31,12 +31,8 @@ export const FOREIGN_BACKENDS: readonly string[] = [
   'stackengine',
 ];
 
-/** confd's flags for the source and for rendering. */
-export const CONFD_FLAGS = {
-  backend: flag.string(
-    `backend that templates read keys from: ${BACKENDS.join(', ')}; also as the first argument: confetd env --onetime`,
-    { default: 'embedded' },
-  ),
+/** How to reach the backend and log in to it. */
+export const BACKEND_FLAGS = {
   node: flag.list('address of a backend node; may be repeated', { aliases: ['n', 'nodes'], separator: ',' }),
   scheme: flag.string('URL scheme for nodes without one (consul) and for nodes from SRV records (etcd)', {
     default: 'http',
@@ -64,12 +60,21 @@ export const CONFD_FLAGS = {
   'role-id': flag.string('role ID for vault’s app-role and kubernetes methods'),
   'secret-id': flag.string('secret ID for vault’s app-role method'),
   path: flag.string('mount path of vault’s authentication method'),
-  table: flag.string('no effect', { hidden: true }),
   separator: flag.string('character that replaces / in redis keys', { default: '/' }),
   file: flag.list('YAML or JSON file, or directory of such files, for the file backend; may be repeated'),
   filter: flag.string('pattern of the file names that the file backend reads in a directory', {
     default: '*',
   }),
+} satisfies FlagSet;
+
+/** confd's flags for the source and for rendering. */
+export const CONFD_FLAGS = {
+  backend: flag.string(
+    `backend that templates read keys from: ${BACKENDS.join(', ')}; also as the first argument: confetd env --onetime`,
+    { default: 'embedded' },
+  ),
+  ...BACKEND_FLAGS,
+  table: flag.string('no effect', { hidden: true }),
   confdir: flag.string('directory that contains conf.d/ and templates/', { default: '/etc/confd' }),
   'config-file': flag.string('configuration file (TOML); flags and environment variables override it', {
     default: '/etc/confd/confd.toml',

@@ -1,7 +1,7 @@
 import { type FlagSet, flag } from '../../cli/flag.js';
 
-/** How clients connect over TLS, named as in etcd. */
-const CLIENT_TLS_FLAGS = {
+export const ETCD_TLS_FLAGS = {
+  // How clients connect over TLS, named as in etcd.
   'cert-file': flag.string('certificate for https:// client URLs (PEM)'),
   'key-file': flag.string('private key of --cert-file (PEM)'),
   'trusted-ca-file': flag.string(
@@ -22,10 +22,8 @@ const CLIENT_TLS_FLAGS = {
     'certificate that this daemon presents to client ports; default --cert-file',
   ),
   'client-key-file': flag.string('private key of --client-cert-file (PEM)'),
-} satisfies FlagSet;
 
-/** How members connect to each other over TLS, in addition to --peer-cert-file and its neighbours. */
-const PEER_TLS_FLAGS = {
+  // How members connect to each other over TLS, in addition to --peer-cert-file and its neighbours.
   'peer-client-cert-file': flag.string(
     'certificate that this member presents to other members; default --peer-cert-file',
   ),
@@ -38,10 +36,8 @@ const PEER_TLS_FLAGS = {
   'peer-auto-tls': flag.boolean(
     'make a self-signed certificate for https:// peer URLs if there is no --peer-cert-file; encrypts, but verifies nobody',
   ),
-} satisfies FlagSet;
 
-/** For client URLs and peer URLs. */
-const COMMON_TLS_FLAGS = {
+  // For client URLs and peer URLs.
   'insecure-listen': flag.boolean(
     'don’t warn about ports that are open to the network without TLS or authentication',
   ),
@@ -58,19 +54,11 @@ const COMMON_TLS_FLAGS = {
     default: 'TLS1.3',
     oneOf: ['TLS1.2', 'TLS1.3'],
   }),
+
+  // Flags of etcd 2. They are known so that they can be refused: without them, the port would be open to everyone.
+  'ca-file': flag.string('not supported', { hidden: true }),
+  'peer-ca-file': flag.string('not supported', { hidden: true }),
 } satisfies FlagSet;
-
-const text = flag.string('not supported', { hidden: true });
-
-/** Flags of etcd 2. They are known so that they can be refused: without them, the port would be open to everyone. */
-const REMOVED_TLS_FLAGS = { 'ca-file': text, 'peer-ca-file': text } satisfies FlagSet;
-
-export const ETCD_TLS_FLAGS = {
-  ...CLIENT_TLS_FLAGS,
-  ...PEER_TLS_FLAGS,
-  ...COMMON_TLS_FLAGS,
-  ...REMOVED_TLS_FLAGS,
-} as const;
 
 /** All flags that name a certificate, a key or a revocation list. */
 export const TLS_FILE_FLAGS = [

@@ -2,7 +2,7 @@ import { ConfetdError } from '../../base/errors.js';
 import { type FlagSet, flag } from '../../cli/flag.js';
 import { type FlagValues, parseFlags } from '../../cli/flags.js';
 import { settle } from '../../cli/settings.js';
-import { BACKENDS } from './confd-flags.js';
+import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { backendWord, readSettings } from './settings.js';
 
@@ -43,29 +43,7 @@ export const RENDER_FLAGS = {
     ...backend,
     usage: `backend to read the keys from: ${BACKENDS.join(', ')}; also as the first argument: confetd render env; embedded: the member on this host`,
   },
-  ...daemonFlags(
-    'node',
-    'scheme',
-    'srv-domain',
-    'srv-record',
-    'client-cert',
-    'client-key',
-    'client-ca-keys',
-    'client-insecure',
-    'basic-auth',
-    'username',
-    'password',
-    'auth-token',
-    'auth-type',
-    'app-id',
-    'user-id',
-    'role-id',
-    'secret-id',
-    'path',
-    'separator',
-    'file',
-    'filter',
-  ),
+  ...BACKEND_FLAGS,
 } satisfies FlagSet;
 
 export const VALIDATE_FLAGS = {
