@@ -2,6 +2,7 @@ import { byteLength, bytesOf, byteText, compareBytes } from '../../base/text/byt
 import { goQuote } from '../../base/text/go-quote.js';
 import { define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { base64Fault } from '../text/base64.js';
+import { sortedEntries } from '../text/format/format.js';
 import { parseJson, writeJson } from '../text/json.js';
 import { writeToml } from '../text/toml.js';
 import { writeYaml } from '../text/yaml.js';
@@ -23,11 +24,7 @@ export const dataFunctions = [
   define('list', ['any...'], 'list', (_, ...items) => items),
   define('hasKey', ['map', 'text'], 'boolean', (_, map, key) => Object.hasOwn(map, key)),
   define('keys', ['map'], 'texts', (_, map) => Object.keys(map).sort(compareBytes)),
-  define('values', ['map'], 'list', (_, map) =>
-    Object.keys(map)
-      .sort(compareBytes)
-      .map((key) => map[key]),
-  ),
+  define('values', ['map'], 'list', (_, map) => sortedEntries(map).map(([, value]) => value)),
   define('append', ['list', 'any'], 'list', (context, list, item) => {
     context.reserve(list.length + 1);
     return [...list, item];

@@ -1,5 +1,5 @@
-import { define, FunctionError } from '../function.js';
-import { ask, required } from './network.js';
+import { define, type FunctionContext, FunctionError } from '../function.js';
+import { ask } from './network.js';
 
 /** Functions for environment variables and files. */
 export const environmentFunctions = [
@@ -8,10 +8,10 @@ export const environmentFunctions = [
     'getenv',
     ['text', 'text?'],
     'text',
-    ({ env }, name, fallback) => (Object.hasOwn(env, name) ? env[name] : undefined) || (fallback ?? ''),
+    ({ env }, name, fallback = '') => variable(env, name) || fallback,
   ),
   define('mustEnv', ['text'], 'text', ({ env }, name) => {
-    const value = Object.hasOwn(env, name) ? env[name] : undefined;
+    const value = variable(env, name);
     if (!value) throw new FunctionError(`required environment variable ${name} is empty`);
     return value;
   }),
@@ -20,13 +20,19 @@ export const environmentFunctions = [
     'envOrDefault',
     ['text', 'text'],
     'text',
-    ({ env }, name, fallback) => (Object.hasOwn(env, name) ? env[name] : undefined) ?? fallback,
+    ({ env }, name, fallback) => variable(env, name) ?? fallback,
   ),
   define('fileExists', ['text'], 'boolean', (context, path) =>
     ask<'file-exists'>(context, { type: 'file-exists', path }, false),
   ),
-  define('file', ['text'], 'text', (context, path) => required<'file'>(context, { type: 'file', path }, '')),
+  define('file', ['text'], 'text', (context, path) =>
+    ask<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
+  ),
   define('include', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
   // consul-template's name for this function; in Go templates both names also find the file's own {{define}}s.
   define('executeTemplate', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
 ];
+
+function variable(env: FunctionContext['env'], name: string): string | undefined {
+  return Object.hasOwn(env, name) ? env[name] : undefined;
+}

@@ -28,14 +28,10 @@ export const logicFunctions = [
     others.some((other) => same(first, other)),
   ),
   define('ne', ['any', 'any'], 'boolean', (_, a, b) => !same(a, b)),
-  ...(['lt', 'le', 'gt', 'ge'] as const).map((name) =>
-    define(name, ['any', 'any'], 'boolean', (_, a, b) => {
-      const order = compare(a, b);
-      if (name === 'lt') return order < 0;
-      if (name === 'le') return order <= 0;
-      return name === 'gt' ? order > 0 : order >= 0;
-    }),
-  ),
+  define('lt', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) < 0),
+  define('le', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) <= 0),
+  define('gt', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) > 0),
+  define('ge', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) >= 0),
 ];
 
 /**

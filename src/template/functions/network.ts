@@ -1,3 +1,4 @@
+import { compareBytes } from '../../base/text/byte-text.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { type Lookup, LookupFailure, type LookupResults } from '../lookups.js';
 import { ServiceRecord, type Value } from '../values.js';
@@ -23,7 +24,7 @@ export const networkFunctions = [
           ({ target, port, priority, weight }) =>
             new ServiceRecord(hostOf(context, target), port, priority, weight),
         )
-        .sort((a, b) => compare(sortKey(a), sortKey(b))),
+        .sort((a, b) => compareBytes(sortKey(a), sortKey(b))),
   ),
   define(
     'lookupIfaceIPV4',
@@ -45,34 +46,21 @@ function addresses(context: FunctionContext, host: string): readonly string[] {
   return [...ask<'address'>(context, { type: 'address', host }, [])].sort();
 }
 
-/** Returns the result of a lookup. If it failed, throws in Handlebars, and returns the empty result in Go templates. */
+/**
+ * Returns the result of a lookup; `empty` until it has been made. If it failed, throws in Handlebars, and returns `empty`
+ * in Go templates, unless the result is required.
+ */
 export function ask<T extends Lookup['type']>(
   context: FunctionContext,
   lookup: Lookup & { type: T },
   empty: LookupResults[T],
-): LookupResults[T] {
-  try {
-    return required<T>(context, lookup, empty);
-  } catch (error) {
-    const lookedUp = error instanceof FunctionError && error.cause instanceof LookupFailure;
-    if (lookedUp && context.language === 'go') return empty;
-    throw error;
-  }
-}
-
-/**
- * Returns the result of a lookup, or throws in both languages if it failed. `empty` is used until the lookup has been
- * made.
- */
-export function required<T extends Lookup['type']>(
-  context: FunctionContext,
-  lookup: Lookup & { type: T },
-  empty: LookupResults[T],
+  { isRequired = false } = {},
 ): LookupResults[T] {
   try {
     return context.lookups.ask<T>(lookup, empty);
   } catch (error) {
     if (!(error instanceof LookupFailure)) throw error;
+    if (context.language === 'go' && !isRequired) return empty;
     throw new FunctionError(error.message, { cause: error });
   }
 }
@@ -90,9 +78,4 @@ function isV4(address: string): boolean {
 /** Sort key of a record; as in confd, all fields concatenated. */
 function sortKey(record: ServiceRecord): string {
   return `${record.target}${record.port}${record.priority}${record.weight}`;
-}
-
-function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }

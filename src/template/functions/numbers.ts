@@ -10,14 +10,8 @@ export const numberFunctions = [
   define('add', ['int', 'int'], 'number', (_, a, b) => whole(a + b)),
   define('sub', ['int', 'int'], 'number', (_, a, b) => whole(a - b)),
   define('mul', ['int', 'int'], 'number', (_, a, b) => whole(a * b)),
-  define('div', ['int', 'int'], 'number', (_, a, b) => {
-    if (b === 0) throw new FunctionError('integer divide by zero');
-    return whole(Math.trunc(a / b));
-  }),
-  define('mod', ['int', 'int'], 'number', (_, a, b) => {
-    if (b === 0) throw new FunctionError('integer divide by zero');
-    return whole(a % b);
-  }),
+  define('div', ['int', 'int'], 'number', (_, a, b) => whole(Math.trunc(a / divisor(b)))),
+  define('mod', ['int', 'int'], 'number', (_, a, b) => whole(a % divisor(b))),
   define('seq', ['int', 'int'], 'numbers', (context, first, last) => upTo(context, first, last + 1)),
   // As in consul-template: counts up to the number, or from the first number up to the second, which is excluded.
   define('loop', ['any', 'any?'], 'numbers', (context, first, second) => {
@@ -80,4 +74,9 @@ function whole(number: number): number {
     throw new FunctionError('the result exceeds 2^53 and would lose precision');
   // Adding 0 turns -0 into 0.
   return number + 0;
+}
+
+function divisor(number: number): number {
+  if (number === 0) throw new FunctionError('integer divide by zero');
+  return number;
 }

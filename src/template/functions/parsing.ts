@@ -20,8 +20,9 @@ export const parsingFunctions = [
   define('parseFloat', ['text'], 'number', (context, text) => {
     if (text === '') return new Float64(0);
     const fault = `${goPrefix(context, 'parseFloat')}strconv.ParseFloat: parsing ${goQuote(text)}: `;
-    const named = NAMED.get(text.toLowerCase());
-    if (named !== undefined) return new Float64(named);
+    if (/^nan$/i.test(text)) return new Float64(Number.NaN);
+    if (/^[+-]?inf(inity)?$/i.test(text))
+      return new Float64(text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY);
     if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(text)) {
       throw new FunctionError(`${fault}invalid syntax`);
     }
@@ -36,13 +37,3 @@ export const parsingFunctions = [
     text === '' ? newMap([]) : parseYaml(context, text),
   ),
 ];
-
-const NAMED = new Map([
-  ['nan', Number.NaN],
-  ['inf', Number.POSITIVE_INFINITY],
-  ['+inf', Number.POSITIVE_INFINITY],
-  ['-inf', Number.NEGATIVE_INFINITY],
-  ['infinity', Number.POSITIVE_INFINITY],
-  ['+infinity', Number.POSITIVE_INFINITY],
-  ['-infinity', Number.NEGATIVE_INFINITY],
-]);

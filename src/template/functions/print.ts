@@ -2,7 +2,8 @@ import { bytesOf, hasLoneBytes } from '../../base/text/byte-text.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { formatPlain } from '../text/format/format.js';
 import { sprintf } from '../text/format/printf.js';
-import { Float64, isAbsent, isList, isMap, type Value } from '../values.js';
+import { Float64, type Value } from '../values.js';
+import { wholeNumber } from './numbers.js';
 
 /** Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins). */
 export const printFunctions = [
@@ -14,15 +15,9 @@ export const printFunctions = [
   }),
   define('print', ['any...'], 'text', (context, ...args) => written(context, args, false)),
   define('println', ['any...'], 'text', (context, ...args) => `${written(context, args, true)}\n`),
-  ...(
-    [
-      ['html', escapeHtml],
-      ['js', escapeJs],
-      ['urlquery', escapeQuery],
-    ] as const
-  ).map(([name, encode]) =>
-    define(name, ['any...'], 'text', (context, ...args) => encode(oneText(context, args))),
-  ),
+  define('html', ['any...'], 'text', (context, ...args) => escapeHtml(oneText(context, args))),
+  define('js', ['any...'], 'text', (context, ...args) => escapeJs(oneText(context, args))),
+  define('urlquery', ['any...'], 'text', (context, ...args) => escapeQuery(oneText(context, args))),
 ];
 
 /** Like Go's HTMLEscapeString. */
@@ -34,8 +29,7 @@ export function escapeHtml(text: string): string {
 export function escapeJs(text: string): string {
   return text.replace(/[\\'"<>&=\p{C}\p{Z}]/gu, (char) => {
     if (char === ' ') return char;
-    const known = JS.get(char);
-    if (known !== undefined) return known;
+    if (char === '\\' || char === "'" || char === '"') return `\\${char}`;
     const code = char.codePointAt(0) as number;
     // Go copies bytes that aren't UTF-8.
     if (code >= 0xd800 && code <= 0xdfff) return char;
@@ -82,12 +76,8 @@ function oneText(context: FunctionContext, args: readonly Value[]): string {
 function loosely(verb: string, value: Value): Value {
   // As in Go, %x and %X print the bytes of text.
   const takesText = 'bcdoOU'.includes(verb);
-  if (takesText || ((verb === 'x' || verb === 'X') && typeof value !== 'string')) {
-    const whole = value instanceof Float64 ? value.value : value;
-    if (typeof whole === 'string' && /^[+-]?[0-9]+$/.test(whole) && Number.isSafeInteger(Number(whole)))
-      return Number(whole);
-    return typeof whole === 'number' && Number.isSafeInteger(whole) ? whole : value;
-  }
+  if (takesText || ((verb === 'x' || verb === 'X') && typeof value !== 'string'))
+    return wholeNumber(value) ?? value;
   if ('eEfFgG'.includes(verb)) {
     if (typeof value === 'number') return new Float64(value);
     return typeof value === 'string' && /^[+-]?[0-9]+(\.[0-9]+)?$/.test(value)
@@ -97,7 +87,6 @@ function loosely(verb: string, value: Value): Value {
   if (verb === 's' || verb === 'v' || verb === 'q') {
     if (typeof value === 'number' || typeof value === 'boolean') return String(value);
     if (value instanceof Float64) return String(value.value);
-    if (isAbsent(value) || isList(value) || isMap(value)) return value;
   }
   return value;
 }
@@ -109,14 +98,4 @@ const HTML = new Map([
   ['&', '&amp;'],
   ['<', '&lt;'],
   ['>', '&gt;'],
-]);
-
-const JS = new Map([
-  ['\\', '\\\\'],
-  ["'", "\\'"],
-  ['"', '\\"'],
-  ['<', '\\u003C'],
-  ['>', '\\u003E'],
-  ['&', '\\u0026'],
-  ['=', '\\u003D'],
 ]);

@@ -42,16 +42,8 @@ export const stringFunctions = [
   define('nospace', ['text'], 'text', (_, text) =>
     text.replace(/[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/g, ''),
   ),
-  define('snakecase', ['text'], 'text', (_, text) =>
-    words(text)
-      .map((word) => word.toLowerCase())
-      .join('_'),
-  ),
-  define('kebabcase', ['text'], 'text', (_, text) =>
-    words(text)
-      .map((word) => word.toLowerCase())
-      .join('-'),
-  ),
+  define('snakecase', ['text'], 'text', (_, text) => lowerWords(text).join('_')),
+  define('kebabcase', ['text'], 'text', (_, text) => lowerWords(text).join('-')),
   define('camelcase', ['text'], 'text', (_, text) =>
     words(text)
       .map((word, index) => {
@@ -131,4 +123,8 @@ function words(text: string): string[] {
     .replace(/([^\p{Lu}_\- ])(?=\p{Lu})/gu, '$1 ')
     .split(/[_\- ]+/)
     .filter((word) => word !== '');
+}
+
+function lowerWords(text: string): string[] {
+  return words(text).map((word) => word.toLowerCase());
 }

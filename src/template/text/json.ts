@@ -1,4 +1,4 @@
-import { bytesOf, byteText, compareBytes, wellFormed } from '../../base/text/byte-text.js';
+import { bytesOf, byteText, wellFormed } from '../../base/text/byte-text.js';
 import { jsonFault, jsonKind } from '../../base/text/json-fault.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
@@ -13,8 +13,8 @@ import {
   Time,
   Uint,
   type Value,
-  type ValueMap,
 } from '../values.js';
+import { fieldsOf, sortedEntries } from './format/format.js';
 
 /**
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
@@ -97,7 +97,8 @@ function write(value: Value, pad: string, newline: string, count: (text: string)
     const items = value.map((item) => count(write(item, pad, inner, count)));
     return wrap('[', ']', items, pad, newline);
   }
-  const entries = entriesOf(value).map(
+  const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
+  const entries = (isStruct ? fieldsOf(value) : sortedEntries(value)).map(
     ([key, item]) => `${text(key)}:${pad === '' ? '' : ' '}${count(write(item, pad, inner, count))}`,
   );
   return wrap('{', '}', entries, pad, newline);
@@ -108,24 +109,6 @@ function wrap(open: string, close: string, items: readonly string[], pad: string
   if (pad === '') return open + items.join(',') + close;
   const inner = newline + pad;
   return `${open}${inner}${items.join(`,${inner}`)}${newline}${close}`;
-}
-
-function entriesOf(value: KeyValue | ServiceRecord | ValueMap): [string, Value][] {
-  if (value instanceof KeyValue) {
-    return [
-      ['Key', value.key],
-      ['Value', value.value],
-    ];
-  }
-  if (value instanceof ServiceRecord) {
-    return [
-      ['Target', value.target],
-      ['Port', value.port],
-      ['Priority', value.priority],
-      ['Weight', value.weight],
-    ];
-  }
-  return Object.entries(value).sort(([a], [b]) => compareBytes(a, b));
 }
 
 function text(value: string): string {

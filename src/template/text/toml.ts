@@ -20,18 +20,16 @@ export function writeToml(context: FunctionContext, value: Value): string {
     throw new FunctionError(`${goPrefix(context, 'toTOML')}a map was expected, not ${describe(value)}`);
   const lines: string[] = [];
   let size = 0;
-  const add = (line: string): void => {
-    context.tick();
-    size += line.length + 1;
-    context.reserve(size);
-    lines.push(line);
-  };
   /** Small values that contain one another many times can produce huge output. */
   const count = (written: string): string => {
     context.tick();
     size += written.length;
     context.reserve(size);
     return written;
+  };
+  const add = (line: string): void => {
+    count(`${line}\n`);
+    lines.push(line);
   };
   const table = (map: ValueMap, path: readonly string[]): void => {
     const entries = sortedEntries(map).filter(([, item]) => !isAbsent(item));

@@ -137,9 +137,6 @@ function literal(node: OperandNode, type: GoType): Constant {
   if (type === 'bool') return node.type === 'bool' ? { value: node.value } : expected('bool');
   const number = node.type === 'number' ? node.number : undefined;
   if (type === 'int') return number?.int === undefined ? expected('integer') : { value: number.int };
-  if (type === 'float64') {
-    return number?.float === undefined ? expected('float') : { value: new Float64(number.float) };
-  }
   return { refused: `can't handle ${showNode(node)} for arg of type ${showType(type)}` };
 }
 

@@ -2,9 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
 import { isWithin } from '../../../base/is-within.js';
+import { placeOfBadByte } from '../../../base/text/text-place.js';
 import { readFile } from '../../../io/disk.js';
 import type { Engine, Template, TemplateDisk } from '../../types.js';
-import { goFunctions, isFunction } from './functions.js';
+import { isFunction } from './functions.js';
 import { type Inclusion, inclusions } from './inclusions.js';
 import { type Contents, cleanName, Library } from './library.js';
 import { parseTemplate, type Trees } from './parse/parser.js';
@@ -18,8 +19,6 @@ const MAX_FILES = 256;
 const MAX_SIZE = 4 * 1024 * 1024;
 
 export interface GoTemplateOptions {
-  /** Maximum depth of templates that call one another; 500 by default. */
-  readonly maxDepth?: number;
   /** Resolves symbolic links; without it, links aren't checked. */
   readonly realPath?: (path: string) => Promise<string>;
 }
@@ -38,7 +37,7 @@ export class GoTemplateEngine implements Engine {
   async compile(path: string, directory: string): Promise<Template> {
     const main = await this.#parse(path, undefined);
     const files = new Set([path]);
-    const library = new Library(this.#options.maxDepth);
+    const library = new Library();
     const self = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
     const open = inclusions(main.source, main.trees);
     let computed: Inclusion | undefined;
@@ -55,14 +54,14 @@ export class GoTemplateEngine implements Engine {
         throw refusal(asked, `the template includes more than ${MAX_FILES} files`);
       const file = `${directory}/${below}`;
       const other = await this.#parse(file, asked);
-      library.add(below, this.#compile(other));
+      library.add(below, new Program(other.source, other.trees));
       files.add(file);
       open.push(...inclusions(other.source, other.trees));
     }
     if (computed !== undefined) {
       for (const file of await this.#readDirectory(library, directory, computed)) files.add(file);
     }
-    return new GoTemplate([...files], this.#compile(main), library, self);
+    return new GoTemplate([...files], new Program(main.source, main.trees), library, self);
   }
 
   /** Reads all files that a computed name could refer to. */
@@ -98,10 +97,6 @@ export class GoTemplateEngine implements Engine {
     };
   }
 
-  #compile({ source, trees }: Parsed): Program {
-    return new Program(source, trees, goFunctions, this.#options.maxDepth);
-  }
-
   /** `asked` is the position at which another file includes this one. */
   async #parse(path: string, asked: Inclusion | undefined): Promise<Parsed> {
     const source = { name: basename(path), text: await this.#read(path, asked) };
@@ -124,7 +119,7 @@ export class GoTemplateEngine implements Engine {
       throw refused(`can't be read: ${why}`, error);
     }
     if (bytes.length > MAX_SIZE) throw refused(`is larger than ${MAX_SIZE} bytes`);
-    if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${lineOfBadByte(bytes)}`);
+    if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${placeOfBadByte(bytes).line}`);
     return bytes.toString('utf8');
   }
 }
@@ -142,13 +137,4 @@ function unprocessable(path: string, why: string, cause: unknown): ConfetdError 
 function refusal({ source, at }: Inclusion, why: string, cause?: unknown): ConfetdError {
   const place = `template: ${source.name}:${lineAt(source.text, at)}`;
   return new ConfetdError('template', `${place}: ${why}`, { cause });
-}
-
-function lineOfBadByte(bytes: Buffer): number {
-  let line = 1;
-  for (let from = 0; ; line++) {
-    const feed = bytes.indexOf(10, from);
-    if (feed < 0 || !isUtf8(bytes.subarray(from, feed))) return line;
-    from = feed + 1;
-  }
 }

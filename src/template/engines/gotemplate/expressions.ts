@@ -1,8 +1,8 @@
-import { isTrue, Time, type Value } from '../../values.js';
-import type { GoFunction } from './builtins/go-function.js';
+import { isMap, isTrue, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, constantOf } from './calls.js';
-import { boxes, fieldOf, refusesArguments, timeMethods } from './fields.js';
+import { fieldOf, refusesArguments, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
+import { goFunctions } from './functions.js';
 import { type CommandNode, type Node, type OperandNode, type PipeNode, showNode } from './parse/nodes.js';
 import type { Scope } from './scope.js';
 
@@ -15,11 +15,9 @@ type Chain = (frame: Frame, receiver: Value, boxed: boolean, final: Value) => Va
  */
 export class ExpressionCompiler {
   readonly #scope: Scope;
-  readonly #functions: ReadonlyMap<string, GoFunction>;
 
-  constructor(scope: Scope, functions: ReadonlyMap<string, GoFunction>) {
+  constructor(scope: Scope) {
     this.#scope = scope;
-    this.#functions = functions;
   }
 
   /** Compiles a pipeline. Variables that it declares stay in scope. */
@@ -147,7 +145,7 @@ export class ExpressionCompiler {
       return compileShortCircuit((value) => !isTrue(value), name, args, hasFinal, this.#operand);
     }
     if (name === 'or') return compileShortCircuit(isTrue, name, args, hasFinal, this.#operand);
-    const known = this.#functions.get(name);
+    const known = goFunctions.get(name);
     if (known === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
     return compileCall(known, place, args, hasFinal, this.#operand);
   }
@@ -191,7 +189,8 @@ export class ExpressionCompiler {
       let isBoxed = boxed;
       for (const step of steps) {
         const next = step(frame, value, isBoxed, undefined);
-        isBoxed = boxes(value);
+        // The entries of a map are an `interface {}` in Go.
+        isBoxed = isMap(value);
         value = next;
       }
       return end(frame, value, isBoxed, final);

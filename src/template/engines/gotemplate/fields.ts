@@ -23,11 +23,6 @@ export function fieldOf(run: Run, receiver: Value, name: string, boxed: boolean)
   return run.fail(`can't evaluate field ${name} in type ${showTypeOf(receiver, boxed)}`);
 }
 
-/** Whether the result of {@link fieldOf} is an `interface {}` in Go. */
-export function boxes(receiver: Value): boolean {
-  return isMap(receiver);
-}
-
 /** Returns why a field can't be called; undefined if it isn't a field. */
 export function refusesArguments(receiver: Value, name: string): string | undefined {
   if (receiver instanceof KeyValue || receiver instanceof ServiceRecord) {

@@ -17,7 +17,7 @@ const PARAMS: Readonly<Record<ParamType, GoType>> = {
   any: 'interface {}',
 };
 
-/** Parameters that are typed slices in Go, or that accept more types than in Handlebars. */
+/** Parameters that are typed slices in Go. */
 const TYPED: Readonly<Record<string, readonly GoType[]>> = {
   join: ['[]string', 'string'],
   sortByLength: ['[]string'],
@@ -25,7 +25,6 @@ const TYPED: Readonly<Record<string, readonly GoType[]>> = {
   explode: ['[]memkv.KVPair'],
   byKey: ['[]memkv.KVPair'],
   append: ['[]interface {}', 'interface {}'],
-  reverse: ['interface {}'],
 };
 
 /** Go types of the lists that functions return. */

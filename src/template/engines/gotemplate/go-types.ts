@@ -1,5 +1,5 @@
 import { typeName } from '../../text/format/format.js';
-import { Float64, isList, isMap, listType, newMap, typedList, type Value } from '../../values.js';
+import { isList, isMap, listType, newMap, typedList, type Value } from '../../values.js';
 
 /**
  * A parameter's type as Go's errors name it. `value` accepts anything, even a missing value (reflect.Value); `list`
@@ -9,7 +9,6 @@ export type GoType =
   | 'string'
   | 'int'
   | 'bool'
-  | 'float64'
   | 'interface {}'
   | 'value'
   | 'list'
@@ -25,7 +24,7 @@ export function showType(type: GoType): string {
 
 /** Whether `nil` is valid for the type. */
 export function takesNil(type: GoType): boolean {
-  return type !== 'string' && type !== 'int' && type !== 'bool' && type !== 'float64';
+  return type !== 'string' && type !== 'int' && type !== 'bool';
 }
 
 /** Returns the value of a parameter that is given `nil` or a missing value. */
@@ -48,8 +47,6 @@ export function fits(value: Value, type: GoType): boolean {
       return typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
     case 'bool':
       return typeof value === 'boolean';
-    case 'float64':
-      return value instanceof Float64;
     case 'list':
       return isList(value);
     case '[]memkv.KVPair':

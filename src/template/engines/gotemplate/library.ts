@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { messageOf, systemCode } from '../../../base/errors.js';
 import { FunctionError } from '../../function.js';
 import type { TemplateDisk } from '../../types.js';
-import { goFunctions, isFunction } from './functions.js';
+import { isFunction } from './functions.js';
 import { parseTemplate } from './parse/parser.js';
 import { ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
@@ -23,11 +23,6 @@ export type Contents = { readonly text: string } | { readonly fault: string };
 export class Library {
   readonly #programs = new Map<string, Program>();
   readonly #contents = new Map<string, Contents>();
-  readonly #maxDepth: number | undefined;
-
-  constructor(maxDepth: number | undefined) {
-    this.#maxDepth = maxDepth;
-  }
 
   add(path: string, program: Program): void {
     this.#programs.set(path, program);
@@ -50,7 +45,7 @@ export class Library {
     const source = { name: posix.basename(path), text: contents.text };
     try {
       const trees = parseTemplate(source, isFunction);
-      const program = new Program(source, trees, goFunctions, this.#maxDepth);
+      const program = new Program(source, trees);
       this.#programs.set(path, program);
       return program;
     } catch (error) {

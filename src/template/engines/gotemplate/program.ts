@@ -1,6 +1,5 @@
 import { goQuote } from '../../../base/text/go-quote.js';
 import type { Value } from '../../values.js';
-import type { GoFunction } from './builtins/go-function.js';
 import { Frame } from './frame.js';
 import type { Trees } from './parse/parser.js';
 import type { Source } from './parse/token-stream.js';
@@ -8,25 +7,18 @@ import type { Run, Running } from './run.js';
 import { type Body, type CallTemplate, compileBody } from './statements.js';
 
 /** Maximum depth of templates that call one another. Go allows 100,000, but the stack here is smaller. */
-const DEFAULT_MAX_DEPTH = 500;
+const MAX_DEPTH = 500;
 
 /** The compiled templates of one file. */
 export class Program {
   readonly source: Source;
   readonly #templates = new Map<string, { readonly running: Running; readonly body: Body }>();
-  readonly #maxDepth: number;
 
-  constructor(
-    source: Source,
-    trees: Trees,
-    functions: ReadonlyMap<string, GoFunction>,
-    maxDepth = DEFAULT_MAX_DEPTH,
-  ) {
+  constructor(source: Source, trees: Trees) {
     this.source = source;
-    this.#maxDepth = maxDepth;
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
     for (const [name, root] of trees) {
-      this.#templates.set(name, { running: { name, source }, body: compileBody(root, call, functions) });
+      this.#templates.set(name, { running: { name, source }, body: compileBody(root, call) });
     }
   }
 
@@ -38,7 +30,7 @@ export class Program {
   call(run: Run, name: string, dot: () => Value): void {
     const called = this.#templates.get(name);
     if (called === undefined) throw run.error(`template ${goQuote(name)} not defined`);
-    if (run.depth >= this.#maxDepth) throw run.error(`exceeded maximum template depth (${this.#maxDepth})`);
+    if (run.depth >= MAX_DEPTH) throw run.error(`exceeded maximum template depth (${MAX_DEPTH})`);
     const value = dot();
     run.checkDeadline();
     const { node, running } = run;

@@ -1,4 +1,4 @@
-/** The variables of one template during compilation. Each has its own slot in the frame; slot 0 is `$`. */
+/** The variables of one template while it is parsed or compiled. Each has a slot in the frame; slot 0 is `$`. */
 export class Scope {
   readonly #declared: string[] = ['$'];
   /** Slots by name, with the innermost declaration last. */

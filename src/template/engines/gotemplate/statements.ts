@@ -1,6 +1,5 @@
 import { sortedEntries } from '../../text/format/format.js';
 import { isList, isMap, isTrue, listType, type Value } from '../../values.js';
-import type { GoFunction } from './builtins/go-function.js';
 import { printed } from './builtins/text.js';
 import { ExpressionCompiler } from './expressions.js';
 import { BREAK, CONTINUE, type Evaluate, type Frame, NEXT, type Signal, type Step } from './frame.js';
@@ -17,13 +16,9 @@ export interface Body {
   readonly variables: number;
 }
 
-export function compileBody(
-  root: ListNode,
-  call: CallTemplate,
-  functions: ReadonlyMap<string, GoFunction>,
-): Body {
+export function compileBody(root: ListNode, call: CallTemplate): Body {
   const scope = new Scope();
-  const step = new StatementCompiler(scope, call, functions).list(root);
+  const step = new StatementCompiler(scope, call).list(root);
   return { step, variables: scope.size };
 }
 
@@ -32,14 +27,14 @@ class StatementCompiler {
   readonly #call: CallTemplate;
   readonly #expressions: ExpressionCompiler;
 
-  constructor(scope: Scope, call: CallTemplate, functions: ReadonlyMap<string, GoFunction>) {
+  constructor(scope: Scope, call: CallTemplate) {
     this.#scope = scope;
     this.#call = call;
-    this.#expressions = new ExpressionCompiler(scope, functions);
+    this.#expressions = new ExpressionCompiler(scope);
   }
 
-  list(node: ListNode): Step {
-    const steps = node.nodes.map((statement) => this.#statement(statement));
+  list(node: ListNode | undefined): Step {
+    const steps = (node?.nodes ?? []).map((statement) => this.#statement(statement));
     const [only] = steps;
     if (only === undefined) return () => NEXT;
     if (steps.length === 1) return only;
@@ -101,18 +96,12 @@ class StatementCompiler {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
     const body = this.#scoped(node.list);
-    const otherwise = node.elseList === undefined ? undefined : this.list(node.elseList);
+    const otherwise = this.list(node.elseList);
     this.#scope.pop(mark);
-    if (node.type === 'if') {
-      return (frame) => {
-        if (isTrue(pipeline(frame))) return body(frame);
-        return otherwise === undefined ? NEXT : otherwise(frame);
-      };
-    }
+    if (node.type === 'if') return (frame) => (isTrue(pipeline(frame)) ? body(frame) : otherwise(frame));
     return (frame) => {
       const value = pipeline(frame);
-      if (isTrue(value)) return withDot(frame, value, false, body);
-      return otherwise === undefined ? NEXT : otherwise(frame);
+      return isTrue(value) ? withDot(frame, value, false, body) : otherwise(frame);
     };
   }
 
@@ -123,7 +112,7 @@ class StatementCompiler {
     const elementSlot = slots.at(-1);
     const indexSlot = slots.length > 1 ? slots[0] : undefined;
     const body = this.#scoped(node.list);
-    const otherwise = node.elseList === undefined ? undefined : this.list(node.elseList);
+    const otherwise = this.list(node.elseList);
     this.#scope.pop(mark);
     const once = (frame: Frame, index: Value, element: Value, boxed: boolean): Signal => {
       frame.run.tick();
@@ -159,7 +148,7 @@ class StatementCompiler {
       } else if (value !== undefined && !isList(value)) {
         frame.run.fail(`range can't iterate over ${printed(frame.run, value)}`);
       }
-      return otherwise === undefined ? NEXT : otherwise(frame);
+      return otherwise(frame);
     };
   }
 

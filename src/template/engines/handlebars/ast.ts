@@ -36,10 +36,8 @@ export function mustache(
   arg: hbs.AST.Expression,
 ): hbs.AST.MustacheStatement {
   return {
-    ...bare('MustacheStatement'),
-    path: path(helper),
-    params: [number(site), arg],
-    ...noHash(),
+    ...call(helper, site, [arg]),
+    type: 'MustacheStatement',
     escaped: false,
     strip: original.strip ?? UNSTRIPPED,
   };

@@ -1,5 +1,4 @@
 import { FunctionError } from '../../function.js';
-import { truth } from '../../functions/logic.js';
 import { describe, isAbsent, isList, isMap, type Value } from '../../values.js';
 import type { Run } from './run.js';
 
@@ -48,17 +47,6 @@ export function each(
     texts.push(text);
   }
   return texts.join('');
-}
-
-/** `{{#if}}`, or `{{#unless}}` if `wanted` is false. */
-export function when(
-  run: Run,
-  context: unknown,
-  wanted: boolean,
-  value: Value,
-  options: BlockOptions,
-): string {
-  return truth(run, value) === wanted ? options.fn(context) : options.inverse(context);
 }
 
 /** `{{#with}}`; absent, false and empty values select the else part. */

@@ -82,15 +82,6 @@ export class Expressions {
     return { node: reference(scope.self), type: scope.self.type, text: 'this' };
   }
 
-  /** Compiles the data of a partial: its context, and the names and values to add to it. */
-  enter(site: number, args: readonly hbs.AST.Expression[]): hbs.AST.Expression {
-    return call('#enter', site, args);
-  }
-
-  literal(value: string): hbs.AST.Expression {
-    return text(value);
-  }
-
   site(node: hbs.AST.Node, written: string): number {
     return this.#sites.add(this.place(node, written));
   }

@@ -1,4 +1,5 @@
 import { FunctionError, type TemplateFunction } from '../../function.js';
+import { truth } from '../../functions/logic.js';
 import { functions } from '../../functions/registry.js';
 import {
   describe,
@@ -11,7 +12,7 @@ import {
   type Value,
 } from '../../values.js';
 import { convert } from './arguments.js';
-import { type BlockOptions, each, when, withValue } from './blocks.js';
+import { type BlockOptions, each, withValue } from './blocks.js';
 import { printLine, printText, type Written } from './print.js';
 import type { Run } from './run.js';
 import { located, type Sites } from './sites.js';
@@ -66,8 +67,10 @@ export function makeHelpers(running: Running, sites: Sites): Record<string, Help
       }
     };
   };
-  block('if', (run, context, value, options) => when(run, context, true, value, options));
-  block('unless', (run, context, value, options) => when(run, context, false, value, options));
+  const when = (isTrue: boolean, context: unknown, options: BlockOptions): string =>
+    isTrue ? options.fn(context) : options.inverse(context);
+  block('if', (run, context, value, options) => when(truth(run, value), context, options));
+  block('unless', (run, context, value, options) => when(!truth(run, value), context, options));
   block('with', (_run, context, value, options) => withValue(context, value, options));
 
   helpers['#each'] = function (

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { type ConfetdError, messageOf } from '../../../base/errors.js';
+import { placeAt } from '../../../base/text/text-place.js';
 import { failure } from './sites.js';
 
 /**
@@ -8,11 +9,8 @@ import { failure } from './sites.js';
  */
 export function parse(source: string, file: string): hbs.AST.Program {
   const deep = tooDeep(source);
-  if (deep !== undefined) {
-    const before = source.slice(0, deep).split('\n');
-    const column = (before.at(-1)?.length ?? 0) + 1;
-    throw failure({ file, line: before.length, column, text: '' }, 'the template is too deeply nested');
-  }
+  if (deep !== undefined)
+    throw failure({ file, ...placeAt(source, deep), text: '' }, 'the template is too deeply nested');
   try {
     return Handlebars.parseWithoutProcessing(source);
   } catch (error) {
@@ -29,27 +27,24 @@ interface Stopped {
 
 function explained(error: unknown, source: string, file: string): ConfetdError {
   const message = messageOf(error);
-  if (error instanceof RangeError) {
-    return failure({ file, line: 1, column: 1, text: '' }, 'the template is too deeply nested', error);
-  }
+  const failAt = (line: number, column: number, what: string) =>
+    failure({ file, line, column, text: '' }, what, error);
+  if (error instanceof RangeError) return failAt(1, 1, 'the template is too deeply nested');
   const mismatch = /^(.+) doesn't match (.+) - (\d+):(\d+)$/.exec(message);
   if (mismatch !== null) {
     const [, open = '', close = '', line = '1', column = '0'] = mismatch;
-    return failure(
-      { file, line: Number(line), column: Number(column) + 1, text: '' },
-      `{{#${open}}} is closed by {{/${close}}}: write {{/${open}}}`,
-      error,
-    );
+    const what = `{{#${open}}} is closed by {{/${close}}}: write {{/${open}}}`;
+    return failAt(Number(line), Number(column) + 1, what);
   }
   const path = /^(Invalid path: .+) - (\d+):(\d+)$/.exec(message);
   if (path !== null) {
     const [, what = '', line = '1', column = '0'] = path;
-    return failure({ file, line: Number(line), column: Number(column) + 1, text: '' }, what, error);
+    return failAt(Number(line), Number(column) + 1, what);
   }
   const at = (Handlebars as unknown as Stopped).Parser.lexer.yylloc;
   const line = Number(/on line (\d+)/.exec(message)?.[1] ?? at?.first_line ?? 1);
   const column = (at?.first_column ?? 0) + 1;
-  return failure({ file, line, column, text: '' }, hint(message, source, line, column), error);
+  return failAt(line, column, hint(message, source, line, column));
 }
 
 function hint(message: string, source: string, line: number, column: number): string {

@@ -12,16 +12,12 @@ export type Include = (name: string, data: Value) => string;
 /** The state of one render. */
 export class Run extends RenderRun {
   readonly language = 'handlebars';
-  readonly #include: Include;
+  readonly include: Include;
   #partials = 0;
 
   constructor(context: RenderContext, include: Include) {
     super(context);
-    this.#include = include;
-  }
-
-  include(name: string, data: Value): string {
-    return this.#include(name, data);
+    this.include = include;
   }
 
   enterPartial(): void {

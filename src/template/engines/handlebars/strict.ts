@@ -1,7 +1,7 @@
 import { didYouMean } from '../../../base/text/nearest.js';
 import type { TemplateFunction, Yields } from '../../function.js';
 import { functions } from '../../functions/registry.js';
-import { mustache, number, path } from './ast.js';
+import { call, mustache, number, path, text } from './ast.js';
 import { type Compiled, Expressions, isScoped } from './expressions.js';
 import { partialName } from './partial-name.js';
 import { Scope, type Static } from './scope.js';
@@ -138,12 +138,11 @@ class StrictPass {
     const bare = parts?.length === 1 && !name.data && !isScoped(name) && scope.find(word) === undefined;
     const known = bare ? functions.get(word) : undefined;
     if (known !== undefined) return known;
-    if (bare && node.params.length > 0) {
-      throw this.#fail(name, `unknown block ${word}${didYouMean(word, [...BLOCKS, ...functions.keys()])}`);
-    }
+    const unknown = `unknown block ${word}${bare ? didYouMean(word, [...BLOCKS, ...functions.keys()]) : ''}`;
+    if (bare && node.params.length > 0) throw this.#fail(name, unknown);
     throw this.#fail(
       name,
-      `unknown block ${word}${bare ? didYouMean(word, [...BLOCKS, ...functions.keys()]) : ''}: for a value write {{#each ${word}}}, {{#if ${word}}} or {{#with ${word}}}`,
+      `${unknown}: for a value write {{#each ${word}}}, {{#if ${word}}} or {{#with ${word}}}`,
     );
   }
 
@@ -187,14 +186,14 @@ class StrictPass {
     const data =
       param === undefined ? this.#expressions.self(scope) : this.#expressions.expression(param, scope, false);
     const fields = (node.hash?.pairs ?? []).flatMap((pair) => [
-      this.#expressions.literal(pair.key),
+      text(pair.key),
       this.#expressions.expression(pair.value, scope, false).node,
     ]);
     const site = this.#expressions.site(nameNode, `{{> ${name}}}`);
     return withoutLocation({
       ...node,
       name: path(name),
-      params: [this.#expressions.enter(site, [data.node, ...fields])],
+      params: [call('#enter', site, [data.node, ...fields])],
       hash: undefined,
     });
   }

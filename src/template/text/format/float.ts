@@ -66,16 +66,15 @@ function rounded({ digits, point }: Decimal, count: number): Decimal {
 }
 
 function fixed(size: number, precision: number): string {
-  let { digits, point } = digitsOf(size, -1);
-  if (precision >= 0 && size !== 0) {
-    const all = exact(size);
-    ({ digits, point } = rounded(all, all.point + precision));
-    if (/^0*$/.test(digits)) return precision > 0 ? `0.${'0'.repeat(precision)}` : '0';
-  }
+  if (precision < 0 || size === 0) return positional(digitsOf(size, -1), precision);
+  const all = exact(size);
+  return positional(rounded(all, all.point + precision), precision);
+}
+
+/** Without an exponent, and with at least `precision` digits after the decimal point. */
+function positional({ digits, point }: Decimal, precision: number): string {
   const whole = point > 0 ? digits.slice(0, point).padEnd(point, '0') : '0';
-  let fraction = point > 0 ? digits.slice(point) : '0'.repeat(-point) + digits;
-  if (size === 0) return precision > 0 ? `0.${'0'.repeat(precision)}` : '0';
-  if (precision >= 0) fraction = fraction.padEnd(precision, '0');
+  const fraction = (point > 0 ? digits.slice(point) : '0'.repeat(-point) + digits).padEnd(precision, '0');
   return fraction === '' ? whole : `${whole}.${fraction}`;
 }
 
@@ -94,14 +93,8 @@ function general(size: number, precision: number): string {
   const digits = decimal.digits.replace(/(?<=.)0+$/, '');
   const power = size === 0 ? 0 : decimal.point - 1;
   // The shortest form uses the exponent rule for 6 digits: 100000, but 1e+06.
-  if (power < -4 || power >= (wanted < 0 ? 6 : wanted)) {
-    return scientific({ digits, point: decimal.point }, -1);
-  }
-  if (size === 0) return '0';
-  const { point } = decimal;
-  if (point <= 0) return `0.${'0'.repeat(-point)}${digits}`;
-  const fraction = digits.slice(point);
-  return digits.slice(0, point).padEnd(point, '0') + (fraction === '' ? '' : `.${fraction}`);
+  const notation = power < -4 || power >= (wanted < 0 ? 6 : wanted) ? scientific : positional;
+  return notation({ digits, point: decimal.point }, -1);
 }
 
 /** Returns the mantissa of a double and its power of two. */

@@ -1,13 +1,13 @@
 import { byteLength, bytesOf, byteText } from '../../../../base/text/byte-text.js';
 import { FunctionError } from '../../../function.js';
 import { typeName } from '../../../text/format/format.js';
-import { isList, isMap, listType, typedList, Uint, type Value } from '../../../values.js';
+import { isAbsent, isList, isMap, listType, typedList, Uint, type Value } from '../../../values.js';
 import { goFunction } from './go-function.js';
 
 /** Checks an index; `capacity` itself is a valid value. */
 function position(index: Value, capacity: number): number {
   const place = index instanceof Uint ? index.value : index;
-  if (place === undefined || place === null) throw new FunctionError('cannot index slice/array with nil');
+  if (isAbsent(place)) throw new FunctionError('cannot index slice/array with nil');
   if (typeof place === 'bigint') throw new FunctionError(`index out of range: ${place}`);
   if (typeof place !== 'number' || !Number.isInteger(place)) {
     throw new FunctionError(`cannot index slice/array with type ${typeName(place)}`);
@@ -17,7 +17,7 @@ function position(index: Value, capacity: number): number {
 }
 
 function element(item: Value, index: Value): Value {
-  if (item === null || item === undefined) throw new FunctionError('index of nil pointer');
+  if (isAbsent(item)) throw new FunctionError('index of nil pointer');
   if (typeof item === 'string') {
     const bytes = bytesOf(item);
     const byte = bytes[position(index, bytes.length)];
@@ -30,15 +30,14 @@ function element(item: Value, index: Value): Value {
     return item[place];
   }
   if (!isMap(item)) throw new FunctionError(`can't index item of type ${typeName(item)}`);
-  if (index === undefined || index === null)
-    throw new FunctionError('value is nil; should be of type string');
+  if (isAbsent(index)) throw new FunctionError('value is nil; should be of type string');
   if (typeof index !== 'string')
     throw new FunctionError(`value has type ${typeName(index)}; should be string`);
   return Object.hasOwn(item, index) ? item[index] : null;
 }
 
 function slice(item: Value, indexes: readonly Value[]): Value {
-  if (item === undefined || item === null) throw new FunctionError('slice of untyped nil');
+  if (isAbsent(item)) throw new FunctionError('slice of untyped nil');
   if (indexes.length > 3) throw new FunctionError(`too many slice indexes: ${indexes.length}`);
   const content = typeof item === 'string' ? bytesOf(item) : item;
   if (typeof item === 'string' && indexes.length === 3)
@@ -59,7 +58,7 @@ export const collectionBuiltins = [
     'index',
     ['value'],
     (_, [item, ...indexes]) => {
-      if (item === undefined || item === null) throw new FunctionError('index of untyped nil');
+      if (isAbsent(item)) throw new FunctionError('index of untyped nil');
       return indexes.reduce<Value>(element, item);
     },
     'value',
@@ -85,7 +84,7 @@ export const collectionBuiltins = [
     'call',
     ['value'],
     (_, [item]) => {
-      if (item === undefined || item === null) throw new FunctionError('call of nil');
+      if (isAbsent(item)) throw new FunctionError('call of nil');
       throw new FunctionError(`non-function of type ${typeName(item)}`);
     },
     'value',

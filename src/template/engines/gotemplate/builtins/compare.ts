@@ -2,7 +2,16 @@ import { compareBytes } from '../../../../base/text/byte-text.js';
 import { FunctionError } from '../../../function.js';
 import { typeName } from '../../../text/format/format.js';
 import { sprintf } from '../../../text/format/printf.js';
-import { Complex128, Float64, KeyValue, ServiceRecord, Time, Uint, type Value } from '../../../values.js';
+import {
+  Complex128,
+  Float64,
+  isAbsent,
+  KeyValue,
+  ServiceRecord,
+  Time,
+  Uint,
+  type Value,
+} from '../../../values.js';
 import { type GoFunction, goFunction } from './go-function.js';
 
 /** The kinds that Go's comparison functions distinguish. */
@@ -18,10 +27,6 @@ function kindOf(value: Value): Kind {
   return value instanceof Complex128 ? 'complex' : 'invalid';
 }
 
-function isNil(value: Value): value is undefined | null {
-  return value === undefined || value === null;
-}
-
 function numberOf(value: Value): number | bigint {
   if (value instanceof Float64 || value instanceof Uint) return value.value;
   return value as number | bigint;
@@ -32,7 +37,7 @@ function equal(a: Value, b: Value): boolean {
   const other = kindOf(b);
   if (kind !== other) {
     if (isWhole(kind) && isWhole(other)) return sameNumber(a, b);
-    if (isNil(a) || isNil(b)) return false;
+    if (isAbsent(a) || isAbsent(b)) return false;
     throw new FunctionError('incompatible types for comparison');
   }
   if (kind === 'string' || kind === 'bool') return a === b;
@@ -46,7 +51,7 @@ function equal(a: Value, b: Value): boolean {
 
 /** Structs are equal if their fields are. Lists and maps can only be compared with nil. */
 function sameStruct(a: Value, b: Value): boolean {
-  if (isNil(a) || isNil(b)) return isNil(a) && isNil(b);
+  if (isAbsent(a) || isAbsent(b)) return isAbsent(a) && isAbsent(b);
   if (shapeOf(a) !== shapeOf(b)) {
     const shown = sprintf('%s: %s, %s: %v', [a, typeName(a), typeName(b), b], undefined, MAX_SHOWN);
     throw new FunctionError(`non-comparable types ${shown.text}`);

@@ -3,7 +3,6 @@ import { unquote } from '../../../../base/text/go-unquote.js';
 import type { BranchNode, EndNode, ListNode, PipeNode, StatementNode, TemplateNode } from './nodes.js';
 import { PipelineParser } from './pipelines.js';
 import { MAX_NESTING, type Source, TokenStream } from './token-stream.js';
-import type { Token } from './tokens.js';
 
 /** The templates of a file by name; the file's own comes first. */
 export type Trees = ReadonlyMap<string, ListNode>;
@@ -26,8 +25,6 @@ class TreeParser {
   readonly #trees: Map<string, ListNode>;
   readonly #isFunction: (name: string) => boolean;
   readonly #pipelines: PipelineParser;
-  /** Start of the current action; -1 outside of an action. */
-  #actionAt = -1;
   #ranges = 0;
   #depth = 0;
 
@@ -41,7 +38,7 @@ class TreeParser {
     this.#trees = trees;
     this.#isFunction = isFunction;
     this.#depth = depth;
-    this.#pipelines = new PipelineParser(tokens, isFunction, () => this.#actionAt);
+    this.#pipelines = new PipelineParser(tokens, isFunction);
   }
 
   parseFile(): void {
@@ -65,15 +62,15 @@ class TreeParser {
   }
 
   #nested(): TreeParser {
+    this.#tokens.actionAt = -1;
     return new TreeParser(this.#tokens, this.#trees, this.#isFunction, this.#depth);
   }
 
   /** Parses `{{define "name"}}…{{end}}` after the keyword. */
   #definition(): void {
     const context = 'define clause';
-    const token = this.#tokens.expect(['string', 'raw string'], context, this.#actionAt);
-    const name = this.#unquoted(token);
-    this.#tokens.expect(['right delimiter'], context, this.#actionAt);
+    const { name } = this.#templateName(context);
+    this.#tokens.expect(['right delimiter'], context);
     this.#body(name, context);
   }
 
@@ -111,10 +108,10 @@ class TreeParser {
   #textOrAction(): StatementNode | EndNode {
     const token = this.#tokens.nextNonSpace();
     if (token.type === 'text') return { type: 'text', at: token.at, text: token.value };
-    if (token.type !== 'left delimiter') this.#tokens.unexpected(token, 'input', this.#actionAt);
-    this.#actionAt = token.at;
+    if (token.type !== 'left delimiter') this.#tokens.unexpected(token, 'input');
+    this.#tokens.actionAt = token.at;
     const node = this.#action();
-    this.#actionAt = -1;
+    this.#tokens.actionAt = -1;
     return node;
   }
 
@@ -124,23 +121,18 @@ class TreeParser {
     const { type } = token;
     if (type === 'if' || type === 'range' || type === 'with') return this.#branch(type);
     if (type === 'end') {
-      return { type, at: tokens.expect(['right delimiter'], 'end', this.#actionAt).at };
+      return { type, at: tokens.expect(['right delimiter'], 'end').at };
     }
     if (type === 'else') return this.#else();
     if (type === 'template') return this.#template();
     if (type === 'block') return this.#block();
     if (type === 'break' || type === 'continue') return this.#jump(type, token.at);
     tokens.handBack(token);
-    return {
-      type: 'action',
-      at: tokens.peek().at,
-      pipe: this.#pipelines.pipeline('command', 'right delimiter'),
-    };
+    return { type: 'action', at: tokens.peek().at, pipe: this.#pipelines.pipeline('command') };
   }
 
   #jump(type: 'break' | 'continue', at: number): StatementNode {
-    const token = this.#tokens.nextNonSpace();
-    if (token.type !== 'right delimiter') this.#tokens.unexpected(token, `{{${type}}}`, this.#actionAt);
+    this.#tokens.expect(['right delimiter'], `{{${type}}}`);
     if (this.#ranges === 0) this.#tokens.fail(`{{${type}}} outside {{range}}`);
     return { type, at };
   }
@@ -149,13 +141,13 @@ class TreeParser {
   #else(): EndNode {
     const next = this.#tokens.peekNonSpace();
     if (next.type === 'if' || next.type === 'with') return { type: 'else', at: next.at };
-    return { type: 'else', at: this.#tokens.expect(['right delimiter'], 'else', this.#actionAt).at };
+    return { type: 'else', at: this.#tokens.expect(['right delimiter'], 'else').at };
   }
 
   #branch(type: 'if' | 'range' | 'with'): BranchNode {
     const tokens = this.#tokens;
-    const mark = this.#pipelines.markVariables();
-    const pipe = this.#pipelines.pipeline(type, 'right delimiter');
+    const mark = this.#pipelines.scope.mark();
+    const pipe = this.#pipelines.pipeline(type);
     if (type === 'range') this.#ranges++;
     const { list, end } = this.#list();
     if (type === 'range') this.#ranges--;
@@ -169,49 +161,40 @@ class TreeParser {
         elseList = { type: 'list', at: end.at, nodes: [this.#branch(type)] };
         this.#depth--;
       } else {
-        if (chained === 'if' || chained === 'with')
-          this.#tokens.unexpected(tokens.next(), 'input', this.#actionAt);
+        if (chained === 'if' || chained === 'with') this.#tokens.unexpected(tokens.next(), 'input');
         const rest = this.#list();
         elseList = rest.list;
         if (rest.end.type !== 'end') tokens.fail(`expected end; found {{${rest.end.type}}}`);
       }
     }
-    this.#pipelines.popVariables(mark);
+    this.#pipelines.scope.pop(mark);
     return { type, at: pipe.at, pipe, list, elseList };
   }
 
   /** Parses `{{block "name" pipeline}}…{{end}}`, which defines a template and calls it. */
   #block(): TemplateNode {
     const context = 'block clause';
-    const token = this.#tokens.nextNonSpace();
-    const name = this.#templateName(token, context);
-    const pipe = this.#pipelines.pipeline(context, 'right delimiter');
+    const { name, at } = this.#templateName(context);
+    const pipe = this.#pipelines.pipeline(context);
     this.#nested().#body(name, context);
-    return { type: 'template', at: token.at, name, pipe };
+    return { type: 'template', at, name, pipe };
   }
 
   #template(): TemplateNode {
     const context = 'template clause';
-    const token = this.#tokens.nextNonSpace();
-    const name = this.#templateName(token, context);
+    const { name, at } = this.#templateName(context);
     let pipe: PipeNode | undefined;
     const next = this.#tokens.nextNonSpace();
     if (next.type !== 'right delimiter') {
       this.#tokens.handBack(next);
-      pipe = this.#pipelines.pipeline(context, 'right delimiter');
+      pipe = this.#pipelines.pipeline(context);
     }
-    return { type: 'template', at: token.at, name, pipe };
+    return { type: 'template', at, name, pipe };
   }
 
-  #templateName(token: Token, context: string): string {
-    if (token.type !== 'string' && token.type !== 'raw string') {
-      this.#tokens.unexpected(token, context, this.#actionAt);
-    }
-    return this.#unquoted(token);
-  }
-
-  #unquoted(token: Token): string {
-    return unquote(token.value) ?? this.#tokens.fail('invalid syntax');
+  #templateName(context: string): { name: string; at: number } {
+    const { value, at } = this.#tokens.expect(['string', 'raw string'], context);
+    return { name: unquote(value) ?? this.#tokens.fail('invalid syntax'), at };
   }
 }
 

@@ -1,6 +1,7 @@
 import { goQuote } from '../../../../base/text/go-quote.js';
 import { unquote } from '../../../../base/text/go-unquote.js';
-import type { CommandNode, IdentifierNode, OperandNode, PipeNode, VariableNode } from './nodes.js';
+import { Scope } from '../scope.js';
+import type { CommandNode, OperandNode, PipeNode, VariableNode } from './nodes.js';
 import { showNode } from './nodes.js';
 import { readNumber } from './numbers.js';
 import { MAX_NESTING, type TokenStream } from './token-stream.js';
@@ -28,29 +29,16 @@ const OPERANDS: ReadonlySet<TokenType> = new Set([
 export class PipelineParser {
   readonly #tokens: TokenStream;
   readonly #isFunction: (name: string) => boolean;
-  readonly #actionAt: () => number;
-  readonly #variables: string[] = ['$'];
-  /** Number of declarations of each variable. */
-  readonly #declared = new Map([['$', 1]]);
+  readonly scope = new Scope();
   #parens = 0;
 
-  constructor(tokens: TokenStream, isFunction: (name: string) => boolean, actionAt: () => number) {
+  constructor(tokens: TokenStream, isFunction: (name: string) => boolean) {
     this.#tokens = tokens;
     this.#isFunction = isFunction;
-    this.#actionAt = actionAt;
-  }
-
-  markVariables(): number {
-    return this.#variables.length;
-  }
-
-  /** Removes the variables declared since the mark. */
-  popVariables(mark: number): void {
-    while (this.#variables.length > mark) this.#count(this.#variables.pop() ?? '', -1);
   }
 
   /** Parses a pipeline such as `$a, $b := command | command`, up to `end`. */
-  pipeline(context: string, end: TokenType): PipeNode {
+  pipeline(context: string, end: TokenType = 'right delimiter'): PipeNode {
     const tokens = this.#tokens;
     const { at } = tokens.peekNonSpace();
     const variables: VariableNode[] = [];
@@ -59,7 +47,7 @@ export class PipelineParser {
     for (;;) {
       const token = tokens.nextNonSpace();
       if (token.type === end) break;
-      if (!OPERANDS.has(token.type)) tokens.unexpected(token, context, this.#actionAt());
+      if (!OPERANDS.has(token.type)) tokens.unexpected(token, context);
       tokens.handBack(token);
       commands.push(this.#command());
     }
@@ -104,12 +92,7 @@ export class PipelineParser {
 
   #declare(variables: VariableNode[], { at, value }: Token): void {
     variables.push({ type: 'variable', at, name: value, fields: [] });
-    this.#variables.push(value);
-    this.#count(value, 1);
-  }
-
-  #count(name: string, change: number): void {
-    this.#declared.set(name, (this.#declared.get(name) ?? 0) + change);
+    this.scope.declare(value);
   }
 
   /** Parses operands up to a pipe, which is consumed, or to the pipeline's end, which isn't. */
@@ -124,7 +107,7 @@ export class PipelineParser {
       const token = tokens.next();
       if (token.type === 'space') continue;
       if (token.type === 'right delimiter' || token.type === 'right paren') tokens.handBack(token);
-      else if (token.type !== 'pipe') tokens.unexpected(token, 'operand', this.#actionAt());
+      else if (token.type !== 'pipe') tokens.unexpected(token, 'operand');
       break;
     }
     const [first, ...others] = operands;
@@ -159,13 +142,14 @@ export class PipelineParser {
     const type: string = token.type;
     switch (type) {
       case 'identifier':
-        return this.#identifier(token);
+        if (!this.#isFunction(value)) tokens.fail(`function ${goQuote(value)} not defined`);
+        return { type: 'identifier', at, name: value };
       case '.':
         return { type: 'dot', at };
       case 'nil':
         return { type: 'nil', at };
       case 'variable':
-        if (!this.#declared.get(value)) tokens.fail(`undefined variable ${goQuote(value)}`);
+        if (this.scope.slotOf(value) === undefined) tokens.fail(`undefined variable ${goQuote(value)}`);
         return { type: 'variable', at, name: value, fields: [] };
       case 'field':
         return { type: 'field', at, fields: [value.slice(1)] };
@@ -193,10 +177,5 @@ export class PipelineParser {
     }
     tokens.handBack(token);
     return undefined;
-  }
-
-  #identifier({ at, value }: Token): IdentifierNode {
-    if (!this.#isFunction(value)) this.#tokens.fail(`function ${goQuote(value)} not defined`);
-    return { type: 'identifier', at, name: value };
   }
 }

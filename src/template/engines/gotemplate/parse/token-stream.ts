@@ -32,6 +32,8 @@ const AFTER_END: Token = { type: 'error', at: -1, value: '' };
 /** The tokens of one file, with up to three tokens of lookahead. */
 export class TokenStream {
   readonly source: Source;
+  /** Start of the current action; -1 outside of an action. */
+  actionAt = -1;
   readonly #unread: Iterator<Token, undefined>;
   /** Tokens that were put back; the next one is last. */
   readonly #pending: Token[] = [];
@@ -73,19 +75,18 @@ export class TokenStream {
     this.#pending.push(...tokens.toReversed());
   }
 
-  expect(types: readonly TokenType[], context: string, actionAt: number): Token {
+  expect(types: readonly TokenType[], context: string): Token {
     const token = this.nextNonSpace();
-    if (!types.includes(token.type)) this.unexpected(token, context, actionAt);
+    if (!types.includes(token.type)) this.unexpected(token, context);
     return token;
   }
 
-  /** `actionAt` is the start of the current action; -1 outside of an action. */
-  unexpected(token: Token, context: string, actionAt: number): never {
+  unexpected(token: Token, context: string): never {
     if (token.type !== 'error') this.fail(`unexpected ${showToken(token)} in ${context}`);
     const { name, text } = this.source;
-    const began = lineAt(text, actionAt);
+    const began = lineAt(text, this.actionAt);
     let extra = '';
-    if (actionAt >= 0 && began !== lineAt(text, token.at)) {
+    if (this.actionAt >= 0 && began !== lineAt(text, token.at)) {
       extra = `${token.value.endsWith(' action') ? '' : ' in action'} started at ${name}:${began}`;
     }
     this.fail(token.value + extra);

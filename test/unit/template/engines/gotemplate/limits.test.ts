@@ -28,10 +28,11 @@ describe('endless recursion ends in an error that names template, line and colum
       /^template: t\.tmpl:1:\d+: executing "t" at <.*>: (exceeded|the template calls itself)/,
     );
   });
-  test('the depth can be set, and what stays within it is rendered', async () => {
-    const countdown = '{{define "t"}}{{if .}}{{.}}{{template "t" (sub . 1)}}{{end}}{{end}}{{template "t" 3}}';
-    expect(await render(countdown, {}, { maxDepth: 5 })).toBe('321');
-    expect(await refusal(countdown, {}, { maxDepth: 4 })).toContain('exceeded maximum template depth (4)');
+  test('what stays within the depth is rendered', async () => {
+    const countdown = (from: number) =>
+      `{{define "t"}}{{if .}}x{{template "t" (sub . 1)}}{{end}}{{end}}{{template "t" ${from}}}`;
+    expect(await render(countdown(498))).toBe('x'.repeat(498));
+    expect(await refusal(countdown(499))).toContain('exceeded maximum template depth (500)');
   });
 });
 
