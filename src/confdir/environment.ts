@@ -36,15 +36,6 @@ export function fromEnvironment(
   return wrong === undefined ? text : fields.error(key, wrong);
 }
 
-export function textsFromEnvironment(
-  fields: Fields,
-  key: string,
-  values: readonly string[] | undefined,
-  env: Environment,
-): readonly string[] | undefined {
-  return values?.flatMap((value) => fromEnvironment(fields, key, value, env) ?? []);
-}
-
 /**
  * Wraps an environment so that every variable that is read is recorded in `used`. HOSTNAME always has a value: shells
  * set it without exporting it, and a service has none.

@@ -6,13 +6,13 @@ import { readResource, type Surroundings } from './resource.js';
 import { openDocument } from './toml/document.js';
 import type { Fields } from './toml/fields.js';
 import type { TomlTable } from './toml/toml.js';
-import type { Generation, Hook, Problem, Register, Resource } from './types.js';
+import { type Generation, NOTHING_DEFINED, type Problem, type Resource } from './types.js';
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
 export function readFile(bytes: Buffer, around: Surroundings): Generation {
   const problems: Problem[] = [];
   const document = openDocument(bytes, around.file, problems);
-  if (document === undefined) return { resources: [], hooks: [], registers: [], problems };
+  if (document === undefined) return { ...NOTHING_DEFINED, problems };
   const { root, table } = document;
   const resources = [
     ...readTemplates(root, table, around),
@@ -29,12 +29,11 @@ export function readFile(bytes: Buffer, around: Surroundings): Generation {
       'the file defines nothing: write a [template] with src and dest, a [[hook]] with a command, or a [[register]] with a key and a value';
     problems.push({ severity: 'warning', file: around.file, line: 1, column: 1, message });
   }
-  if (problems.some(({ severity }) => severity === 'error'))
-    return { resources: [], hooks: [], registers: [], problems };
+  if (problems.some(({ severity }) => severity === 'error')) return { ...NOTHING_DEFINED, problems };
   return {
-    resources: resources.filter((resource): resource is Resource => resource !== undefined),
-    hooks: hooks.filter((hook): hook is Hook => hook !== undefined),
-    registers: registers.filter((register): register is Register => register !== undefined),
+    resources: resources.filter((resource) => resource !== undefined),
+    hooks: hooks.filter((hook) => hook !== undefined),
+    registers: registers.filter((register) => register !== undefined),
     problems,
   };
 }

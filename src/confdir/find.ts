@@ -1,7 +1,7 @@
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.js';
-import type { Problem } from './types.js';
+import { fileProblem, type Problem } from './types.js';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
 const MAX_FILES = 10_000;
@@ -16,8 +16,7 @@ const MAX_DEPTH = 32;
 export async function findFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
   const files: string[] = [];
   const problems: Problem[] = [];
-  const problem = (path: string, message: string) =>
-    problems.push({ severity: 'error', file: path, line: 0, column: 0, message });
+  const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
   const visited = new Set([await realpath(directory)]);
   const pending: { path: string; depth: number }[] = [{ path: '', depth: 0 }];
   for (let at = pending.pop(); at !== undefined; at = pending.pop()) {

@@ -8,8 +8,7 @@ const DEFAULT_HOOK_TIMEOUT_MS = 60_000;
 export function readHook(fields: Fields, number: number, around: Surroundings): Hook | undefined {
   const { prefix, subtrees } = readSubtrees(fields, around);
   const command = fields.command('command');
-  if (!fields.has('command'))
-    fields.error('command', 'command is missing: write command = "…" under [[hook]]');
+  fields.require('command', 'command = "…" under [[hook]]');
   const timeoutMs = fields.duration('timeout') ?? DEFAULT_HOOK_TIMEOUT_MS;
   fields.refuseUnknown();
   if (command === undefined) return undefined;

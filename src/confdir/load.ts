@@ -11,7 +11,15 @@ import { NO_DEFAULTS } from './reloading.js';
 import type { PrefixMode, Selection } from './resource.js';
 import { settle } from './settle.js';
 import { contents } from './toml/contents.js';
-import type { ConfdFile, ConfdFiles, Generation, Problem, ResourceDefaults } from './types.js';
+import {
+  type ConfdFile,
+  type ConfdFiles,
+  fileProblem,
+  type Generation,
+  NOTHING_DEFINED,
+  type Problem,
+  type ResourceDefaults,
+} from './types.js';
 
 export interface LoadOptions {
   /** Value of `--prefix`, which replaces the prefix of every resource. */
@@ -64,14 +72,14 @@ export async function readFiles(
   const read = await inParts(found.files, READ_AT_ONCE, async (name) => {
     const bytes = await contents(join(directory, name));
     if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
-    return { problems: [whole(join(directory, name), 'error', bytes)], file: undefined };
+    return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };
   });
   for (const { file, problems: found } of read) {
     if (file !== undefined) files.push(file);
     problems.push(...found);
   }
   if (found.files.length === 0)
-    problems.push(whole(directory, 'warning', 'Found no templates: put NAME.toml files into it'));
+    problems.push(fileProblem(directory, 'Found no templates: put NAME.toml files into it', 'warning'));
   return { files, problems, missing: found.files.length === 0 };
 }
 
@@ -84,8 +92,7 @@ export function readCopies(
   const recipes = recipesOf(copies);
   return copies.flatMap((copy) => {
     const { name, text, env } = copy;
-    if (isRecipe(copy))
-      return { ...copy, file: resolve(confdir, 'conf.d', name), resources: [], hooks: [], registers: [] };
+    if (isRecipe(copy)) return { ...copy, file: resolve(confdir, 'conf.d', name), ...NOTHING_DEFINED };
     return parse(name, Buffer.from(text), recipes, confdir, { ...options, env }).file ?? [];
   });
 }
@@ -99,7 +106,7 @@ function parse(
 ): { readonly problems: readonly Problem[]; readonly file?: ConfdFile } {
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
-  const { resources, hooks, registers, problems } = readFile(bytes, {
+  const { problems, ...defined } = readFile(bytes, {
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
@@ -112,10 +119,7 @@ function parse(
     recipes,
   });
   if (problems.some(({ severity }) => severity === 'error')) return { problems };
-  return {
-    problems,
-    file: { file, name, text: bytes.toString('utf8'), env: used, resources, hooks, registers },
-  };
+  return { problems, file: { file, name, text: bytes.toString('utf8'), env: used, ...defined } };
 }
 
 /** The directories that must not contain any destination of this configuration. */
@@ -139,20 +143,15 @@ function unreadableDirectory(directory: string, error: unknown): Problem {
   if (code === 'ENOENT') {
     const message =
       'Found no templates: the directory does not exist; create it, or set its parent with --confdir';
-    return whole(directory, 'warning', message);
+    return fileProblem(directory, message, 'warning');
   }
   if (code === 'ENOTDIR') {
-    return whole(
+    return fileProblem(
       directory,
-      'error',
       'not a directory: --confdir must name the directory that contains conf.d and templates',
     );
   }
   if (code === 'EACCES')
-    return whole(directory, 'error', 'no permission to read the directory: change its mode or its owner');
-  return whole(directory, 'error', `the directory can't be read: ${messageOf(error)}`);
-}
-
-function whole(file: string, severity: 'error' | 'warning', message: string): Problem {
-  return { severity, file, line: 0, column: 0, message };
+    return fileProblem(directory, 'no permission to read the directory: change its mode or its owner');
+  return fileProblem(directory, `the directory can't be read: ${messageOf(error)}`);
 }

@@ -15,11 +15,9 @@ export function readRegister(fields: Fields, number: number, around: Surrounding
   const { env } = around;
   const prefix = readPrefix(fields, around);
   const key = fromEnvironment(fields, 'key', fields.name('key'), env);
-  if (!fields.has('key'))
-    fields.error('key', 'key is missing: write key = "/services/web/a" under [[register]]');
+  fields.require('key', 'key = "/services/web/a" under [[register]]');
   const value = fromEnvironment(fields, 'value', fields.name('value'), env);
-  if (!fields.has('value'))
-    fields.error('value', 'value is missing: write value = "10.0.0.5:8001" under [[register]]');
+  fields.require('value', 'value = "10.0.0.5:8001" under [[register]]');
   const ttlMs = fields.duration('ttl') ?? DEFAULT_TTL_MS;
   const checkIntervalMs = fields.duration('check_interval') ?? DEFAULT_CHECK_INTERVAL_MS;
   if (checkIntervalMs < MIN_CHECK_INTERVAL_MS)

@@ -1,6 +1,6 @@
 import { join, relative, resolve, sep } from 'node:path';
 import { otherAction } from '../command/substitute.js';
-import { type Environment, fromEnvironment, textsFromEnvironment } from './environment.js';
+import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
 import { cleanPrefix, joinKey, variableKey } from './paths.js';
 import type { Recipes } from './recipes/recipes.js';
@@ -64,8 +64,8 @@ export function readResource(
 ): Resource | undefined {
   const { env } = around;
   const src = fromEnvironment(fields, 'src', fields.name('src'), env);
-  const srcPath =
-    src === undefined ? missing(fields, 'src', 'nginx.hbs') : sourcePath(fields, src, around.templates);
+  fields.require('src', 'src = "nginx.hbs" under [template]');
+  const srcPath = src === undefined ? undefined : sourcePath(fields, src, around.templates);
   const { dest, destPath } = group?.destination ?? readDestination(fields, around);
   const { prefix, subtrees } = readSubtrees(fields, around);
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
@@ -122,10 +122,7 @@ export function readResource(
 }
 
 /** Reads `prefix` and `prefix_mode`, which all tables that name keys have in common. */
-export function readPrefix(
-  fields: Fields,
-  { prefix: global, prefixMode, env }: Pick<Surroundings, 'prefix' | 'prefixMode' | 'env'>,
-): string {
+export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: Surroundings): string {
   const own = fromEnvironment(fields, 'prefix', fields.text('prefix'), env) ?? '';
   const mode = fields.choice('prefix_mode', PREFIX_MODES) ?? prefixMode;
   return mode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
@@ -134,11 +131,13 @@ export function readPrefix(
 /** Reads the prefix and `keys`, which templates and hooks have in common. */
 export function readSubtrees(
   fields: Fields,
-  around: Pick<Surroundings, 'prefix' | 'prefixMode' | 'env' | 'selection'>,
+  around: Surroundings,
 ): { prefix: string; subtrees: readonly string[] } {
   const { env, selection } = around;
   const prefix = readPrefix(fields, around);
-  const keys = textsFromEnvironment(fields, 'keys', fields.texts('keys'), env) ?? ['/'];
+  const keys = fields.texts('keys')?.flatMap((key) => fromEnvironment(fields, 'keys', key, env) ?? []) ?? [
+    '/',
+  ];
   const nameOf = selection === 'variables' ? variableKey : (key: string): string => key;
   const subtrees = keys.map((key) => {
     // confd's redis and zookeeper backends ignore the asterisk, and so does the file backend of its fork.
@@ -155,19 +154,10 @@ export interface Destination {
   readonly destPath: string | undefined;
 }
 
-export function readDestination(
-  fields: Fields,
-  { env, cwd }: Pick<Surroundings, 'env' | 'cwd'>,
-): Destination {
+export function readDestination(fields: Fields, { env, cwd }: Surroundings): Destination {
   const dest = fromEnvironment(fields, 'dest', fields.name('dest'), env);
-  const destPath =
-    dest === undefined ? missing(fields, 'dest', '/etc/app.conf') : destination(fields, dest, cwd);
-  return { dest, destPath };
-}
-
-function missing(fields: Fields, key: string, example: string): undefined {
-  if (!fields.has(key)) fields.error(key, `${key} is missing: write ${key} = "${example}" under [template]`);
-  return undefined;
+  fields.require('dest', 'dest = "/etc/app.conf" under [template]');
+  return { dest, destPath: dest === undefined ? undefined : destination(fields, dest, cwd) };
 }
 
 function sourcePath(fields: Fields, src: string, templates: string): string | undefined {

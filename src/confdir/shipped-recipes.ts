@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../base/errors.js';
 import { readRecipe } from './recipes/read-recipe.js';
-import type { FoundRecipe, ShippedRecipes } from './recipes/recipes.js';
+import type { FoundRecipe } from './recipes/types.js';
 
 /**
  * The package's directory services/. This path is right for src/ and for the bundle in dist/, which is equally deep.
@@ -14,12 +14,12 @@ const read = new Map<string, FoundRecipe>();
 let names: readonly string[] | undefined;
 
 /** The recipes of the package. Each file is read once, and none unless a resource uses it. */
-export const shippedRecipes: ShippedRecipes = {
-  get names() {
+export const shippedRecipes = {
+  get names(): readonly string[] {
     names ??= readdirSync(SHIPPED).flatMap((file) => /^(.+)\.toml$/.exec(file)?.[1] ?? []);
     return names;
   },
-  read(name) {
+  read(name: string): FoundRecipe {
     const found = read.get(name) ?? readShipped(name);
     read.set(name, found);
     return found;

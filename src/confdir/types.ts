@@ -19,6 +19,11 @@ export interface Problem extends Position {
   readonly service?: string;
 }
 
+/** A problem of a file or directory as a whole. */
+export function fileProblem(file: string, message: string, severity: Problem['severity'] = 'error'): Problem {
+  return { severity, file, line: 0, column: 0, message };
+}
+
 /**
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
  * milliseconds. A resource with `forEach` stands for one file per matching item: see `instanceOf`.
@@ -127,13 +132,10 @@ export interface Wait {
 }
 
 /** Defaults from the command line for settings that a resource doesn't have. */
-export interface ResourceDefaults {
-  readonly renderTimeoutMs: number;
-  readonly maxOutputBytes: number;
-  readonly checkTimeoutMs: number;
-  readonly reloadTimeoutMs: number;
-  readonly wait: Wait | undefined;
-}
+export type ResourceDefaults = Pick<
+  Resource,
+  'renderTimeoutMs' | 'maxOutputBytes' | 'checkTimeoutMs' | 'reloadTimeoutMs' | 'wait'
+>;
 
 export const OUTPUT_FORMATS = ['json', 'yaml', 'toml', 'xml'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
@@ -197,6 +199,9 @@ export interface ConfdFile {
   readonly hooks: readonly Hook[];
   readonly registers: readonly Register[];
 }
+
+/** What a recipe, or a file with an error, defines. */
+export const NOTHING_DEFINED = { resources: [], hooks: [], registers: [] } as const;
 
 /** The current files of conf.d. */
 export interface ConfdFiles {

@@ -5,7 +5,7 @@ import { inParts } from '../../base/in-parts.js';
 import { findFiles } from '../find.js';
 import { SHIPPED, shippedRecipes } from '../shipped-recipes.js';
 import { contents } from '../toml/contents.js';
-import type { ConfdFile, Problem } from '../types.js';
+import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';
 import { type ReadRecipe, readRecipe } from './read-recipe.js';
 import { Recipes } from './recipes.js';
 import type { Recipe } from './types.js';
@@ -32,7 +32,7 @@ export function isRecipe({ name }: Pick<ConfdFile, 'name'>): boolean {
 export async function readOwnRecipes(confdir: string, previous: readonly ConfdFile[]): Promise<OwnRecipes> {
   const directory = resolve(confdir, 'services');
   // The sample configuration lies in the package itself.
-  if (directory === SHIPPED) return { recipes: new Recipes(shippedRecipes), files: [], problems: [] };
+  if (directory === SHIPPED) return { recipes: new Recipes(), files: [], problems: [] };
   const problems: Problem[] = [];
   const before = new Map(previous.filter(isRecipe).map((file) => [file.name.slice(PREFIX.length), file]));
   let names: readonly string[] = [];
@@ -48,7 +48,7 @@ export async function readOwnRecipes(confdir: string, previous: readonly ConfdFi
       const reason = isFile
         ? 'not a directory: expected one that contains recipes of services'
         : `the directory can't be read: ${messageOf(error)}`;
-      problems.push(whole(directory, reason));
+      problems.push(fileProblem(directory, reason));
       names = [...before.keys()];
     }
   }
@@ -60,23 +60,15 @@ export async function readOwnRecipes(confdir: string, previous: readonly ConfdFi
     const bytes = read[at] ?? '';
     const found =
       typeof bytes === 'string'
-        ? { problems: [whole(file, bytes)], recipe: undefined }
+        ? { problems: [fileProblem(file, bytes)], recipe: undefined }
         : parse(name, bytes, file);
     problems.push(...found.problems.map((problem) => ({ ...problem, service: nameOf(name) })));
     if (found.recipe !== undefined)
-      files.push({
-        file,
-        name: PREFIX + name,
-        text: String(bytes),
-        env: {},
-        resources: [],
-        hooks: [],
-        registers: [],
-      });
+      files.push({ file, name: PREFIX + name, text: String(bytes), env: {}, ...NOTHING_DEFINED });
     const last = before.get(name);
     own.set(nameOf(name), found.recipe ?? (last && parse(name, Buffer.from(last.text), file).recipe));
   }
-  return { recipes: new Recipes(shippedRecipes, own), files, problems };
+  return { recipes: new Recipes(own), files, problems };
 }
 
 /** Parses saved copies of the recipes. */
@@ -85,7 +77,7 @@ export function recipesOf(copies: readonly Pick<ConfdFile, 'name' | 'text'>[]): 
     const path = name.slice(PREFIX.length);
     return [nameOf(path), parse(path, Buffer.from(text), path).recipe] as const;
   });
-  return new Recipes(shippedRecipes, new Map(own));
+  return new Recipes(new Map(own));
 }
 
 function parse(path: string, bytes: Buffer, file: string): ReadRecipe {
@@ -96,8 +88,4 @@ function parse(path: string, bytes: Buffer, file: string): ReadRecipe {
 
 function nameOf(path: string): string {
   return path.slice(0, -'.toml'.length);
-}
-
-function whole(file: string, message: string): Problem {
-  return { severity: 'error', file, line: 0, column: 0, message };
 }

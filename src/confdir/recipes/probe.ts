@@ -7,7 +7,7 @@ const DEFAULT_PROBE_TIMEOUT_MS = 5_000;
 /** How the values of a probe are read: those of recipes contain placeholders, those of conf.d environment variables. */
 export interface ProbeTexts {
   text(fields: Fields, key: string): string | undefined;
-  command(fields: Fields, key: string): CommandSpec | undefined;
+  serviceCommand(fields: Fields, key: string): CommandSpec | undefined;
 }
 
 /** Reads `probe` from a table. */
@@ -17,7 +17,7 @@ export function readProbe(table: Fields, texts: ProbeTexts): Probe | undefined {
   const probe: Probe = {
     http: texts.text(fields, 'http'),
     tcp: texts.text(fields, 'tcp'),
-    command: texts.command(fields, 'command'),
+    command: texts.serviceCommand(fields, 'command'),
     timeoutMs: fields.duration('timeout') ?? DEFAULT_PROBE_TIMEOUT_MS,
   };
   fields.refuseUnknown();
@@ -26,23 +26,19 @@ export function readProbe(table: Fields, texts: ProbeTexts): Probe | undefined {
       'probe',
       'probe asks for nothing: write http = "…", tcp = "…" or command = "…" into it',
     );
-  // A placeholder may stand for any part of an address.
-  const isWrong = (text: string | undefined, isValid: (text: string) => boolean): boolean =>
-    text !== undefined && !text.includes('{{') && !isValid(text);
-  if (isWrong(probe.http, isHttp)) {
-    return fields.error(
-      'http',
-      `http is ${JSON.stringify(probe.http)}: expected a URL such as "http://127.0.0.1/health"`,
-    );
-  }
-  if (isWrong(probe.tcp, isAddress)) {
-    return fields.error(
-      'tcp',
-      `tcp is ${JSON.stringify(probe.tcp)}: expected HOST:PORT, such as "127.0.0.1:80"`,
-    );
+  for (const [key, isValid, expected] of ADDRESSES) {
+    const text = probe[key];
+    // A placeholder may stand for any part of an address.
+    if (text !== undefined && !text.includes('{{') && !isValid(text))
+      return fields.error(key, `${key} is ${JSON.stringify(text)}: expected ${expected}`);
   }
   return probe;
 }
+
+const ADDRESSES = [
+  ['http', isHttp, 'a URL such as "http://127.0.0.1/health"'],
+  ['tcp', isAddress, 'HOST:PORT, such as "127.0.0.1:80"'],
+] as const;
 
 function isHttp(text: string): boolean {
   return /^https?:\/\//i.test(text) && URL.canParse(text);

@@ -57,11 +57,7 @@ function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefi
       const ask = questionOf(kind, fields, texts);
       const changes = texts.pattern(fields, 'changes');
       const refused = texts.pattern(fields, 'refused');
-      if (!fields.has('changes'))
-        return fields.error(
-          'changes',
-          'changes is missing: write a regular expression for the text that a reload changes',
-        );
+      fields.require('changes', 'a regular expression for the text that a reload changes');
       if (ask === undefined || changes === undefined) return undefined;
       return { type: 'answer', ask, changes, refused };
     }
@@ -80,7 +76,6 @@ function questionOf(
   const place = texts.text(fields, kind);
   if (kind === 'http') return place === undefined ? undefined : { http: place };
   const send = texts.text(fields, 'send');
-  if (!fields.has('send'))
-    return fields.error('send', 'send is missing: write send = "…", the line that is sent to the socket');
+  fields.require('send', 'send = "…", the line that is sent to the socket');
   return place === undefined || send === undefined ? undefined : { socket: place, send };
 }

@@ -38,11 +38,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     restartFor: texts.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
     startCmd: texts.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     listen: texts.addresses(root, 'listen') ?? base?.listen ?? [],
-    probe:
-      readProbe(root, {
-        text: (fields, key) => texts.text(fields, key),
-        command: (fields, key) => texts.serviceCommand(fields, key),
-      }) ?? base?.probe,
+    probe: readProbe(root, texts) ?? base?.probe,
     settings,
   };
   if (proof?.proof.type === 'exit' && typeof recipe.reload === 'object' && 'signal' in recipe.reload)

@@ -1,29 +1,18 @@
 import { nearest } from '../../base/text/nearest.js';
-import type { Recipe } from './types.js';
-
-/** A recipe, or why it can't be used. */
-export type FoundRecipe = Recipe | { readonly wrong: string };
-
-/** The recipes of the package. */
-export interface ShippedRecipes {
-  readonly names: readonly string[];
-  /** Reads the recipe at the first call. */
-  read(name: string): FoundRecipe;
-}
+import { shippedRecipes } from '../shipped-recipes.js';
+import type { FoundRecipe, Recipe } from './types.js';
 
 /** The recipes that a resource can use: those of CONFDIR/services, then those of the package. */
 export class Recipes {
-  readonly #shipped: ShippedRecipes;
   readonly #own: ReadonlyMap<string, Recipe | undefined>;
 
   /** `own`: undefined for a recipe that has an error and no earlier version. */
-  constructor(shipped: ShippedRecipes, own: ReadonlyMap<string, Recipe | undefined> = new Map()) {
-    this.#shipped = shipped;
+  constructor(own: ReadonlyMap<string, Recipe | undefined> = new Map()) {
     this.#own = own;
   }
 
   get names(): readonly string[] {
-    return [...new Set([...this.#shipped.names, ...this.#own.keys()])].sort();
+    return [...new Set([...shippedRecipes.names, ...this.#own.keys()])].sort();
   }
 
   /** Returns the recipe of a service; any systemd unit has the recipe `systemd`. */
@@ -33,7 +22,7 @@ export class Recipes {
     if (own !== undefined) return own;
     if (this.#own.has(name))
       return { wrong: `the recipe services/${name}.toml has an error: correct it first` };
-    if (this.#shipped.names.includes(name)) return this.#shipped.read(name);
+    if (shippedRecipes.names.includes(name)) return shippedRecipes.read(name);
     const near = nearest(name, this.names);
     const hint =
       near === undefined

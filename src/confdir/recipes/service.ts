@@ -23,7 +23,7 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
   const { cwd, env } = around;
   const probe = readProbe(fields, {
     text: (table, key) => fromEnvironment(table, key, table.name(key), env),
-    command: (table, key) => table.command(key),
+    serviceCommand: (table, key) => table.command(key),
   });
   if (!fields.has('service')) {
     if (fields.has('probe'))
@@ -31,8 +31,7 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
     return undefined;
   }
   const table = fields.isTable('service') ? fields.table('service', '{ name = "nginx" }') : undefined;
-  if (table !== undefined && !table.has('name'))
-    table.error('name', 'name is missing: write service = { name = "nginx", … }');
+  table?.require('name', 'service = { name = "nginx", … }');
   const [place, key] = table === undefined ? [fields, 'service'] : [table, 'name'];
   const name = place.name(key);
   if (name === undefined) return undefined;

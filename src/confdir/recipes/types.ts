@@ -1,12 +1,12 @@
 import type { CommandSpec } from '../../command/types.js';
-import type { Probe, Proof, ServiceSpec } from '../../service/types.js';
+import type { ServiceSpec } from '../../service/types.js';
 
 /**
  * How confetd checks, reloads and proves one kind of service. All texts and commands may contain placeholders for the
  * settings. Durations are in milliseconds.
  */
-export interface Recipe {
-  readonly name: string;
+export interface Recipe
+  extends Omit<ServiceSpec, 'id' | 'config' | 'pidFile' | 'unit' | 'logFile' | 'reloadTimeoutMs'> {
   /** The file that it was read from, after the file that it extends. */
   readonly files: readonly string[];
   readonly title: string;
@@ -14,23 +14,17 @@ export interface Recipe {
   readonly tested: readonly string[];
   /** What the proof doesn't show, in whole sentences; '' if nothing. */
   readonly limits: string;
-  readonly programs: readonly string[];
   /** Prints the version of the installed program. */
   readonly versionCmd: CommandSpec | undefined;
   /** Checks the main file before it replaces the old one. */
   readonly checkCmd: CommandSpec | undefined;
   /** Checks the whole configuration after a file that the main file includes was replaced. */
   readonly verifyCmd: CommandSpec | undefined;
-  readonly reload: ServiceSpec['reload'];
-  /** What the service reads only when it starts. */
-  readonly restartFor: readonly string[];
-  readonly startCmd: CommandSpec | undefined;
-  readonly listen: readonly string[];
-  readonly proof: Proof;
-  readonly proofTimeoutMs: number;
-  readonly probe: Probe | undefined;
   readonly settings: ReadonlyMap<string, Setting>;
 }
+
+/** A recipe, or why it can't be used. */
+export type FoundRecipe = Recipe | { readonly wrong: string };
 
 /** A value that a resource may set for its service. */
 export interface Setting {

@@ -41,6 +41,11 @@ export class Fields {
     return Object.hasOwn(this.#table, written);
   }
 
+  /** Reports a key that is missing, with what to write. */
+  require(key: string, example: string): void {
+    if (!this.has(key)) this.error(key, `${key} is missing: write ${example}`);
+  }
+
   text(key: string): string | undefined {
     const value = this.#take(key);
     if (value === undefined) return undefined;
@@ -80,12 +85,9 @@ export class Fields {
     }
     const words = `a command in quotes (for /bin/sh) or a list of words, such as ${key} = ["nginx", "-t"]`;
     if (!Array.isArray(value)) return this.#expected(key, words, value);
-    for (const [at, item] of value.entries()) {
-      if (typeof item !== 'string') return this.#expected(key, 'text in quotes', item, at);
-    }
-    if (value.length === 0 || value[0] === '')
+    if (value.every((word) => typeof word === 'string') && (value[0] ?? '') === '')
       return this.error(key, `${key} names no program: expected ${words}`);
-    return value.every((word) => this.#noNul(key, word) !== undefined) ? value : undefined;
+    return this.texts(key);
   }
 
   /** A duration in milliseconds, given as a Go duration or a whole number of seconds. */
@@ -108,7 +110,7 @@ export class Fields {
     // The parser wraps integers beyond 64 bits, so the message quotes the original text.
     if (typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))) {
       if (typeof value === 'number' && value >= least && value <= most) return value;
-      const written = this.#positions.raw([...this.#path, this.#nameOf(key)]) || String(value);
+      const written = this.#positions.raw(this.#pathOf(key)) || String(value);
       return this.error(key, `${key} is ${written}: expected a number from ${least} to ${most}`);
     }
     return this.#expected(key, `a whole number from ${least} to ${most}, without quotes`, value);
@@ -160,7 +162,7 @@ export class Fields {
       if (/^0(?:x[\da-f]+|b[01]+)$/.test(text)) return Number(text) & 0o7777;
     }
     if (typeof value === 'string') return this.#expected(key, `octal text such as ${key} = "0644"`, value);
-    const digits = /^(?:0o)?([0-7]{3,4})$/.exec(this.#positions.raw([...this.#path, this.#nameOf(key)]))?.[1];
+    const digits = /^(?:0o)?([0-7]{3,4})$/.exec(this.#positions.raw(this.#pathOf(key)))?.[1];
     return this.error(
       key,
       `${key} must be octal text: write ${key} = "${digits?.padStart(4, '0') ?? '0644'}"`,
@@ -181,7 +183,7 @@ export class Fields {
     const value = this.#take(key);
     if (value === undefined) return undefined;
     if (!isTable(value)) return this.#expected(key, `a table such as ${key} = ${example}`, value);
-    return new Fields(value, [...this.#path, this.#nameOf(key)], this.#file, this.#positions, this.#problems);
+    return this.#nested(value, this.#pathOf(key));
   }
 
   /** Returns the tables of a `[[key]]` array. */
@@ -192,16 +194,7 @@ export class Fields {
       this.error(key, `${key} must be a list of tables: write [[${key}]]`);
       return [];
     }
-    return value.map(
-      (table, at) =>
-        new Fields(
-          table,
-          [...this.#path, this.#nameOf(key), at],
-          this.#file,
-          this.#positions,
-          this.#problems,
-        ),
-    );
+    return value.map((table, at) => this.#nested(table, [...this.#pathOf(key), at]));
   }
 
   /** Reports every key that hasn't been read as an error. `elsewhere` may say where such a key belongs. */
@@ -242,8 +235,16 @@ export class Fields {
     return Object.hasOwn(this.#table, key) ? key : (this.#written.get(key) ?? key);
   }
 
+  #pathOf(key: string): KeyPath {
+    return [...this.#path, this.#nameOf(key)];
+  }
+
+  #nested(table: TomlTable, path: KeyPath): Fields {
+    return new Fields(table, path, this.#file, this.#positions, this.#problems);
+  }
+
   #valuePlace(key: string): TextPlace {
-    return this.#positions.value([...this.#path, this.#nameOf(key)]) ?? this.place;
+    return this.#positions.value(this.#pathOf(key)) ?? this.place;
   }
 
   /** Rejects NUL characters, which no path, key or argument can contain. */
@@ -252,8 +253,7 @@ export class Fields {
   }
 
   #expected(key: string, words: string, value: unknown, index?: number): undefined {
-    const place =
-      index === undefined ? undefined : this.#positions.value([...this.#path, this.#nameOf(key), index]);
+    const place = index === undefined ? undefined : this.#positions.value([...this.#pathOf(key), index]);
     const what = index === undefined ? key : `${key}[${index}]`;
     this.#tell('error', place ?? this.#valuePlace(key), `${what} is ${kindOf(value)}: expected ${words}`);
     return undefined;

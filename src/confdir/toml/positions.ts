@@ -106,30 +106,22 @@ export class Positions {
     this.#values.set(id(path), this.#at);
     const first = this.#text[this.#at];
     if (first === '"' || first === "'") this.#string();
-    else if (first === '[' && depth < MAX_DEPTH) this.#array(path, depth + 1);
-    else if (first === '{' && depth < MAX_DEPTH) this.#inlineTable(path, depth + 1);
+    else if (first === '[' && depth < MAX_DEPTH) this.#items(']', path, depth + 1);
+    else if (first === '{' && depth < MAX_DEPTH) this.#items('}', path, depth + 1);
     else this.#skipMatch(/[^\s,\]}#]*/y);
   }
 
-  #array(path: KeyPath, depth: number): void {
+  /** Reads an array or an inline table, up to its closing bracket. */
+  #items(close: ']' | '}', path: KeyPath, depth: number): void {
     this.#at++;
-    for (let index = 0; this.#skipSpace() && this.#text[this.#at] !== ']'; index++) {
+    for (let index = 0; this.#skipSpace() && this.#text[this.#at] !== close; index++) {
       const start = this.#at;
-      const element = [...path, index];
-      this.#keys.set(id(element), start);
-      this.#value(element, depth);
-      this.#skipSpace();
-      if (this.#text[this.#at] === ',') this.#at++;
-      if (this.#at === start) return;
-    }
-    this.#at++;
-  }
-
-  #inlineTable(path: KeyPath, depth: number): void {
-    this.#at++;
-    while (this.#skipSpace() && this.#text[this.#at] !== '}') {
-      const start = this.#at;
-      this.#pair(path, depth);
+      if (close === '}') this.#pair(path, depth);
+      else {
+        const element = [...path, index];
+        this.#keys.set(id(element), start);
+        this.#value(element, depth);
+      }
       this.#skipSpace();
       if (this.#text[this.#at] === ',') this.#at++;
       if (this.#at === start) return;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type FilledRecipe, fillRecipe } from '../../../src/confdir/recipes/fill.js';
 import { Recipes } from '../../../src/confdir/recipes/recipes.js';
-import { shippedRecipes } from '../../../src/confdir/shipped-recipes.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { linuxHost } from '../../../src/service/linux/host.js';
 import { servicesOf } from '../../../src/service/services.js';
@@ -46,7 +45,7 @@ const answers = (answer: number) =>
   eventually(async () => expect(await askHttp(port)).toBe(answer), { timeoutMs: 5_000 });
 
 function recipe(settings: Readonly<Record<string, string>> = {}): FilledRecipe {
-  const found = new Recipes(shippedRecipes).find(NAME);
+  const found = new Recipes().find(NAME);
   if ('wrong' in found) throw new Error(found.wrong);
   const values = [...found.settings].map(
     ([name, { fallback = '' }]) => [name, settings[name] ?? fallback] as const,

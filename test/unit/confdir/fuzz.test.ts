@@ -4,7 +4,6 @@ import { Prng } from '../../../src/base/prng.js';
 import { readFile } from '../../../src/confdir/file.js';
 import { Recipes } from '../../../src/confdir/recipes/recipes.js';
 import { NO_DEFAULTS } from '../../../src/confdir/reloading.js';
-import { shippedRecipes } from '../../../src/confdir/shipped-recipes.js';
 import { parseToml } from '../../../src/confdir/toml/toml.js';
 import { repeats } from '../../nightly.js';
 
@@ -20,7 +19,7 @@ const around = {
   prefixMode: 'replace',
   selection: 'paths',
   env: {},
-  recipes: new Recipes(shippedRecipes),
+  recipes: new Recipes(),
 } as const;
 const seeds = [
   '[template]\nsrc = "a"\ndest = "/etc/nginx/nginx.conf"\nservice = { name = "nginx", options = "-p x" }\nprobe = { http = "http://a/", tcp = "[::1]:80", timeout = 5 }\n',

@@ -1,7 +1,7 @@
 import { formatProblem } from '../../../confdir/load.js';
 import { readOwnRecipes } from '../../../confdir/recipes/own-recipes.js';
-import type { FoundRecipe, Recipes } from '../../../confdir/recipes/recipes.js';
-import type { Recipe } from '../../../confdir/recipes/types.js';
+import type { Recipes } from '../../../confdir/recipes/recipes.js';
+import type { FoundRecipe, Recipe } from '../../../confdir/recipes/types.js';
 import { flag } from '../../flag.js';
 import { jsonLine } from '../../output/go-json.js';
 import { badArguments, command, type Invocation } from '../command.js';
