@@ -5,6 +5,8 @@ import { problemOf } from './faults.js';
 import type { KeyChange } from './keys.js';
 import type { PreviewFile } from './previewer.js';
 
+type Placed = Omit<Problem, 'severity'>;
+
 /** One destination in the output of `--output json`. */
 export interface FileDocument {
   readonly dest: string;
@@ -26,7 +28,7 @@ export interface FileDocument {
   readonly moreKeys?: number;
   /** Result of the check command, if one was run. */
   readonly check?: { readonly ok: boolean; readonly outcome: string };
-  readonly errors: readonly Omit<Problem, 'severity'>[];
+  readonly errors: readonly Placed[];
 }
 
 /** Converts a file and its comparison to a document. */
@@ -64,11 +66,6 @@ function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
 }
 
 /** Converts a problem to the document's form. */
-export function placeOf({
-  file,
-  line,
-  column,
-  message,
-}: Omit<Problem, 'severity'>): Omit<Problem, 'severity'> {
+export function placeOf({ file, line, column, message }: Placed): Placed {
   return { file, line, column, message };
 }

@@ -1,3 +1,4 @@
+import { placeAt } from '../base/text/text-place.js';
 import { isFunction } from '../template/engines/gotemplate/functions.js';
 import { partsOf } from '../template/engines/gotemplate/inclusions.js';
 import type { CommandNode, Node } from '../template/engines/gotemplate/parse/nodes.js';
@@ -19,13 +20,13 @@ export function goReferences(text: string, fileName: string): GoReferences {
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   const visit = (node: Node): void => {
     if (node.type === 'template' && !trees.has(node.name))
-      undefinedTemplates.push({ name: node.name, ...placeOf(text, node.at) });
+      undefinedTemplates.push({ name: node.name, ...placeAt(text, node.at) });
     if (node.type === 'pipe') {
       for (const [at, command] of node.commands.entries()) {
         const [first] = command.operands;
         if (first.type !== 'identifier' || !asksStore(first.name)) continue;
         const key = firstArgument(command, node.commands[at - 1]);
-        if (key !== undefined) keys.push({ name: first.name, key, ...placeOf(text, first.at) });
+        if (key !== undefined) keys.push({ name: first.name, key, ...placeAt(text, first.at) });
       }
     }
     for (const part of partsOf(node)) if (part !== undefined) visit(part);
@@ -40,9 +41,4 @@ function firstArgument({ operands }: CommandNode, before: CommandNode | undefine
   if (argument !== undefined) return argument.type === 'string' ? argument.text : undefined;
   const [piped, ...more] = before?.operands ?? [];
   return piped?.type === 'string' && more.length === 0 ? piped.text : undefined;
-}
-
-function placeOf(text: string, at: number): { readonly line: number; readonly column: number } {
-  const before = text.slice(0, Math.max(0, at));
-  return { line: before.split('\n').length, column: before.length - before.lastIndexOf('\n') };
 }

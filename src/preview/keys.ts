@@ -1,6 +1,6 @@
 import { ConfetdError } from '../base/errors.js';
 import { inParts } from '../base/in-parts.js';
-import type { History, Pair, Snapshot, Source, Subtree } from '../source/types.js';
+import type { History, Snapshot, Source, Subtree } from '../source/types.js';
 
 /** Returns the source's history. Fails with `source` if it keeps none; `flag` is the flag that requires it. */
 export function historyOf(source: Source, flag: string): History {
@@ -25,18 +25,14 @@ export interface KeyChange {
  * aren't included.
  */
 export function changedKeys(before: Snapshot, after: Snapshot): readonly KeyChange[] {
-  const old = byKey(before.pairs);
+  const old = new Map(before.pairs.map(({ key, modRevision }) => [key, modRevision]));
   const changes: KeyChange[] = [];
   for (const { key, modRevision } of after.pairs) {
-    if (old.get(key)?.modRevision !== modRevision) changes.push({ key, type: 'put', revision: modRevision });
+    if (old.get(key) !== modRevision) changes.push({ key, type: 'put', revision: modRevision });
     old.delete(key);
   }
   for (const key of old.keys()) changes.push({ key, type: 'deleted', revision: undefined });
   return changes.sort((a, b) => (a.key < b.key ? -1 : 1));
-}
-
-function byKey(pairs: readonly Pair[]): Map<string, Pair> {
-  return new Map(pairs.map((pair) => [pair.key, pair]));
 }
 
 /** Maximum number of deleted keys whose revision is looked up. */

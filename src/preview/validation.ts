@@ -1,6 +1,6 @@
 import { basename, extname, join } from 'node:path';
 import { messageOf } from '../base/errors.js';
-import type { Problem, Resource } from '../confdir/types.js';
+import { fileProblem, type Problem, type Resource } from '../confdir/types.js';
 import { Templates } from '../render/config/templates.js';
 import type { RenderPorts } from '../render/ports/ports.js';
 import { problemOf } from './faults.js';
@@ -46,7 +46,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   }
   if (all) {
     const { paths, cut } = await templateFiles(directory, files);
-    if (cut) problems.push(whole(directory, 'warning', 'contains more templates than can be checked'));
+    if (cut) problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
     for (const path of paths) {
       if (users.has(path)) continue;
       users.set(path, []);
@@ -55,7 +55,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
         const engine = await ports.engine(extname(path));
         await engine?.compile(path, directory, 'partial');
       } catch (error) {
-        problems.push(problemOf(messageOf(error), { position: whole(path, 'error', ''), srcPath: path }));
+        problems.push(problemOf(messageOf(error), { position: fileProblem(path, ''), srcPath: path }));
       }
     }
   }
@@ -98,10 +98,6 @@ async function referenceProblems(
     }
   }
   return problems;
-}
-
-function whole(file: string, severity: Problem['severity'], message: string): Problem {
-  return { severity, file, line: 0, column: 0, message };
 }
 
 /** Removes duplicates, because the error of a partial is found by every template that includes it. */
