@@ -43,7 +43,7 @@ export function commandRunner(clock: Clock): RunCommand {
       if (child.pid === undefined) {
         pipe?.output.destroy();
         const { cause, code } = await child;
-        return result(spawnFailure(spec, options, code ?? systemCode(cause), messageOf(cause)));
+        return result(spawnFailure(spec, code ?? systemCode(cause), messageOf(cause)));
       }
       // This promise settles when every pipe is closed, which may never happen; `exit` reports everything that matters.
       child.catch(() => {});
@@ -62,7 +62,7 @@ export function commandRunner(clock: Clock): RunCommand {
       if (stopped !== undefined)
         await endGroup(child.pid, options.killGraceMs ?? DEFAULT_KILL_GRACE_MS, clock);
       const { exitCode, signal } = await exit;
-      await within(drained, DRAIN_MS, clock);
+      await Promise.race([drained, sleep(clock, DRAIN_MS)]);
       for (const stream of streams) release(stream.off('data', take));
       child.stdin?.destroy();
 
@@ -78,11 +78,6 @@ export function commandRunner(clock: Clock): RunCommand {
   };
 }
 
-/** Returns the program that a command runs, for messages. */
-function programOf(spec: CommandSpec): string {
-  return typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
-}
-
 /** Not async: the child is itself a thenable, so returning it from an async function would wait for its exit. */
 function spawn(execa: Execa, spec: CommandSpec, options: CommandOptions, output: number | 'pipe') {
   const [file = '', ...words] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
@@ -96,7 +91,6 @@ function spawn(execa: Execa, spec: CommandSpec, options: CommandOptions, output:
     stderr: output as 'pipe',
     ...(options.input === undefined ? { stdin: 'ignore' } : { input: options.input }),
     ...(options.env === undefined ? {} : { env: options.env }),
-    ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
   });
 }
 
@@ -130,28 +124,15 @@ function endOf(stream: Readable): Promise<void> {
   });
 }
 
-async function within(task: Promise<unknown>, ms: number, clock: Clock): Promise<void> {
-  await Promise.race([task, sleep(clock, ms)]);
-}
-
 /** Discards further output without keeping this process alive. */
 function release(stream: Readable): void {
   stream.resume();
   if ('unref' in stream && typeof stream.unref === 'function') stream.unref();
 }
 
-function spawnFailure(
-  spec: CommandSpec,
-  options: CommandOptions,
-  code: string | undefined,
-  message: string,
-): string {
-  const program = programOf(spec);
-  // A missing working directory causes the same error.
-  if (code === 'ENOENT')
-    return options.cwd === undefined
-      ? `not found: ${program}`
-      : `not found: ${program}, or the directory ${options.cwd}`;
+function spawnFailure(spec: CommandSpec, code: string | undefined, message: string): string {
+  const program = typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
+  if (code === 'ENOENT') return `not found: ${program}`;
   if (code === 'EACCES') return `not executable: ${program}`;
   if (code === 'E2BIG') return `too many bytes of arguments and environment for ${program}`;
   return `can't run ${program}: ${message}`;

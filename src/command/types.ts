@@ -7,7 +7,6 @@ export interface CommandOptions {
   readonly killGraceMs?: number;
   /** Variables added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
-  readonly cwd?: string;
   /** Text for standard input, which is then closed; without it, standard input is /dev/null. */
   readonly input?: string;
   /** Called with each piece of output as it arrives, untruncated, for live display. */

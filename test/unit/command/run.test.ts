@@ -49,14 +49,13 @@ describe('a command', () => {
     });
   });
 
-  it('gets the environment added, the directory and the input', async () => {
-    const { output } = await run('echo "$ADDED $(pwd)"; cat', {
+  it('gets the environment added, and the input', async () => {
+    const { output } = await run('echo "$ADDED"; cat', {
       timeoutMs: 5000,
       env: { ADDED: 'a b' },
-      cwd: directory,
       input: 'line\nnext',
     });
-    expect(output).toBe(`a b ${directory}\nline\nnext`);
+    expect(output).toBe('a b\nline\nnext');
   });
 
   it('has an empty standard input where none is given', async () => {
@@ -104,9 +103,6 @@ describe('a command', () => {
     expect(await outcome(file)).toBe(`not executable: ${file}`);
     expect(await outcome('echo', 'a\0b')).toMatch(/^can't run/);
     expect(await outcome('echo', 'x'.repeat(4 << 20))).toMatch(/too many bytes|can't run/);
-    expect((await run('true', { timeoutMs: 5000, cwd: join(directory, 'none') })).outcome).toContain(
-      'or the directory',
-    );
     expect((await run('kill -9 $$', { timeoutMs: 5000 })).outcome).toBe('killed by SIGKILL');
   });
 });
