@@ -43,5 +43,15 @@ export function within<T>(clock: Clock, limitMs: number, task: Promise<T>): Prom
   });
 }
 
+/** Resolves with undefined when the signal aborts first. What the promise does after that is ignored. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const end = (): void => resolve(undefined);
+    signal.addEventListener('abort', end, { once: true });
+    if (signal.aborted) end();
+    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', end));
+  });
+}
+
 /** Pauses for the given number of milliseconds, or less if there is no time to wait. */
 export type Rest = (ms: number) => Promise<void>;

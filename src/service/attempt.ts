@@ -1,7 +1,7 @@
 import { messageOf } from '../base/errors.js';
-import { sleep } from '../io/clock.js';
+import { sleep, unlessAborted } from '../io/clock.js';
 import type { Host, ProcessInfo } from './host.js';
-import { probe } from './probe.js';
+import { type ProbeResult, probe } from './probe.js';
 import { type Address, addedAddresses, addressesIn } from './process/addresses.js';
 import { type Finding, findMain, type NotRunning } from './process/find.js';
 import { noAnswerFor, type Unit, unitOf } from './process/unit.js';
@@ -10,7 +10,7 @@ import { prove, STOPPING } from './proof/prove.js';
 import { needsRestart, reload, reloadBy } from './reload.js';
 import { type StartTask, startAgain } from './start.js';
 import { Steps } from './steps.js';
-import { limitTo, seconds, unlessAborted } from './time.js';
+import { limitTo, seconds } from './time.js';
 import type { ServiceChange, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 /** A service gets this much time, and so many times as long as the check of its files took. */
@@ -36,13 +36,6 @@ export interface ServiceState {
   /** Ports that were in use before the last change, on the host or in the container of the service. */
   ports: ReadonlySet<number>;
 }
-
-export const UNKNOWN_STATE: ServiceState = {
-  last: undefined,
-  hasEnded: false,
-  wasRestarted: false,
-  ports: new Set(),
-};
 
 export interface AttemptOptions {
   readonly spec: ServiceSpec;
@@ -114,15 +107,8 @@ export class Attempt {
       if (hasEnded(now)) return this.#refuse(now, { ...outcome, reason: 'it has ended' }, true);
     }
     if (spec.probe === undefined || this.#oldFault !== undefined) return undefined;
-    const { ok, text, output } = await probe(spec.probe, host, signal);
-    return ok || signal.aborted
-      ? undefined
-      : {
-          ...outcome,
-          status: 'refused',
-          reason: `the probe failed: ${text}`,
-          output: outcome.output + output,
-        };
+    const probed = await probe(spec.probe, host, signal);
+    return probed.ok || signal.aborted ? undefined : probeFailed(outcome, probed);
   }
 
   async #apply(): Promise<Outcome> {
@@ -238,10 +224,7 @@ export class Attempt {
     signal: AbortSignal,
   ): Promise<Outcome> {
     const { spec, host, state, change } = this.#options;
-    const find = async (): Promise<ProcessInfo | undefined> => {
-      const finding = await this.#find();
-      return finding.state === 'running' ? finding.main : undefined;
-    };
+    const find = () => this.#find().then(mainOf);
     const task = { spec, host, unit, last: state.last, endedPid, addresses: this.#addresses(), find };
     const started = await this.#steps.take('start', () => startAgain(task, signal));
     const { ok, main, launched, text: reason, output } = started;
@@ -271,10 +254,7 @@ export class Attempt {
     const task = {
       host,
       judge,
-      find: async (last: ProcessInfo) => {
-        const finding = await this.#findAgain(last);
-        return finding.state === 'running' ? finding.main : undefined;
-      },
+      find: (last: ProcessInfo) => this.#findAgain(last).then(mainOf),
       addresses:
         change.purpose === 'change'
           ? addedAddresses(spec, change.files)
@@ -304,8 +284,11 @@ export class Attempt {
     const now = state.last === undefined ? before : await this.#findAgain(state.last);
     if (this.#oldFault !== undefined && !hasEnded(now))
       return { ...outcome, reason: `${outcome.reason}, but the probe fails as it did before: ${text}` };
-    const failed = { ...outcome, reason: `the probe failed: ${text}`, output: outcome.output + output };
-    return this.#refuse(now, failed, before.state === 'running' && before.hasPidFile);
+    return this.#refuse(
+      now,
+      probeFailed(outcome, { text, output }),
+      before.state === 'running' && before.hasPidFile,
+    );
   }
 
   /**
@@ -364,8 +347,17 @@ export class Attempt {
   }
 }
 
+function mainOf(finding: Finding): ProcessInfo | undefined {
+  return finding.state === 'running' ? finding.main : undefined;
+}
+
 function hasEnded(finding: Finding): finding is NotRunning {
   return finding.state === 'ended' || finding.state === 'stopped';
+}
+
+function probeFailed(outcome: Outcome, { text, output }: Omit<ProbeResult, 'ok'>): Outcome {
+  const reason = `the probe failed: ${text}`;
+  return { ...outcome, status: 'refused', reason, output: outcome.output + output };
 }
 
 function notRunning({ reason }: NotRunning): string {

@@ -1,9 +1,9 @@
 import { messageOf } from '../base/errors.js';
 import { commandTitle } from '../command/substitute.js';
 import type { CommandSpec } from '../command/types.js';
-import { type Clock, sleep } from '../io/clock.js';
+import { sleep, unlessAborted } from '../io/clock.js';
 import type { Host } from './host.js';
-import { limitTo, seconds, unlessAborted } from './time.js';
+import { limitTo, seconds } from './time.js';
 import type { Probe } from './types.js';
 
 const FIRST_REST_MS = 50;
@@ -34,8 +34,20 @@ export async function probe(
 ): Promise<ProbeResult> {
   const { http, tcp, command, timeoutMs } = spec;
   const limit = limitTo(timeoutMs, ports.clock, signal);
-  const untilOk = (target: string, attempt: Attempt): Promise<ProbeResult> =>
-    repeat(target, attempt, { timeoutMs, attempts, clock: ports.clock }, limit.signal);
+  /** Repeats an attempt until it succeeds or the time is up. */
+  const untilOk = async (target: string, attempt: Attempt): Promise<ProbeResult> => {
+    let last: ProbeResult = { ok: false, text: `no answer within ${seconds(timeoutMs)}`, output: '' };
+    let restMs = FIRST_REST_MS;
+    for (let count = 1; !limit.signal.aborted; count++) {
+      const result = await unlessAborted(attempt(limit.signal).catch(failure), limit.signal);
+      if (result === undefined) break;
+      last = result;
+      if (result.ok || count >= attempts) break;
+      await sleep(ports.clock, restMs, limit.signal);
+      restMs = Math.min(2 * restMs, MAX_REST_MS);
+    }
+    return { ...last, text: `${target}: ${last.text}` };
+  };
   const parts = [
     ...(http === undefined ? [] : [untilOk(http, askHttp(http, timeoutMs, ports))]),
     ...(tcp === undefined ? [] : [untilOk(tcp, connectTcp(tcp, ports))]),
@@ -50,30 +62,6 @@ export async function probe(
     text: told.map(({ text }) => text).join('; '),
     output: told.map(({ output }) => output).join(''),
   };
-}
-
-/** Repeats an attempt until it succeeds or the time is up. */
-async function repeat(
-  target: string,
-  attempt: Attempt,
-  {
-    timeoutMs,
-    attempts,
-    clock,
-  }: { readonly timeoutMs: number; readonly attempts: number; readonly clock: Clock },
-  signal: AbortSignal,
-): Promise<ProbeResult> {
-  let last: ProbeResult = { ok: false, text: `no answer within ${seconds(timeoutMs)}`, output: '' };
-  let restMs = FIRST_REST_MS;
-  for (let count = 1; !signal.aborted; count++) {
-    const result = await unlessAborted(attempt(signal).catch(failure), signal);
-    if (result === undefined) break;
-    last = result;
-    if (result.ok || count >= attempts) break;
-    await sleep(clock, restMs, signal);
-    restMs = Math.min(2 * restMs, MAX_REST_MS);
-  }
-  return { ...last, text: `${target}: ${last.text}` };
 }
 
 function failure(error: unknown): ProbeResult {

@@ -13,16 +13,6 @@ export function limitTo(ms: number, clock: Clock, outer?: AbortSignal): Limit {
   return { signal, cancel: () => timer.cancel() };
 }
 
-/** Resolves with undefined when the signal aborts first. What the promise does after that is ignored. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const end = (): void => resolve(undefined);
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
-    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', end));
-  });
-}
-
 /** Formats a duration for a sentence, such as `0.2 s`. */
 export function seconds(ms: number): string {
   return `${Number((ms / 1000).toFixed(ms < 95 ? 2 : 1))} s`;

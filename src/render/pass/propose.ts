@@ -3,6 +3,7 @@ import type { FileNow } from '../ports/files.js';
 import { reloaderOf } from '../schedule/owed-reload.js';
 import type { Due } from '../target/due.js';
 import { excerptOf } from '../target/excerpt.js';
+import type { PassOutcome } from '../target/history.js';
 import type { DestinationState } from '../target/record.js';
 import type { Target } from '../target/target.js';
 import { askedAttributes, differences, isHidden, type Look, reasonToKeep } from './compare.js';
@@ -27,6 +28,16 @@ export interface Proposal {
 
 export function isProposal(one: Proposal | Result): one is Proposal {
   return 'draft' in one;
+}
+
+/** Leaves a file as it is. */
+export function leave(
+  { target, due, draft, look }: Proposal,
+  status: PassOutcome,
+  more: Partial<Pick<Result, 'reason' | 'postponedMs'>>,
+): Result {
+  target.present = look.now !== undefined;
+  return resultOf(target, due, status, { revision: draft.revision, ...more });
 }
 
 /**

@@ -84,9 +84,7 @@ export function haproxyEvidence(configured: string, host: Host): Evidence {
   }
 
   const workersOf = async ({ pid, program }: ProcessInfo): Promise<readonly number[]> =>
-    (await processes.all())
-      .filter((one) => one.parent === pid && one.program === program)
-      .map((one) => one.pid);
+    (await processes.children(pid)).filter((one) => one.program === program).map((one) => one.pid);
 
   async function byWorkers(before: ProcessInfo): Promise<Judge> {
     const old = await workersOf(before);

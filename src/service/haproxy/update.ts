@@ -117,14 +117,11 @@ export class ServerUpdate {
 
   #textOf(changes: readonly BackendChange[]): string {
     if (changes.length === 0) return 'nothing that concerns the running process has changed';
-    const count = (list: (change: BackendChange) => readonly unknown[]): number =>
-      changes.reduce((sum, change) => sum + list(change).length, 0);
-    const parts = [
-      [count((change) => change.added), 'added'],
-      [count((change) => change.altered), 'changed'],
-      [count((change) => change.removed), 'removed'],
-    ] as const;
-    const done = parts.filter(([number]) => number > 0).map(([number, verb]) => `${number} ${verb}`);
+    const count = (kind: 'added' | 'altered' | 'removed', verb: string): readonly string[] => {
+      const number = changes.reduce((sum, change) => sum + change[kind].length, 0);
+      return number > 0 ? [`${number} ${verb}`] : [];
+    };
+    const done = [...count('added', 'added'), ...count('altered', 'changed'), ...count('removed', 'removed')];
     const leaving = this.#leaving.size;
     const rest = leaving === 0 ? '' : `; ${leaving} removed before their last connection has ended`;
     return `servers without a reload: ${done.join(', ')}${rest}`;

@@ -8,14 +8,10 @@ const WAITING = { tcp: '0A', udp: '07' } as const;
 
 /** Reads the listeners in the network namespace of a process. */
 export async function listenersOf(pid: number | 'self'): Promise<readonly Listener[]> {
-  const tables = [
-    ['tcp', 'tcp'],
-    ['tcp', 'tcp6'],
-    ['udp', 'udp'],
-    ['udp', 'udp6'],
-  ] as const;
   const found = await Promise.all(
-    tables.map(([protocol, file]) => read(`/proc/${pid}/net/${file}`, protocol)),
+    ['tcp', 'tcp6', 'udp', 'udp6'].map((file) =>
+      read(`/proc/${pid}/net/${file}`, file.startsWith('tcp') ? 'tcp' : 'udp'),
+    ),
   );
   return found.flat();
 }

@@ -1,8 +1,8 @@
 import { messageOf } from '../../base/errors.js';
-import { sleep } from '../../io/clock.js';
+import { sleep, unlessAborted } from '../../io/clock.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { Address } from '../process/addresses.js';
-import { limitTo, seconds, unlessAborted } from '../time.js';
+import { limitTo, seconds } from '../time.js';
 import type { Judge, Verdict } from './evidence.js';
 import { type FindAgain, MainWatch } from './main-watch.js';
 
@@ -50,14 +50,9 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     if (later.state !== 'refused') return { status: state, reason: taken, output, main: watch.main };
     return { status: 'refused', reason: later.reason, output: later.output ?? '', main: watch.main };
   }
-  if (state === 'pending')
-    return {
-      status: 'refused',
-      reason: `${reason} within ${seconds(task.timeoutMs)}`,
-      output,
-      main: watch.main,
-    };
-  return { status: state, reason, output, main: watch.main };
+  if (state !== 'pending') return { status: state, reason, output, main: watch.main };
+  const late = `${reason} within ${seconds(task.timeoutMs)}`;
+  return { status: 'refused', reason: late, output, main: watch.main };
 }
 
 /** Asks until the verdict is final, the service has ended or the time is up. */

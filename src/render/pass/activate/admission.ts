@@ -1,12 +1,11 @@
 import { sleep } from '../../../io/clock.js';
 import type { FileChange } from '../../../service/types.js';
 import type { Work } from '../../schedule/reload-group.js';
-import type { PassOutcome } from '../../target/history.js';
 import type { PassContext } from '../context.js';
-import { isProposal, type Proposal } from '../propose.js';
+import { isProposal, leave, type Proposal } from '../propose.js';
 import { isStaged, type Staged, withdraw } from '../replace/stage.js';
 import { takenContent } from '../replace/taken.js';
-import { type Result, resultOf } from '../result.js';
+import type { Result } from '../result.js';
 import type { Reader } from './reader.js';
 import { isRefused, refusalReason } from './refusals.js';
 
@@ -55,16 +54,6 @@ async function waitForTurn(
   if (!isUnproven && (await service.needsReload?.(proposals.map(changeOf))) === false) return 0;
   if (restMs > 0) await sleep(context.ports.clock, restMs, context.stopping);
   return postponedMs;
-}
-
-/** Leaves a file as it is. */
-export function leave(
-  { target, due, draft, look }: Proposal,
-  status: PassOutcome,
-  more: Partial<Pick<Result, 'reason' | 'postponedMs'>>,
-): Result {
-  target.present = look.now !== undefined;
-  return resultOf(target, due, status, { revision: draft.revision, ...more });
 }
 
 /** Withdraws what would harm the service although its check has accepted it. */

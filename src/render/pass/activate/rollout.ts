@@ -1,14 +1,13 @@
 import { messageOf } from '../../../base/errors.js';
 import type { Rollout } from '../../../confdir/types.js';
-import { unlessAborted } from '../../../service/time.js';
+import { unlessAborted } from '../../../io/clock.js';
 import type { Work } from '../../schedule/reload-group.js';
 import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
 import { renderAgain } from '../draft.js';
 import { countEntries } from '../hold.js';
-import { isProposal, type Proposal } from '../propose.js';
+import { isProposal, leave, type Proposal } from '../propose.js';
 import type { PassResult, Result } from '../result.js';
-import { leave } from './admission.js';
 import type { Reader } from './reader.js';
 import { isRestored, refusalReason } from './refusals.js';
 
