@@ -20,21 +20,17 @@ export interface Children {
  * order is visible. confetd's own keys are left out.
  */
 export class Mirror {
-  #pairs: Tree;
-  #aliases: Aliases;
-  #origin: string;
-  #revision: number;
+  #pairs = inserted([]);
+  #aliases = new Aliases();
+  #origin = '';
+  #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
-  #since: number;
+  #since = 0;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
 
-  constructor(snapshot: Snapshot = EMPTY) {
-    this.#aliases = new Aliases();
-    this.#pairs = this.#build(snapshot.pairs);
-    this.#origin = snapshot.origin;
-    this.#revision = snapshot.revision;
-    this.#since = snapshot.revision;
+  constructor(snapshot?: Snapshot) {
+    if (snapshot !== undefined) this.load(snapshot);
   }
 
   /** Identifies the store that the revisions belong to; empty before the first snapshot. */
@@ -84,6 +80,11 @@ export class Mirror {
 
   get(name: string): Pair | undefined {
     return this.#pairs.get(name);
+  }
+
+  /** Whether any name begins with `prefix`. */
+  hasPrefix(prefix: string): boolean {
+    return this.#from(prefix)?.key.startsWith(prefix) === true;
   }
 
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
@@ -215,7 +216,6 @@ export class Mirror {
 /** sorted-btree's map type, derived because its CommonJS default export can't be imported as a type. */
 type Tree = ReturnType<typeof bulkLoad<string, Pair>>;
 
-const EMPTY: Snapshot = { origin: '', revision: 0, pairs: [] };
 /** Entries per node; measured faster for loading and scanning than 32 and 256. */
 const NODE_SIZE = 64;
 /** The character after the slash: `/a0` is the first name after everything under `/a/`. */

@@ -21,12 +21,12 @@ export async function openSource(spec: SourceSpec, ports: SourcePorts): Promise<
   const { pollMs, timing } = spec;
   let source = await openKind(spec, ports);
   if (pollMs !== undefined) {
-    const { PolledSource } = await import('./polled.js');
-    source = new PolledSource(source, pollMs, ports, timing);
+    const { polled } = await import('./polled.js');
+    source = polled(source, pollMs, ports, timing);
   }
   if (timing?.loadAttempts === undefined) return source;
-  const { RetryingSource } = await import('./retrying.js');
-  return new RetryingSource(source, timing, ports);
+  const { withRetries } = await import('./retrying.js');
+  return withRetries(source, timing, ports);
 }
 
 async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {

@@ -3,8 +3,7 @@ import { backoffMs } from '../client/backoff.js';
 import { type Clock, sleep } from '../io/clock.js';
 import type { Random } from '../io/random.js';
 import { Followings } from './followings.js';
-import type { SourceTiming } from './timing.js';
-import type { Following, History, Snapshot, Source, SourceListener, Subtree } from './types.js';
+import type { Snapshot, Source, SourceListener, SourceTiming, Subtree } from './types.js';
 
 export interface PollPorts {
   readonly clock: Clock;
@@ -12,58 +11,31 @@ export interface PollPorts {
 }
 
 /** A source that is read periodically instead of being followed, as confd does without `-watch`. */
-export class PolledSource implements Source {
-  readonly #source: Source;
-  readonly #intervalMs: number;
-  readonly #ports: PollPorts;
-  readonly #timing: SourceTiming;
-  readonly #followings = new Followings();
+export function polled(
+  source: Source,
+  intervalMs: number,
+  ports: PollPorts,
+  timing: SourceTiming = {},
+): Source {
+  const { clock, random } = ports;
+  const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
+  const followings = new Followings();
 
-  constructor(source: Source, intervalMs: number, ports: PollPorts, timing: SourceTiming = {}) {
-    this.#source = source;
-    this.#intervalMs = intervalMs;
-    this.#ports = ports;
-    this.#timing = timing;
-  }
-
-  get name(): string {
-    return this.#source.name;
-  }
-
-  get history(): History | undefined {
-    return this.#source.history;
-  }
-
-  load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    return this.#source.load(subtrees, signal);
-  }
-
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    return this.#followings.start((signal) => this.#poll(subtrees, listener, signal));
-  }
-
-  async close(): Promise<void> {
-    await this.#followings.close();
-    await this.#source.close();
-  }
-
-  async #poll(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#ports;
-    const {
-      readTimeoutMs = READ_TIMEOUT_MS,
-      firstRetryMs = FIRST_RETRY_MS,
-      maxRetryMs = MAX_RETRY_MS,
-    } = this.#timing;
+  async function poll(
+    subtrees: readonly Subtree[],
+    listener: SourceListener,
+    signal: AbortSignal,
+  ): Promise<void> {
     let last: Snapshot | undefined;
     let lost = true;
     for (let failures = 0; !signal.aborted; ) {
-      let delayMs = this.#intervalMs;
+      let delayMs = intervalMs;
       try {
         const snapshot = await withDeadline(clock, readTimeoutMs, signal, (bounded) =>
-          this.#source.load(subtrees, bounded),
+          source.load(subtrees, bounded),
         );
         if (signal.aborted) return;
-        if (lost) listener.found(`${this.name}, read every ${this.#intervalMs / 1000} s`);
+        if (lost) listener.found(`${source.name}, read every ${intervalMs / 1000} s`);
         lost = false;
         failures = 0;
         const same =
@@ -74,11 +46,29 @@ export class PolledSource implements Source {
         if (signal.aborted) return;
         if (!lost || failures === 0) listener.lost(messageOf(error));
         lost = true;
-        delayMs = Math.min(delayMs, backoffMs(random, failures++, firstRetryMs, maxRetryMs));
+        delayMs = Math.min(delayMs, retryMs(random, failures++, timing));
       }
       await sleep(clock, delayMs, signal);
     }
   }
+
+  return {
+    name: source.name,
+    history: source.history,
+    load: (subtrees, signal) => source.load(subtrees, signal),
+    follow: (subtrees, listener) => followings.start((signal) => poll(subtrees, listener, signal)),
+    close: () => followings.close().then(() => source.close()),
+  };
+}
+
+/** Delay before a store is read again after a failure. */
+export function retryMs(random: Random, failures: number, timing: SourceTiming = {}): number {
+  return backoffMs(
+    random,
+    failures,
+    timing.firstRetryMs ?? FIRST_RETRY_MS,
+    timing.maxRetryMs ?? MAX_RETRY_MS,
+  );
 }
 
 /** Runs `task` with a signal that aborts when the outer one does, or after `timeoutMs`. */

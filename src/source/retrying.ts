@@ -2,36 +2,17 @@ import { ConfetdError, systemCode } from '../base/errors.js';
 import { backoffMs } from '../client/backoff.js';
 import { sleep } from '../io/clock.js';
 import type { PollPorts } from './polled.js';
-import type { SourceTiming } from './timing.js';
-import type { Following, History, Snapshot, Source, SourceListener, Subtree } from './types.js';
+import type { Snapshot, Source, SourceTiming, Subtree } from './types.js';
 
 /** A source that retries `load` if the store can't be reached. Following always retries by itself. */
-export class RetryingSource implements Source {
-  readonly #source: Source;
-  readonly #timing: SourceTiming;
-  readonly #ports: PollPorts;
+export function withRetries(source: Source, timing: SourceTiming, { clock, random }: PollPorts): Source {
+  const { loadAttempts = 1, firstRetryMs, maxRetryMs } = timing;
 
-  constructor(source: Source, timing: SourceTiming, ports: PollPorts) {
-    this.#source = source;
-    this.#timing = timing;
-    this.#ports = ports;
-  }
-
-  get name(): string {
-    return this.#source.name;
-  }
-
-  get history(): History | undefined {
-    return this.#source.history;
-  }
-
-  async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const { loadAttempts = 1, firstRetryMs, maxRetryMs } = this.#timing;
-    const { clock, random } = this.#ports;
+  async function load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     let before: unknown;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#source.load(subtrees, signal);
+        return await source.load(subtrees, signal);
       } catch (error) {
         // An attempt that was aborted halfway has a less useful error than the one before it.
         if (signal.aborted) throw before ?? error;
@@ -43,13 +24,13 @@ export class RetryingSource implements Source {
     }
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    return this.#source.follow(subtrees, listener);
-  }
-
-  close(): Promise<void> {
-    return this.#source.close();
-  }
+  return {
+    name: source.name,
+    history: source.history,
+    load,
+    follow: (subtrees, listener) => source.follow(subtrees, listener),
+    close: () => source.close(),
+  };
 }
 
 /**

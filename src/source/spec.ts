@@ -1,6 +1,6 @@
 import type { RemoteSpec } from './remote/spec.js';
-import type { SourceTiming } from './timing.js';
 import type { TlsFiles } from './tls.js';
+import type { SourceTiming } from './types.js';
 
 /**
  * Describes the source of the keys. Plain data, because it is sent to the renderer's thread. `pollMs` is the interval

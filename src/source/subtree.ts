@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import type { Subtree } from './types.js';
+import type { Change, Subtree } from './types.js';
 
 /**
  * Returns the name under which a template sees a key: with a leading slash, without empty, `.` or `..` segments, and
@@ -25,6 +25,10 @@ function isClean(key: string): boolean {
 }
 
 const SLASH = 47;
+
+export function keyOf(change: Change): string {
+  return change.type === 'put' ? change.pair.key : change.key;
+}
 
 /** Whether a subtree contains a key. Keys are compared by their clean names. */
 export function inSubtree(subtree: Subtree, key: string): boolean {

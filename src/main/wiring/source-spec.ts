@@ -3,8 +3,8 @@ import { ConfetdError } from '../../base/errors.js';
 import type { Log } from '../../io/log.js';
 import type { VaultLogin } from '../../source/remote/spec.js';
 import type { SourceSpec } from '../../source/spec.js';
-import type { SourceTiming } from '../../source/timing.js';
 import type { TlsFiles } from '../../source/tls.js';
+import type { SourceTiming } from '../../source/types.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -109,7 +109,8 @@ class Subscription implements FeedSink {
   #gathered: Gathered | undefined;
   #flushDue = false;
   #stopped = false;
-  #roomWaiters: (() => void)[] = [];
+  /** Continues a snapshot that waits for acknowledgements. */
+  #onRoom = (): void => {};
   #failures = 0;
   #retry: Timer | undefined;
   #newestRetry: Timer | undefined;
@@ -160,14 +161,14 @@ class Subscription implements FeedSink {
     this.#retry?.cancel();
     this.#newestRetry?.cancel();
     this.#watcher?.cancel();
-    this.#wakeWaiters();
+    this.#onRoom();
   }
 
   acknowledge(): void {
     this.#bytes -= this.#inFlight.shift() ?? 0;
     this.#flush();
     if (this.#bytes + (this.#gathered?.bytes ?? 0) > MAX_UNACKNOWLEDGED_BYTES / 2) return;
-    this.#wakeWaiters();
+    this.#onRoom();
     if (!this.#stopped) return;
     this.#stopped = false;
     this.#watcher?.resume();
@@ -303,11 +304,8 @@ class Subscription implements FeedSink {
     const room = gathered.changes.length === 0 ? 1 : MAX_UNACKNOWLEDGED_BATCHES;
     if (this.#inFlight.length >= room) return;
     this.#gathered = undefined;
-    const { revision, changes, origins, committedAtMs, bytes } = gathered;
-    this.#send(
-      { type: 'changes', id: this.#id, batch: { revision, changes, origins, committedAtMs } },
-      bytes,
-    );
+    const { bytes, ...batch } = gathered;
+    this.#send({ type: 'changes', id: this.#id, batch }, bytes);
   }
 
   #send(message: FeedMessage, bytes: number): void {
@@ -317,13 +315,9 @@ class Subscription implements FeedSink {
   }
 
   #room(): Promise<void> {
-    return new Promise((resolve) => this.#roomWaiters.push(resolve));
-  }
-
-  #wakeWaiters(): void {
-    const waiters = this.#roomWaiters;
-    this.#roomWaiters = [];
-    for (const wake of waiters) wake();
+    return new Promise((resolve) => {
+      this.#onRoom = resolve;
+    });
   }
 }
 

@@ -1,4 +1,5 @@
 import { ConfetdError } from '../../base/errors.js';
+import { unlessAborted } from '../../io/clock.js';
 import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from '../types.js';
 import type { FeedMessage, FeedRequest } from './feed.js';
 
@@ -32,25 +33,19 @@ export class EmbeddedSource implements Source {
   async load(subtrees: readonly Subtree[], signal: AbortSignal, revision = 0): Promise<Snapshot> {
     let following: Following | undefined;
     let reason = 'the member of this process has not responded';
-    let onAbort = (): void => {};
+    const failure = (why: string) => new ConfetdError('source', `embedded: ${why}`);
+    const loaded = new Promise<Snapshot>((resolve, reject) => {
+      const lost = (why: string): void => {
+        reason = why;
+      };
+      const listener = { snapshot: resolve, changes: () => {}, lost, found: () => {} };
+      following = this.#follow(subtrees, listener, revision, (why) => reject(failure(why)));
+    });
     try {
-      return await new Promise<Snapshot>((resolve, reject) => {
-        const refused = (why: string) => reject(new ConfetdError('source', `embedded: ${why}`));
-        onAbort = () => refused(reason);
-        signal.addEventListener('abort', onAbort, { once: true });
-        if (signal.aborted) onAbort();
-        const listener = {
-          snapshot: resolve,
-          changes: () => {},
-          lost: (why: string) => {
-            reason = why;
-          },
-          found: () => {},
-        };
-        following = this.#follow(subtrees, listener, revision, refused);
-      });
+      const snapshot = await unlessAborted(loaded, signal);
+      if (snapshot === undefined) throw failure(reason);
+      return snapshot;
     } finally {
-      signal.removeEventListener('abort', onAbort);
       await following?.close();
     }
   }

@@ -7,10 +7,11 @@ import { backoffMs } from '../../client/backoff.js';
 import { Client } from '../../client/client.js';
 import type { ClientOptions } from '../../client/pool.js';
 import type { WatchEnd, Watching } from '../../client/watch.js';
-import { type Clock, sleep } from '../../io/clock.js';
+import { type Clock, sleep, unlessAborted } from '../../io/clock.js';
 import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.js';
 import { KVService, RangeRequest, type WatchResponse } from '../../proto/generated/etcd_rpc.js';
 import { hullOf, rangesOf, selects } from '../ranges.js';
+import { keyOf } from '../subtree.js';
 import type {
   Change,
   Following,
@@ -38,11 +39,13 @@ export class EtcdV3Source implements Source {
   readonly history: History;
   readonly #options: EtcdV3Options;
   readonly #client: Client;
+  readonly #loader: Loader;
   readonly #followings = new Set<EtcdV3Following>();
 
   constructor(options: EtcdV3Options) {
     this.#options = options;
     this.#client = new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options });
+    this.#loader = new Loader(this.#client, options);
     this.history = {
       loadAt: (subtrees, revision, signal) => this.#loadAt(subtrees, revision, signal),
       deletedAt: (key, from, to, signal) => this.#deletedAt(key, from, to, signal),
@@ -50,9 +53,8 @@ export class EtcdV3Source implements Source {
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const loader = new Loader(this.#client, this.#options);
     try {
-      return (await loader.load(subtrees, signal)).snapshot;
+      return (await this.#loader.load(subtrees, signal)).snapshot;
     } catch (error) {
       const why = messageOf(error);
       throw this.#failure(accessRemedy(why, subtrees, this.#options.login) ?? why, error);
@@ -60,8 +62,7 @@ export class EtcdV3Source implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    const loader = new Loader(this.#client, this.#options);
-    const following = new EtcdV3Following(this.#client, this.#options, loader, subtrees, listener);
+    const following = new EtcdV3Following(this.#client, this.#options, this.#loader, subtrees, listener);
     this.#followings.add(following);
     return {
       close: () => {
@@ -72,9 +73,8 @@ export class EtcdV3Source implements Source {
   }
 
   async #loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot> {
-    const loader = new Loader(this.#client, this.#options);
     try {
-      return (await loader.loadAt(subtrees, revision, signal)).snapshot;
+      return (await this.#loader.loadAt(subtrees, revision, signal)).snapshot;
     } catch (error) {
       if (!(error instanceof ConfetdError) || error.code !== 'out_of_range')
         throw this.#failure(messageOf(error), error);
@@ -200,7 +200,6 @@ class Loader {
 class EtcdV3Following implements Following {
   readonly #client: Client;
   readonly #options: EtcdV3Options;
-  readonly #loader: Loader;
   readonly #subtrees: readonly Subtree[];
   readonly #listener: SourceListener;
   readonly #abort = new AbortController();
@@ -219,10 +218,9 @@ class EtcdV3Following implements Following {
   ) {
     this.#client = client;
     this.#options = options;
-    this.#loader = loader;
     this.#subtrees = subtrees;
     this.#listener = listener;
-    this.#done = this.#run();
+    this.#done = this.#run(loader, this.#abort.signal);
   }
 
   close(): Promise<void> {
@@ -230,19 +228,18 @@ class EtcdV3Following implements Following {
     return this.#done;
   }
 
-  async #run(): Promise<void> {
+  async #run(loader: Loader, signal: AbortSignal): Promise<void> {
     const { clock, random, firstRetryMs = FIRST_BACKOFF_MS, maxRetryMs = MAX_BACKOFF_MS } = this.#options;
-    const { signal } = this.#abort;
     for (let attempt = 0; !signal.aborted; attempt++) {
       try {
-        const loaded = await this.#loader.load(this.#subtrees, signal);
+        const loaded = await loader.load(this.#subtrees, signal);
         if (signal.aborted) return;
         this.#told = loaded.snapshot.revision;
         this.#listener.snapshot(loaded.snapshot);
         // The read was linearizable, so this is the store's newest revision.
         this.#listener.newest?.(loaded.snapshot.revision);
         const startMs = clock.monotonicMs();
-        const end = await this.#watch(loaded);
+        const end = await this.#watch(loaded, signal);
         if (end === undefined) return;
         if (clock.monotonicMs() - startMs > MAX_BACKOFF_MS) attempt = 0;
         // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
@@ -266,17 +263,14 @@ class EtcdV3Following implements Following {
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
-  #watch(loaded: Loaded): Promise<WatchEnd | undefined> {
-    const { signal } = this.#abort;
+  async #watch(loaded: Loaded, signal: AbortSignal): Promise<WatchEnd | undefined> {
+    if (signal.aborted) return undefined;
     const { snapshot, clusterId, raftTerm } = loaded;
     const { revision } = snapshot;
     const { key, end } = hullOf(this.#subtrees);
-    return new Promise((resolve) => {
-      if (signal.aborted) {
-        resolve(undefined);
-        return;
-      }
-      const watching: Watching = this.#client.watch(
+    let watching: Watching | undefined;
+    const ended = new Promise<WatchEnd>((resolve) => {
+      watching = this.#client.watch(
         {
           key: toBytes(key),
           rangeEnd: toBytes(end),
@@ -299,15 +293,10 @@ class EtcdV3Following implements Following {
           ended: resolve,
         },
       );
-      signal.addEventListener(
-        'abort',
-        () => {
-          watching.close();
-          resolve(undefined);
-        },
-        { once: true },
-      );
     });
+    const reason = await unlessAborted(ended, signal);
+    if (reason === undefined) watching?.close();
+    return reason;
   }
 
   /**
@@ -320,12 +309,7 @@ class EtcdV3Following implements Following {
     for (const event of response.events) {
       const change = changeOf(event);
       revision = Math.max(revision, event.kv?.modRevision ?? 0);
-      if (
-        change !== undefined &&
-        selects(this.#subtrees, change.type === 'put' ? change.pair.key : change.key)
-      ) {
-        changes.push(change);
-      }
+      if (change !== undefined && selects(this.#subtrees, keyOf(change))) changes.push(change);
     }
     this.#goOn(revision, changes);
   }

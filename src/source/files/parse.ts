@@ -1,14 +1,12 @@
 import { messageOf } from '../../base/errors.js';
 import { jsonFaultPlace } from '../../base/text/json-fault.js';
+import type { TextPlace } from '../../base/text/text-place.js';
 import { plainScalar } from './yaml-scalars.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
 export type ParsedText =
   | { readonly value: unknown; readonly fault?: never }
-  | {
-      readonly value?: never;
-      readonly fault: { readonly line: number; readonly column: number; readonly message: string };
-    };
+  | { readonly value?: never; readonly fault: TextPlace & { readonly message: string } };
 
 /** Parses JSON or YAML, as far as confd's file backend does. Never throws. */
 export async function parseText(text: string, isJson: boolean): Promise<ParsedText> {

@@ -1,7 +1,8 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { compileGlob, type Glob } from '../../base/path-match.js';
+import { unlessAborted } from '../../io/clock.js';
 import { CountedKeys } from '../counted-keys.js';
-import { inSubtrees } from '../subtree.js';
+import { inSubtrees, keyOf } from '../subtree.js';
 import type { Change, Following, Snapshot, Source, SourceListener, Subtree } from '../types.js';
 import { readKeys } from './read.js';
 
@@ -53,7 +54,8 @@ export class FileSource implements Source {
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const trouble = await beforeAbort(this.#refresh(), signal);
+    const trouble = await unlessAborted(this.#refresh(), signal);
+    if (signal.aborted) throw new ConfetdError('source', 'the files were not read in time');
     if (trouble !== undefined) throw new ConfetdError('source', trouble);
     return this.#state.snapshot(subtrees);
   }
@@ -128,9 +130,7 @@ export class FileSource implements Source {
       listener.snapshot(this.#state.snapshot(subtrees));
       return;
     }
-    const own = changes.filter((change) =>
-      inSubtrees(subtrees, change.type === 'put' ? change.pair.key : change.key),
-    );
+    const own = changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
     if (changes.length > 0) {
       listener.changes({ revision: this.#state.revision, changes: own, committedAtMs: undefined });
     }
@@ -141,20 +141,6 @@ function lose(follower: Follower, reason: string): void {
   if (follower.lost) return;
   follower.lost = true;
   follower.listener.lost(reason);
-}
-
-async function beforeAbort<T>(task: Promise<T>, signal: AbortSignal): Promise<T> {
-  let stop = (): void => {};
-  const aborted = new Promise<never>((_resolve, reject) => {
-    stop = () => reject(new ConfetdError('source', 'the files were not read in time'));
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
-  try {
-    return await Promise.race([task, aborted]);
-  } finally {
-    signal.removeEventListener('abort', stop);
-  }
 }
 
 function fileFilter(pattern: string): Glob {

@@ -4,7 +4,7 @@ import { withDeadline } from '../polled.js';
 import { beginningOf, cleanKey, inSubtree } from '../subtree.js';
 import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';
-import { HttpNodes } from './http.js';
+import { encoded, type HttpAnswer, HttpNodes, parsed } from './http.js';
 import type { KeyStore, Reading } from './reread.js';
 import type { RemoteStore } from './spec.js';
 
@@ -57,7 +57,7 @@ export class ConsulStore implements KeyStore {
     return {
       keys,
       where: listings[0]?.node ?? this.nodes,
-      changed: watch ? (until) => this.#changed(listings, until) : undefined,
+      changed: watch ? (until) => Promise.race(listings.map((one) => this.#waitFor(one, until))) : undefined,
     };
   }
 
@@ -66,21 +66,7 @@ export class ConsulStore implements KeyStore {
     return Promise.resolve();
   }
 
-  /** Resolves when any of the listings has changed. */
-  async #changed(listings: readonly Listing[], signal: AbortSignal): Promise<void> {
-    const settled = new AbortController();
-    const end = (): void => settled.abort(signal.reason);
-    signal.addEventListener('abort', end, { once: true });
-    try {
-      await Promise.race(listings.map((listing) => this.#waitFor(listing, settled.signal)));
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    } finally {
-      signal.removeEventListener('abort', end);
-      settled.abort();
-    }
-  }
-
+  /** Resolves when the listing has changed. */
   async #waitFor({ prefix, index }: Listing, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const now = await withDeadline(this.#clock, SILENCE_MS, signal, (bounded) =>
@@ -93,10 +79,9 @@ export class ConsulStore implements KeyStore {
 
   async #list(subtree: Subtree, signal: AbortSignal, after?: number): Promise<Listing> {
     const prefix = (beginningOf(subtree) ?? subtree).replace(/^\//, '');
-    const path = prefix.split('/').map(encodeURIComponent).join('/');
     const waiting = after === undefined ? '' : `&index=${after}&wait=${WAIT}`;
     const answer = await this.#http.send(
-      { path: `/v1/kv/${path}?recurse=true${waiting}`, headers: this.#headers },
+      { path: `/v1/kv/${encoded(prefix)}?recurse=true${waiting}`, headers: this.#headers },
       signal,
     );
     const { status, text, node } = answer;
@@ -111,14 +96,14 @@ export class ConsulStore implements KeyStore {
     }
     if (status !== 200)
       throw new Error(`${node} responded with status ${status}: ${text.trim().slice(0, 200)}`);
-    return { prefix: subtree, index, keys: pairsOf(text, node), node };
+    return { prefix: subtree, index, keys: pairsOf(answer), node };
   }
 }
 
-function pairsOf(text: string, node: string): ReadonlyMap<string, string> {
+function pairsOf(answer: HttpAnswer): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
-  const list: unknown = parsed(text);
-  if (!Array.isArray(list)) throw new Error(`${node} did not return a list of keys: is it consul?`);
+  const list = parsed(answer);
+  if (!Array.isArray(list)) throw new Error(`${answer.node} did not return a list of keys: is it consul?`);
   for (const item of list as readonly unknown[]) {
     if (typeof item !== 'object' || item === null || !('Key' in item) || typeof item.Key !== 'string')
       continue;
@@ -129,12 +114,4 @@ function pairsOf(text: string, node: string): ReadonlyMap<string, string> {
     keys.set(name, byteText(Buffer.from(value, 'base64')));
   }
   return keys;
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -98,6 +98,20 @@ export class HttpNodes {
   }
 }
 
+/** Encodes each path segment but keeps the slashes. */
+export function encoded(path: string): string {
+  return path.split('/').map(encodeURIComponent).join('/');
+}
+
+/** The JSON of an answer; undefined if it is something else. */
+export function parsed({ text }: HttpAnswer): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
 function inWords(error: unknown): string {
   const code = systemCode(error) ?? '';
   return WORDS[code] ?? (messageOf(error) || code);

@@ -63,11 +63,7 @@ export class RedisStore implements KeyStore {
     return {
       keys,
       where: link.node + how,
-      changed: watched
-        ? async (until) => {
-            await link.changes.after(before, until);
-          }
-        : undefined,
+      changed: watched ? (until) => link.changes.after(before, until) : undefined,
     };
   }
 

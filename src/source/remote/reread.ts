@@ -1,13 +1,11 @@
+import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import { backoffMs } from '../../client/backoff.js';
 import { type Clock, sleep } from '../../io/clock.js';
-import type { Random } from '../../io/random.js';
 import { CountedKeys } from '../counted-keys.js';
 import { Followings } from '../followings.js';
-import { READ_TIMEOUT_MS, withDeadline } from '../polled.js';
+import { type PollPorts, READ_TIMEOUT_MS, retryMs, withDeadline } from '../polled.js';
 import { outermost } from '../subtree.js';
-import type { SourceTiming } from '../timing.js';
-import type { Following, Snapshot, Source, SourceListener, Subtree } from '../types.js';
+import type { Following, Snapshot, Source, SourceListener, SourceTiming, Subtree } from '../types.js';
 import type { Rereading } from './spec.js';
 
 /** All keys of some subtrees, and a way to learn that they may have changed. */
@@ -18,7 +16,7 @@ export interface Reading {
   readonly where: string;
   /**
    * Resolves when a key may have changed since this read began; rejects if that can no longer be known. Undefined if
-   * the store doesn't report changes.
+   * the store doesn't report changes. The caller aborts the signal when it no longer waits.
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
@@ -36,9 +34,7 @@ export interface KeyStore {
   close(): Promise<void>;
 }
 
-export interface RereadOptions extends Rereading {
-  readonly clock: Clock;
-  readonly random: Random;
+export interface RereadOptions extends Rereading, PollPorts {
   readonly timing?: SourceTiming | undefined;
 }
 
@@ -77,7 +73,6 @@ export class RereadSource implements Source {
 
   async #follow(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Promise<void> {
     const { clock, random, intervalMs, watch, timing } = this.#options;
-    const { firstRetryMs = FIRST_RETRY_MS, maxRetryMs = MAX_RETRY_MS } = timing ?? {};
     const state = new CountedKeys(originOf(this.#store));
     let told: 'nothing' | 'found' | 'lost' = 'nothing';
     for (let failures = 0; !signal.aborted; ) {
@@ -102,7 +97,7 @@ export class RereadSource implements Source {
         if (signal.aborted) return;
         if (told !== 'lost') listener.lost(messageOf(error));
         told = 'lost';
-        await sleep(clock, backoffMs(random, failures++, firstRetryMs, maxRetryMs), signal);
+        await sleep(clock, retryMs(random, failures++, timing), signal);
       }
     }
   }
@@ -131,18 +126,19 @@ async function untilChanged(
   intervalMs: number,
   signal: AbortSignal,
 ): Promise<void> {
+  if (changed === undefined) return sleep(clock, intervalMs, signal);
   const abort = new AbortController();
+  // A store may wait with one request per subtree.
+  setMaxListeners(0, abort.signal);
   const end = (): void => abort.abort();
   signal.addEventListener('abort', end, { once: true });
   try {
-    await Promise.race([changed?.(abort.signal) ?? NEVER, sleep(clock, intervalMs, abort.signal)]);
+    await Promise.race([changed(abort.signal), sleep(clock, intervalMs, abort.signal)]);
   } finally {
     signal.removeEventListener('abort', end);
     abort.abort();
   }
 }
-
-const NEVER: Promise<void> = new Promise(() => undefined);
 
 /**
  * Must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that the history
@@ -153,5 +149,3 @@ function originOf({ name, nodes }: KeyStore): string {
 }
 
 const SETTLE_MS = 20;
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 10_000;

@@ -1,3 +1,4 @@
+import { unlessAborted } from '../../io/clock.js';
 /** Notifies waiters of the next change, and rejects once changes can no longer be reported. */
 export class ChangeSignal {
   #count = 0;
@@ -51,19 +52,8 @@ export async function orAborted<Result>(
   signal: AbortSignal,
   stop: () => void,
 ): Promise<Result> {
-  let end = (): void => undefined;
-  const aborted = new Promise<never>((_resolve, reject) => {
-    end = () => {
-      stop();
-      reject(signal.reason instanceof Error ? signal.reason : new Error('cancelled'));
-    };
-    if (signal.aborted) end();
-    else signal.addEventListener('abort', end, { once: true });
-  });
-  try {
-    return await Promise.race([task, aborted]);
-  } finally {
-    signal.removeEventListener('abort', end);
-    task.catch(() => undefined);
-  }
+  const result = await unlessAborted(task, signal);
+  if (!signal.aborted) return result as Result;
+  stop();
+  throw signal.reason instanceof Error ? signal.reason : new Error('cancelled');
 }

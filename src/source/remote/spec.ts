@@ -1,5 +1,5 @@
-import type { SourceTiming } from '../timing.js';
 import type { TlsFiles } from '../tls.js';
+import type { SourceTiming } from '../types.js';
 
 /** Login methods of Vault (developer.hashicorp.com/vault/docs/auth). */
 export type VaultLogin =

@@ -3,7 +3,7 @@ import { flatten } from '../files/flatten.js';
 import { inSubtree } from '../subtree.js';
 import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';
-import { type HttpAnswer, HttpNodes, type HttpRequest } from './http.js';
+import { encoded, type HttpAnswer, HttpNodes, type HttpRequest, parsed } from './http.js';
 import type { KeyStore, Reading } from './reread.js';
 import type { RemoteStore, VaultLogin } from './spec.js';
 
@@ -178,22 +178,9 @@ async function credentials(login: Exclude<VaultLogin, { readonly type: 'token' }
   }
 }
 
-/** Encodes each path segment but keeps the slashes. */
-function encoded(path: string): string {
-  return path.split('/').map(encodeURIComponent).join('/');
-}
-
 function field(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
   return (value as Readonly<Record<string, unknown>>)[name];
-}
-
-function parsed({ text }: HttpAnswer): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Extracts Vault's error messages, which never contain a secret. */

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../src/io/node/random.js';
 import { FileSource, type WatchPaths } from '../../../src/source/files/source.js';
-import { PolledSource } from '../../../src/source/polled.js';
+import { polled } from '../../../src/source/polled.js';
 import { Recorder } from './recorder.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
@@ -15,7 +15,7 @@ test('a polled source is read every interval, told only where it differs, and su
   const directory = await mkdtemp(join(tmpdir(), 'polled-'));
   const path = join(directory, 'keys.json');
   await writeFile(path, '{"a": 1}');
-  const source = new PolledSource(new FileSource([path], unwatched), 20, ports);
+  const source = polled(new FileSource([path], unwatched), 20, ports);
   const recorder = new Recorder();
   const following = source.follow([''], recorder);
   await recorder.until(() => recorder.state.get('/a') === '1');

@@ -5,7 +5,7 @@ import { silentLog } from '../../../src/io/log.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../src/io/node/random.js';
 import { openSource } from '../../../src/source/open.js';
-import { isUnreachable, RetryingSource } from '../../../src/source/retrying.js';
+import { isUnreachable, withRetries } from '../../../src/source/retrying.js';
 import { ManualClock, ManualSource } from '../render/rig.js';
 
 /** A source that fails so many times, and what it was asked. */
@@ -41,7 +41,7 @@ describe('a load that finds nobody', () => {
     const clock = new ManualClock();
     const { source, count } = failing(9, away);
     const timing = { loadAttempts: 4, firstRetryMs: 100, maxRetryMs: 150 };
-    const retrying = new RetryingSource(source, timing, { ...ports, clock });
+    const retrying = withRetries(source, timing, { ...ports, clock });
     const pauses: number[] = [];
     const schedule = clock.schedule.bind(clock);
     clock.schedule = (delayMs, task) => {
@@ -54,7 +54,7 @@ describe('a load that finds nobody', () => {
 
   it('succeeds with the first that answers', async () => {
     const { source, count } = failing(2, away);
-    const retrying = new RetryingSource(source, { loadAttempts: 3 }, ports);
+    const retrying = withRetries(source, { loadAttempts: 3 }, ports);
     expect(await settled(retrying.load([], signal), ports.clock)).toMatchObject({ origin: 'c1' });
     expect(count()).toBe(3);
   });
@@ -62,12 +62,10 @@ describe('a load that finds nobody', () => {
   it('is not tried again where it was refused, or the time is over', async () => {
     const refused = new ConfetdError('source', 'vault: permission denied');
     const { source, count } = failing(9, refused);
-    await expect(new RetryingSource(source, { loadAttempts: 3 }, ports).load([], signal)).rejects.toBe(
-      refused,
-    );
+    await expect(withRetries(source, { loadAttempts: 3 }, ports).load([], signal)).rejects.toBe(refused);
     expect(count()).toBe(1);
     const other = failing(9, away);
-    const load = new RetryingSource(other.source, { loadAttempts: 3 }, ports).load([], AbortSignal.abort());
+    const load = withRetries(other.source, { loadAttempts: 3 }, ports).load([], AbortSignal.abort());
     await expect(load).rejects.toBe(away);
     expect(other.count()).toBe(1);
     const late = new AbortController();
@@ -78,7 +76,7 @@ describe('a load that finds nobody', () => {
       late.abort();
       throw new ConfetdError('source', 'cut off');
     };
-    const cut = new RetryingSource(last.source, { loadAttempts: 3 }, ports).load([], late.signal);
+    const cut = withRetries(last.source, { loadAttempts: 3 }, ports).load([], late.signal);
     expect(await settled(cut, ports.clock)).toBe(away);
   });
 });
