@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import { wellFormed } from '../base/text/byte-text.js';
 import type { RunCommand } from '../command/types.js';
 import type { Hook } from '../confdir/types.js';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
-import { inSubtrees, outermost } from '../source/subtree.js';
+import { inSubtrees, keyOf, outermost } from '../source/subtree.js';
 import type { Change, ChangeBatch, Following, Pair, Snapshot, Source } from '../source/types.js';
 import { HookRunner } from './runner.js';
 import type { HookBatch } from './types.js';
@@ -151,28 +152,16 @@ function versionOf({ modRevision, value }: Pair): Version {
 }
 
 function sameHook(a: Hook, b: Hook): boolean {
-  return (
-    JSON.stringify([a.command, a.subtrees, a.timeoutMs]) ===
-    JSON.stringify([b.command, b.subtrees, b.timeoutMs])
-  );
+  return isDeepStrictEqual([a.command, a.subtrees, a.timeoutMs], [b.command, b.subtrees, b.timeoutMs]);
 }
 
 /** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */
 export function toHookBatch(batch: ChangeBatch, subtrees: readonly string[]): HookBatch {
-  // The events are written to standard input as JSON, which must be valid UTF-8.
-  const events = batch.changes.flatMap((change): HookBatch['events'] => {
-    const key = change.type === 'put' ? change.pair.key : change.key;
-    if (!inSubtrees(subtrees, key)) return [];
-    return change.type === 'put'
-      ? [
-          {
-            type: 'put',
-            key: wellFormed(key),
-            value: wellFormed(change.pair.value),
-            modRevision: change.pair.modRevision,
-          },
-        ]
-      : [{ type: 'delete', key: wellFormed(key), value: '', modRevision: change.modRevision }];
+  const own = batch.changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
+  const events = own.map((change) => {
+    const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
+    // The events are written to standard input as JSON, which must be valid UTF-8.
+    return { type: change.type, key: wellFormed(key), value: wellFormed(value), modRevision };
   });
   return { revision: batch.revision, events };
 }

@@ -26,15 +26,9 @@ export function environmentOf(input: HookInput): Record<string, string> {
 export function linesOf(input: HookInput): string {
   return input.events
     .map((event) => {
-      const { type, key, value, modRevision, createRevision } = event;
-      return `${JSON.stringify({
-        type,
-        action: actionOf(event),
-        key,
-        ...(type === 'put' ? { value } : {}),
-        modRevision,
-        ...(createRevision === undefined ? {} : { createRevision }),
-      })}\n`;
+      const { type, key, modRevision, createRevision } = event;
+      const value = type === 'put' ? event.value : undefined;
+      return `${JSON.stringify({ type, action: actionOf(event), key, value, modRevision, createRevision })}\n`;
     })
     .join('');
 }

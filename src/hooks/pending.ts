@@ -11,7 +11,7 @@ export interface PendingLimits {
   readonly maxKeys: number;
 }
 
-export const DEFAULT_LIMITS: PendingLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
+const DEFAULT_LIMITS: PendingLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
 
 /** Pending changes for the next run, in order and with bounded memory. */
 export class Pending {
@@ -88,22 +88,19 @@ export class Pending {
       last.delete(event.key);
       last.set(event.key, event);
     }
-    let events = [...last.values()];
+    const { maxEvents, maxBytes, maxKeys } = this.#limits;
+    let bytes = [...last.values()].reduce((sum, event) => sum + sizeOf(event), 0);
     // The latest events of all keys may still exceed the limits; then the oldest are dropped.
-    let bytes = events.reduce((sum, event) => sum + sizeOf(event), 0);
-    let cut = Math.max(0, events.length - this.#limits.maxKeys);
-    for (const event of events.slice(0, cut)) bytes -= sizeOf(event);
-    while (bytes > this.#limits.maxBytes * MAX_BYTES_FACTOR && cut < events.length - 1) {
-      const event = events[cut];
-      if (event !== undefined) bytes -= sizeOf(event);
-      cut++;
+    for (const [key, event] of last) {
+      if (last.size <= maxKeys && (bytes <= maxBytes * MAX_BYTES_FACTOR || last.size === 1)) break;
+      last.delete(key);
+      bytes -= sizeOf(event);
+      this.#dropped++;
     }
-    events = events.slice(cut);
-    this.#events = events;
+    this.#events = [...last.values()];
     this.#bytes = bytes;
-    this.#dropped += cut;
-    this.#compactAt = Math.max(this.#limits.maxEvents, Math.min(events.length * 2, this.#limits.maxKeys * 2));
-    this.#compactAtBytes = Math.max(this.#limits.maxBytes, bytes * 2);
+    this.#compactAt = Math.max(maxEvents, last.size * 2);
+    this.#compactAtBytes = Math.max(maxBytes, bytes * 2);
   }
 }
 

@@ -2,7 +2,7 @@ import type { CommandResult, CommandSpec, RunCommand } from '../command/types.js
 import type { Clock, Timer } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import { environmentOf, linesOf } from './input.js';
-import { DEFAULT_LIMITS, Pending, type PendingLimits } from './pending.js';
+import { Pending, type PendingLimits } from './pending.js';
 import type { HookBatch, HookInput } from './types.js';
 
 export interface HookOptions {
@@ -35,11 +35,11 @@ export class HookRunner {
   #running = false;
   #failures = 0;
   #retryTimer: Timer | undefined;
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
 
   constructor(options: HookOptions) {
     this.#options = options;
-    this.#pending = new Pending(options.limits ?? DEFAULT_LIMITS);
+    this.#pending = new Pending(options.limits);
   }
 
   /**
@@ -129,9 +129,7 @@ export class HookRunner {
   }
 
   #tellIdle(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const resolve of waiting) resolve();
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 }
 
