@@ -19,7 +19,7 @@ import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
 import type { RenderPorts } from './ports/ports.js';
 import type { RenderEvent } from './report/events.js';
-import { type RendererState, Report } from './report/report.js';
+import { Report } from './report/report.js';
 import { Reporter } from './report/reporter.js';
 import { Agenda } from './schedule/agenda.js';
 import type { ReloadGroup } from './schedule/reload-group.js';
@@ -55,7 +55,6 @@ const AT_ONCE = 16;
  * runs one pass after another.
  */
 export class Renderer {
-  readonly #source: Source;
   readonly #context: PassContext;
   readonly #intervalMs: number;
   readonly #stopping = new AbortController();
@@ -72,11 +71,10 @@ export class Renderer {
 
   constructor(source: Source, ports: RenderPorts, options: RendererOptions) {
     const { clock, random, log } = ports;
-    const { onEvent, stateDirectory, pass } = options;
+    const { onEvent, stateDirectory, pass, reserved = [] } = options;
     const mirror = new Mirror();
     const diffContext = pass?.diffs === true ? (pass.diffContext ?? DEFAULT_PASS.diffContext) : undefined;
     const reporter = new Reporter({ onEvent, diffContext });
-    this.#source = source;
     this.#intervalMs = options.intervalMs;
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
@@ -91,15 +89,9 @@ export class Renderer {
     this.#keys = new KeyFeed(source, mirror, clock, (event) => this.#onKeyEvent(event));
     this.#agenda = new Agenda(clock, random, () => this.#wake());
     ports.turns?.onFree((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
-    this.#report = new Report(this.#context, reporter, this.#targets, this.#agenda);
-    this.#adoption = new Adoption({
-      context: this.#context,
-      targets: this.#targets,
-      reserved: options.reserved ?? [],
-      templates: this.#templates,
-      saved: this.#saved,
-      keys: this.#keys,
-    });
+    const parts = { context: this.#context, targets: this.#targets, keys: this.#keys };
+    this.#adoption = new Adoption({ ...parts, reserved, templates: this.#templates, saved: this.#saved });
+    this.#report = new Report({ ...parts, reporter, agenda: this.#agenda, adoption: this.#adoption });
   }
 
   /**
@@ -138,7 +130,7 @@ export class Renderer {
       // A service may run with files that it has never taken, because confetd was killed. Proving that needs no keys.
       for (const group of this.#targets.groups) if (group.isUnproven) this.#reload(group);
       this.#keys.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
-      this.#progress();
+      this.#report.progress();
       await this.#adoption.save(generation);
     });
   }
@@ -153,7 +145,7 @@ export class Renderer {
   #adoptKeys(task: () => Promise<readonly Target[]>): void {
     this.#adopt(async () => {
       this.#enqueue(await task(), 'configuration');
-      this.#progress();
+      this.#report.progress();
     }).catch((error: unknown) => {
       const { log } = this.#context.ports;
       log.error({ error: messageOf(error) }, 'the items of a for_each could not be applied');
@@ -167,7 +159,7 @@ export class Renderer {
         [...this.#targets].filter(({ heldByKeys }) => heldByKeys === 'behind'),
         'keys',
       );
-    else this.#report.source(this.#source.name, event);
+    else this.#report.source(event);
   }
 
   /** From a change to its render: no timer and nothing asynchronous, unless `wait` is set. */
@@ -178,7 +170,7 @@ export class Renderer {
     for (const { key, wait, targets } of later)
       this.#agenda.afterQuiet(key, wait, { type: 'render', targets, trigger: 'change' });
     this.#enqueue(now, keys.names === undefined ? 'keys' : 'change');
-    this.#progress();
+    this.#report.progress();
   }
 
   /** Handles everything that is due. */
@@ -233,7 +225,7 @@ export class Renderer {
         this.#report.passed(group, settle(group, work, pass, this.#agenda, this.#context));
         for (const target of group.members)
           if (target.isRemoved) this.#adoptKeys(() => this.#adoption.drop(target));
-        this.#progress();
+        this.#report.progress();
       } finally {
         release();
       }
@@ -255,34 +247,6 @@ export class Renderer {
     const { pauses } = this.#context;
     if (pauses.nextLookMs === undefined) this.#agenda.cancel(pauses);
     else this.#agenda.after(pauses, pauses.nextLookMs, { type: 'end of pause' });
-  }
-
-  /** Notifies callers that wait for a revision, or for all files. */
-  #progress(): void {
-    this.#report.progress(() => this.#settledTo(), this.#filesKnown);
-  }
-
-  /** Whether the targets are complete: all files that conf.d and the keys ask for. */
-  get #filesKnown(): boolean {
-    return this.#adoption.isSettled && (this.#keys.loaded || this.#adoption.isEmpty);
-  }
-
-  /** The newest revision up to which everything affected by changes has been applied or has failed. */
-  #settledTo(): number {
-    let first = (this.#keys.loaded ? this.#context.mirror.revision : -1) + 1;
-    if (this.#adoption.isEmpty) first = Number.POSITIVE_INFINITY;
-    first = Math.min(first, this.#adoption.unsettledFrom ?? first);
-    for (const { unsettledFrom, unreloadedFrom } of this.#targets)
-      first = Math.min(first, unsettledFrom ?? first, unreloadedFrom ?? first);
-    return first - 1;
-  }
-
-  get #state(): RendererState {
-    return {
-      source: this.#keys.state.fields(this.#source.name),
-      configErrors: this.#adoption.errors,
-      filesKnown: this.#filesKnown,
-    };
   }
 
   /** Checks every destination now. Resolves once all passes have ended. */
@@ -312,21 +276,20 @@ export class Renderer {
   }
 
   status(): RenderStatusResponse {
-    return this.#report.status(this.#state);
+    return this.#report.status();
   }
 
   /** Explains what a destination, or the only file of a resource, is made from. Fails like {@link Targets.find}. */
   why(dest: string, resource: string, limit: number): Promise<RenderWhyResponse> {
-    return this.#report.why(dest, resource, limit, this.#state);
+    return this.#report.why(dest, resource, limit);
   }
 
   /**
    * Resolves when everything affected by changes up to `revision` has been applied or has failed, or after
    * `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
    */
-  async wait(revision: number, timeoutMs: number, key = ''): Promise<RenderWaitResponse> {
-    const outcome = await this.#report.wait(revision, timeoutMs, this.#settledTo());
-    return this.#report.complete(outcome, key, this.#adoption.errors);
+  wait(revision: number, timeoutMs: number, key = ''): Promise<RenderWaitResponse> {
+    return this.#report.wait(revision, timeoutMs, key);
   }
 
   /**

@@ -165,17 +165,9 @@ export class Expansion {
     for (const [one, path] of real.slice(single.length)) {
       const rivals = (claims.get(path) ?? []).filter((other) => other !== one);
       const inside = reserved.find(({ directory }) => isWithin(directory, path));
-      if (inside !== undefined)
-        refusals.push(
-          errorAt(one, `dest ${one.dest} lies inside ${inside.name} ${inside.directory}: it is left out`),
-        );
-      else if (rivals.length > 0)
-        refusals.push(
-          errorAt(
-            one,
-            `dest ${one.dest} is claimed by ${rivals.map(({ name }) => name).join(', ')} too: it is left out`,
-          ),
-        );
+      const refuse = (why: string) => refusals.push(errorAt(one, `dest ${one.dest} ${why}: it is left out`));
+      if (inside !== undefined) refuse(`lies inside ${inside.name} ${inside.directory}`);
+      else if (rivals.length > 0) refuse(`is claimed by ${rivals.map(({ name }) => name).join(', ')} too`);
       else granted.push(one);
     }
     return { granted, refusals };

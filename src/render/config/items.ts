@@ -55,15 +55,6 @@ export function changesItems(
   } catch {
     return false;
   }
-  return known.has(key) !== isThere(mirror, prefix + key);
-}
-
-function isThere(mirror: Mirror, name: string): boolean {
-  if (mirror.get(name) !== undefined) return true;
-  let found = false;
-  mirror.scan(`${name}/`, () => {
-    found = true;
-    return false;
-  });
-  return found;
+  const isThere = mirror.get(prefix + key) !== undefined || mirror.hasPrefix(`${prefix}${key}/`);
+  return known.has(key) !== isThere;
 }

@@ -39,7 +39,7 @@ export class KeyFeed {
     this.#mirror = mirror;
     this.#clock = clock;
     this.#notify = notify;
-    this.state = new SourceState(clock);
+    this.state = new SourceState(source.name, clock);
   }
 
   /** Whether a snapshot has arrived. */

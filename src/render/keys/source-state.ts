@@ -1,22 +1,14 @@
 import type { Clock } from '../../io/clock.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 
-export type SourceFields = Pick<
-  RenderStatusResponse,
-  | 'source'
-  | 'sourceRevision'
-  | 'sourceRevisionAt'
-  | 'sourceState'
-  | 'sourceSince'
-  | 'sourceWhere'
-  | 'sourceError'
->;
+type SourceFields = Pick<RenderStatusResponse, keyof RenderStatusResponse & `source${string}`>;
 
 /**
  * The state of the connection to the source: whether it delivers changes, since when, and the age of the newest
  * revision.
  */
 export class SourceState {
+  readonly name: string;
   readonly #clock: Clock;
   #state: 'idle' | 'connecting' | 'connected' | 'lost' = 'idle';
   #sinceMs: number;
@@ -25,7 +17,8 @@ export class SourceState {
   #revision = 0;
   #revisionAtMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(name: string, clock: Clock) {
+    this.name = name;
     this.#clock = clock;
     this.#sinceMs = clock.wallMs();
   }
@@ -62,9 +55,9 @@ export class SourceState {
     this.#revisionAtMs = this.#clock.wallMs();
   }
 
-  fields(source: string): SourceFields {
+  fields(): SourceFields {
     return {
-      source,
+      source: this.name,
       sourceRevision: this.#revision,
       sourceRevisionAt: this.#revisionAtMs,
       sourceState: this.#state,

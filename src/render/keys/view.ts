@@ -28,18 +28,21 @@ export class MirrorView implements KeyView {
   readonly #whole: boolean;
   readonly #lookups: RecordedLookups;
   readonly missingKey: 'error' | 'zero';
+  readonly revision: number;
 
-  constructor(mirror: Mirror, { prefix, subtrees, missingKey = 'error' }: Visible) {
+  /** `revision` may be an earlier one, since which nothing has changed for the template. */
+  constructor(
+    mirror: Mirror,
+    { prefix, subtrees, missingKey = 'error' }: Visible,
+    revision = mirror.revision,
+  ) {
+    this.revision = revision;
     this.missingKey = missingKey;
     this.#mirror = mirror;
     this.#prefix = prefix;
     this.#subtrees = subtrees;
     this.#whole = subtrees.includes('') || (prefix !== '' && inSubtrees(subtrees, prefix));
     this.#lookups = new RecordedLookups(prefix, this.#whole ? undefined : subtrees);
-  }
-
-  get revision(): number {
-    return this.#mirror.revision;
   }
 
   /** What has been looked up so far. */
@@ -136,12 +139,7 @@ export class MirrorView implements KeyView {
       if (!subtree.startsWith(`${directory}/`)) return false;
       const beginning = beginningOf(subtree);
       if (beginning === undefined && this.#mirror.get(subtree) !== undefined) return true;
-      let found = false;
-      this.#mirror.scan(beginning ?? `${subtree}/`, () => {
-        found = true;
-        return false;
-      });
-      return found;
+      return this.#mirror.hasPrefix(beginning ?? `${subtree}/`);
     });
   }
 

@@ -86,19 +86,14 @@ async function wantedAttributes(
   const { mode, uid, gid, owner, group } = target.resource;
   const { accounts } = context.ports;
   const missing: string[] = [];
-  const numbered = async (
-    key: 'owner' | 'group',
-    name: string | undefined,
-    number: Promise<number | undefined> | undefined,
-  ): Promise<number | undefined> => {
-    const found = await number;
-    if (name !== undefined && found === undefined) missing.push(`${key} ${JSON.stringify(name)}`);
+  const numbered = async (key: 'owner' | 'group', name: string | undefined): Promise<number | undefined> => {
+    if (name === undefined) return undefined;
+    const found = await (key === 'owner' ? accounts.user(name) : accounts.group(name));
+    if (found === undefined) missing.push(`${key} ${JSON.stringify(name)}`);
     return found;
   };
-  const askedUid =
-    uid ?? (await numbered('owner', owner, owner === undefined ? undefined : accounts.user(owner)));
-  const askedGid =
-    gid ?? (await numbered('group', group, group === undefined ? undefined : accounts.group(group)));
+  const askedUid = uid ?? (await numbered('owner', owner));
+  const askedGid = gid ?? (await numbered('group', group));
   if (missing.length > 0) warnMissingAccounts(target, missing, context);
   else target.warn('owner', '');
   return { mode: mode ?? now?.mode ?? 0o644, uid: askedUid ?? now?.uid, gid: askedGid ?? now?.gid };

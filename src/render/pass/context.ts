@@ -1,5 +1,6 @@
 import type { Mirror } from '../../source/mirror.js';
-import { limitCommands, type RenderPorts } from '../ports/ports.js';
+import type { RenderPorts } from '../ports/ports.js';
+import { Slots } from '../ports/slots.js';
 import { Pauses } from '../schedule/pauses.js';
 import { StateDirectory } from '../target/state-directory.js';
 import type { Subject, Target } from '../target/target.js';
@@ -83,23 +84,20 @@ export function warnOnce(target: Target, subject: Subject, warning: string, cont
 /** Maximum number of commands that run at the same time. */
 const MAX_COMMANDS = 64;
 
-/** `stateDirectory`: undefined if nothing outlives the process. */
-export function createContext(
-  outside: RenderPorts,
-  {
-    pass,
-    stateDirectory,
-    ...rest
-  }: Pick<PassContext, 'mirror' | 'stopping' | 'report'> & {
-    /** The same as `stopping` by default. */
-    readonly ended?: AbortSignal;
-    readonly pass: Partial<PassOptions>;
-    readonly stateDirectory: string | undefined;
-  },
-): PassContext {
+interface ContextParts extends Pick<PassContext, 'mirror' | 'stopping' | 'report'> {
+  /** The same as `stopping` by default. */
+  readonly ended?: AbortSignal;
+  readonly pass: Partial<PassOptions>;
+  /** Undefined if nothing outlives the process. */
+  readonly stateDirectory: string | undefined;
+}
+
+export function createContext(outside: RenderPorts, parts: ContextParts): PassContext {
+  const { pass, stateDirectory, ...rest } = parts;
   const { files, clock, log } = outside;
   const states = new StateDirectory(files, stateDirectory, log);
-  const ports = limitCommands(outside, MAX_COMMANDS);
+  const slots = new Slots(MAX_COMMANDS);
+  const ports: RenderPorts = { ...outside, run: (...command) => slots.run(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });
   return { ports, pass: { ...DEFAULT_PASS, ...pass }, states, pauses, ended: rest.stopping, ...rest };
 }

@@ -3,7 +3,7 @@ import { ConfetdError } from '../../base/errors.js';
 import { bytesOf } from '../../base/text/byte-text.js';
 import { MissingLookups } from '../../template/lookups.js';
 import { renderWithLookups } from '../../template/render-with-lookups.js';
-import type { KeyView, RenderContext, Template } from '../../template/types.js';
+import type { RenderContext, Template } from '../../template/types.js';
 import { MirrorView } from '../keys/view.js';
 import { Inputs } from '../target/inputs.js';
 import type { Stamp } from '../target/record.js';
@@ -77,7 +77,7 @@ async function renderAt(
   const inputs = new Inputs();
   target.inputs = inputs;
   const contextOf = (view: MirrorView): RenderContext => ({
-    keys: at.revision === view.revision ? view : stampedView(view, at.revision),
+    keys: view,
     env: inputs.watch(environmentOf(target, ports.env)),
     src: target.resource.src,
     dest: target.resource.dest,
@@ -91,7 +91,7 @@ async function renderAt(
   });
   const beganAtMs = ports.clock.monotonicMs();
   target.renders++;
-  const view = new MirrorView(mirror, target.resource);
+  const view = new MirrorView(mirror, target.resource, at.revision);
   // Set before rendering, so that a failed render is retried when something that it looked up changes.
   target.dependencies = view.dependencies;
   let text: string;
@@ -100,7 +100,7 @@ async function renderAt(
   } catch (error) {
     if (!(error instanceof MissingLookups)) throw error;
     // From here on this is asynchronous, so the render gets a copy of the keys that doesn't change.
-    const still = new MirrorView(mirror.clone(), target.resource);
+    const still = new MirrorView(mirror.clone(), target.resource, at.revision);
     target.rendering = true;
     try {
       const { clock } = ports;
@@ -131,16 +131,4 @@ export function environmentOf(
   env: RenderContext['env'],
 ): RenderContext['env'] {
   return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
-}
-
-/** Presents the keys under the number of an earlier revision, since which nothing has changed for this template. */
-function stampedView(view: KeyView, revision: number): KeyView {
-  return {
-    revision,
-    ...(view.missingKey === undefined ? {} : { missingKey: view.missingKey }),
-    get: (key) => view.get(key),
-    glob: (pattern) => view.glob(pattern),
-    ls: (path) => view.ls(path),
-    lsdir: (path) => view.lsdir(path),
-  };
 }

@@ -1,15 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { ConfetdError } from '../../base/errors.js';
 import { jsonFaultPlace } from '../../base/text/json-fault.js';
-import { placeOfBadByte } from '../../base/text/text-place.js';
+import { placeOfBadByte, type TextPlace } from '../../base/text/text-place.js';
 import { parseToml } from '../../confdir/toml/toml.js';
 import type { OutputFormat, Resource } from '../../confdir/types.js';
 import { Hold } from './hold.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
-interface Fault {
-  readonly line: number;
-  readonly column: number;
+interface Fault extends TextPlace {
   readonly message: string;
 }
 

@@ -18,9 +18,10 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { systemCode, systemError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import { DirectWrites } from '../../io/direct-writes.js';
@@ -89,7 +90,7 @@ export class NodeRenderFiles implements RenderFiles {
     try {
       if (like !== undefined) await this.#extended.copy(like, path);
       apply(file, attributes);
-      writeWhole(file, content);
+      writeFileSync(file, content);
       await this.#syncData(file, content.length);
     } catch (error) {
       rmSync(path, { force: true });
@@ -106,7 +107,7 @@ export class NodeRenderFiles implements RenderFiles {
     const file = openSync(path, 'r+');
     try {
       apply(file, attributes);
-      writeWhole(file, content);
+      writeFileSync(file, content);
       ftruncateSync(file, content.length);
       await this.#syncData(file, content.length);
     } finally {
@@ -122,7 +123,7 @@ export class NodeRenderFiles implements RenderFiles {
       const isDirect = this.#syncing === 1 && this.#direct.allow(bytes);
       const beganMs = this.#clock.monotonicMs();
       if (isDirect) fdatasyncSync(file);
-      else await done((callback) => fdatasync(file, callback));
+      else await promisify(fdatasync)(file);
       const nowMs = this.#clock.monotonicMs();
       this.#direct[isDirect ? 'blocked' : 'waited'](nowMs - beganMs, nowMs);
     } finally {
@@ -152,7 +153,7 @@ export class NodeRenderFiles implements RenderFiles {
   async syncDirectory(directory: string): Promise<void> {
     const handle = openSync(directory, 'r');
     try {
-      await done((callback) => fsync(handle, callback));
+      await promisify(fsync)(handle);
     } finally {
       closeSync(handle);
     }
@@ -215,12 +216,6 @@ function apply(file: number, { mode, uid, gid }: Attributes): void {
   if ((fstatSync(file).mode & 0o7777) !== mode) fchmodSync(file, mode);
 }
 
-function writeWhole(file: number, content: Buffer): void {
-  for (let written = 0; written < content.length; ) {
-    written += writeSync(file, content, written, content.length - written, written);
-  }
-}
-
 function readWhole(file: number, size: number): Buffer {
   const content = Buffer.allocUnsafe(size);
   let filled = 0;
@@ -230,12 +225,6 @@ function readWhole(file: number, size: number): Buffer {
     filled += read;
   }
   return content.subarray(0, filled);
-}
-
-function done(start: (callback: (error: Error | null) => void) => void): Promise<void> {
-  return new Promise((fulfil, reject) => {
-    start((error) => (error === null ? fulfil() : reject(error)));
-  });
 }
 
 /** Returns undefined on ENOENT. */

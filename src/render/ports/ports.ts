@@ -8,7 +8,6 @@ import type { Resolver } from '../../template/lookups.js';
 import type { Engine, TemplateDisk } from '../../template/types.js';
 import type { Accounts } from './accounts.js';
 import type { RenderFiles } from './files.js';
-import { Slots } from './slots.js';
 
 /** What the renderer needs from outside. */
 export interface RenderPorts {
@@ -28,10 +27,4 @@ export interface RenderPorts {
    * none. It reads from `disk`, or else from the host's disk.
    */
   engine(extension: string, disk?: TemplateDisk): Promise<Engine | undefined>;
-}
-
-/** The same ports, with at most `count` commands running at a time. */
-export function limitCommands(ports: RenderPorts, count: number): RenderPorts {
-  const slots = new Slots(count);
-  return { ...ports, run: (command, options) => slots.run(() => ports.run(command, options)) };
 }

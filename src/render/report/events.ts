@@ -1,13 +1,17 @@
 import type { Notice, Taken } from '../pass/facts.js';
 
+/** An event about one file at one revision of the keys. */
+interface FileEvent<Type> {
+  readonly type: Type;
+  readonly resource: string;
+  readonly dest: string;
+  readonly revision: number;
+}
+
 /** Events of a renderer, for live output. Log messages are separate, see Log. */
 export type RenderEvent =
   | Notice
-  | {
-      readonly type: 'written';
-      readonly resource: string;
-      readonly dest: string;
-      readonly revision: number;
+  | (FileEvent<'written'> & {
       /** Time from the commit of the newest change to the swap; undefined if no change caused it. */
       readonly latencyMs: number | undefined;
       /** The first few keys whose changes caused it, and the number of all. */
@@ -21,21 +25,9 @@ export type RenderEvent =
       readonly service?: Taken | undefined;
       /** A unified diff of limited size; undefined if diffs are off, or if the file is new or too large. */
       readonly diff: string | undefined;
-    }
-  | {
-      readonly type: 'in sync';
-      readonly resource: string;
-      readonly dest: string;
-      readonly revision: number;
-    }
-  | {
-      readonly type: 'failed';
-      readonly resource: string;
-      readonly dest: string;
-      readonly revision: number;
-      readonly error: string;
-      readonly retryInMs: number | undefined;
-    }
+    })
+  | FileEvent<'in sync'>
+  | (FileEvent<'failed'> & { readonly error: string; readonly retryInMs: number | undefined })
   /** The file is deliberately left as it is: the source is behind, a guard applies, or it was edited by hand. */
   | { readonly type: 'held'; readonly resource: string; readonly dest: string; readonly reason: string }
   | {
@@ -52,7 +44,7 @@ export type RenderEvent =
       readonly service?: Taken | undefined;
     }
   /** The item that a file was made for is gone, so the file was removed. */
-  | { readonly type: 'pruned'; readonly resource: string; readonly dest: string; readonly revision: number }
+  | FileEvent<'pruned'>
   | { readonly type: 'source lost'; readonly source: string; readonly reason: string }
   | { readonly type: 'source back'; readonly source: string; readonly revision: number }
   /** Files of one reload group are in use: swapped, verified, and the reload was attempted. */

@@ -2,11 +2,11 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
+  ResourceStatus,
 } from '../../proto/generated/render.js';
 import { type ConfigError, mayRead } from '../config/config-errors.js';
 import type { KeysChanged } from '../keys/changes.js';
-import type { KeyEvent } from '../keys/feed.js';
-import type { SourceFields } from '../keys/source-state.js';
+import type { KeyEvent, KeyFeed } from '../keys/feed.js';
 import type { Reloaded } from '../pass/activate/reload.js';
 import { lastLines } from '../pass/command.js';
 import type { PassContext } from '../pass/context.js';
@@ -17,9 +17,10 @@ import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
 import type { Targets } from '../schedule/targets.js';
 import { missedChange } from '../target/missed-change.js';
+import type { Target } from '../target/target.js';
 import type { RenderEvent } from './events.js';
 import { Milestones } from './milestones.js';
-import { Outcomes, type RevisionOutcome } from './outcomes.js';
+import { Outcomes } from './outcomes.js';
 import type { Reporter } from './reporter.js';
 import { statusOf } from './status.js';
 import { why } from './why.js';
@@ -27,12 +28,19 @@ import { why } from './why.js';
 /** Maximum number of files listed in a response; the rest are only counted. */
 const MAX_TROUBLES = 100;
 
-/** State that only the renderer knows. */
-export interface RendererState {
-  readonly source: SourceFields;
-  readonly configErrors: readonly ConfigError[];
-  /** Whether the targets are complete: all files that conf.d and the keys ask for. */
-  readonly filesKnown: boolean;
+export interface ReportParts {
+  readonly context: PassContext;
+  readonly reporter: Reporter;
+  readonly targets: Targets;
+  readonly agenda: Agenda;
+  readonly keys: KeyFeed;
+  /** How far conf.d has been applied; see Adoption. */
+  readonly adoption: {
+    readonly errors: readonly ConfigError[];
+    readonly unsettledFrom: number | undefined;
+    readonly isEmpty: boolean;
+    readonly isSettled: boolean;
+  };
 }
 
 /**
@@ -40,10 +48,7 @@ export interface RendererState {
  * reported once; repetitions are logged at debug level.
  */
 export class Report {
-  readonly #context: PassContext;
-  readonly #reporter: Reporter;
-  readonly #targets: Targets;
-  readonly #agenda: Agenda;
+  readonly #parts: ReportParts;
   readonly #outcomes: Outcomes;
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is settled. */
@@ -51,19 +56,17 @@ export class Report {
   /** The error of each group's last reload; '' if it succeeded. */
   readonly #reloadErrors = new WeakMap<ReloadGroup, string>();
 
-  constructor(context: PassContext, reporter: Reporter, targets: Targets, agenda: Agenda) {
-    this.#context = context;
-    this.#reporter = reporter;
-    this.#targets = targets;
-    this.#agenda = agenda;
-    this.#outcomes = new Outcomes(context.ports.clock);
-    this.#milestones = new Milestones(reporter.emit);
+  constructor(parts: ReportParts) {
+    this.#parts = parts;
+    this.#outcomes = new Outcomes(parts.context.ports.clock);
+    this.#milestones = new Milestones(parts.reporter.emit);
   }
 
   /** Reports that the source is lost, or connected again. */
-  source(name: string, event: Extract<KeyEvent, { type: 'lost' | 'back' }>): void {
-    const { emit } = this.#reporter;
-    const { ports, mirror } = this.#context;
+  source(event: Extract<KeyEvent, { type: 'lost' | 'back' }>): void {
+    const { emit } = this.#parts.reporter;
+    const { name } = this.#parts.keys.state;
+    const { ports, mirror } = this.#parts.context;
     if (event.type === 'lost') {
       const { reason } = event;
       // confd's log format omits the fields, so the message includes the reason.
@@ -83,23 +86,41 @@ export class Report {
     this.#outcomes.committed(range.to, committedAtMs);
   }
 
-  /** Called when something may have been settled. `settledTo` returns the newest revision whose changes all are. */
-  progress(settledTo: () => number, filesKnown: boolean): void {
+  /** Called when something may have been settled. Notifies callers that wait for a revision, or for all files. */
+  progress(): void {
     if (this.#outcomes.isAwaited || this.#unsettled !== undefined) {
-      const revision = settledTo();
+      const revision = this.#settledTo();
       this.#outcomes.settled(revision);
       if (this.#unsettled !== undefined && this.#unsettled <= revision) {
         this.#unsettled = undefined;
-        this.#reporter.emit({ type: 'settled', revision });
+        this.#parts.reporter.emit({ type: 'settled', revision });
       }
     }
-    if (filesKnown) this.#milestones.reached([...this.#targets], this.#context.mirror.revision);
+    if (this.#filesKnown)
+      this.#milestones.reached([...this.#parts.targets], this.#parts.context.mirror.revision);
+  }
+
+  /** Whether the targets are complete: all files that conf.d and the keys ask for. */
+  get #filesKnown(): boolean {
+    const { adoption, keys } = this.#parts;
+    return adoption.isSettled && (keys.loaded || adoption.isEmpty);
+  }
+
+  /** The newest revision up to which everything affected by changes has been applied or has failed. */
+  #settledTo(): number {
+    const { adoption, keys, context, targets } = this.#parts;
+    let first = (keys.loaded ? context.mirror.revision : -1) + 1;
+    if (adoption.isEmpty) first = Number.POSITIVE_INFINITY;
+    first = Math.min(first, adoption.unsettledFrom ?? first);
+    for (const { unsettledFrom, unreloadedFrom } of targets)
+      first = Math.min(first, unsettledFrom ?? first, unreloadedFrom ?? first);
+    return first - 1;
   }
 
   /** Records and reports the outcome of a pass. */
   passed(group: ReloadGroup, { files, reloaded, reloadInMs, caughtUp, applied }: Settled): void {
-    const { emit } = this.#reporter;
-    const { ports, pauses } = this.#context;
+    const { emit } = this.#parts.reporter;
+    const { ports, pauses } = this.#parts.context;
     const { log, clock } = ports;
     const stuck = files.find(({ isFirst, result }) => isFirst && waitsForChange(result.target));
     // The reload was cut off in an earlier process.
@@ -128,7 +149,7 @@ export class Report {
     reloadInMs: number | undefined,
     isRetry: boolean,
   ): void {
-    const { log } = this.#context.ports;
+    const { log } = this.#parts.context.ports;
     const ms = Math.round(result.durationMs);
     const isKnown = isRetry && this.#reloadErrors.get(group) === error;
     this.#reloadErrors.set(group, error);
@@ -146,13 +167,13 @@ export class Report {
     const [target] = members;
     if (warning === '' || target === undefined) return;
     const { name, dest, reloadCmd } = target.resource;
-    this.#context.ports.log.warn({ dest, resource: name, command: reloadCmd }, warning);
-    this.#reporter.emit({ type: 'warning', resource: name, dest, message: warning });
+    this.#parts.context.ports.log.warn({ dest, resource: name, command: reloadCmd }, warning);
+    this.#parts.reporter.emit({ type: 'warning', resource: name, dest, message: warning });
   }
 
   #file({ result, isFirst, isNews, retryInMs, waits }: SettledFile, reloadError: string): void {
-    const { emit } = this.#reporter;
-    const { log, clock } = this.#context.ports;
+    const { emit } = this.#parts.reporter;
+    const { log, clock } = this.#parts.context.ports;
     const { target, due, status, reason, revision, swappedAtMs } = result;
     const { name, dest } = target.resource;
     const at = clock.wallMs();
@@ -163,7 +184,7 @@ export class Report {
     else if (status === 'written' || status === 'in sync') target.succeededAtMs = at;
     const { trigger = 'change', cause, beganAtMs } = due;
     const durationMs = endedAtMs - beganAtMs;
-    const blamed = isFirst && hasFailed ? missedChange(target, this.#context.mirror) : undefined;
+    const blamed = isFirst && hasFailed ? missedChange(target, this.#parts.context.mirror) : undefined;
     target.history.record(
       { at, durationMs, trigger, revision, outcome: status, reason },
       cause,
@@ -188,22 +209,14 @@ export class Report {
     this.#outcomes.record({ dest, range: due.range, revision, swappedAtMs, endedAtMs, error, waits });
   }
 
-  status({ source, configErrors, filesKnown }: RendererState): RenderStatusResponse {
-    const { revision } = this.#context.mirror;
+  status(): RenderStatusResponse {
+    const { errors } = this.#parts.adoption;
     return {
-      resources: [...this.#targets].map((target) =>
-        statusOf(target, {
-          revision,
-          group: this.#targets.groupOf(target),
-          agenda: this.#agenda,
-          configErrors,
-          clock: this.#context.ports.clock,
-        }),
-      ),
-      ...source,
-      configErrors: configErrors.map(({ message }) => message),
-      filesKnown,
-      histograms: this.#reporter.meters.snapshot(),
+      resources: [...this.#parts.targets].map((target) => this.#statusOf(target, errors)),
+      ...this.#parts.keys.state.fields(),
+      configErrors: errors.map(({ message }) => message),
+      filesKnown: this.#filesKnown,
+      histograms: this.#parts.reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
       warnings: [],
       registrations: [],
@@ -212,30 +225,24 @@ export class Report {
   }
 
   /** See Renderer.why. */
-  async why(
-    dest: string,
-    resource: string,
-    limit: number,
-    { configErrors }: Pick<RendererState, 'configErrors'>,
-  ): Promise<RenderWhyResponse> {
-    const target = this.#targets.find(dest, resource);
-    const group = this.#targets.groupOf(target);
-    const { revision } = this.#context.mirror;
-    const { clock } = this.#context.ports;
-    const status = statusOf(target, { revision, group, agenda: this.#agenda, configErrors, clock });
-    return why(target, status, limit, this.#context);
+  async why(dest: string, resource: string, limit: number): Promise<RenderWhyResponse> {
+    const target = this.#parts.targets.find(dest, resource);
+    return why(target, this.#statusOf(target, this.#parts.adoption.errors), limit, this.#parts.context);
   }
 
-  /** Resolves once a revision is settled, or after `timeoutMs`. `settledTo` is the newest settled revision. */
-  wait(revision: number, timeoutMs: number, settledTo: number): Promise<RevisionOutcome> {
-    return this.#outcomes.wait(revision, timeoutMs, settledTo);
+  #statusOf(target: Target, configErrors: readonly ConfigError[]): ResourceStatus {
+    const { context, targets, agenda } = this.#parts;
+    const { revision } = context.mirror;
+    const { clock } = context.ports;
+    return statusOf(target, { revision, group: targets.groupOf(target), agenda, configErrors, clock });
   }
 
-  /** Adds other problems: as errors if they may affect `key` ('' for any key), otherwise as warnings. */
-  complete(response: RevisionOutcome, key: string, configErrors: readonly ConfigError[]): RenderWaitResponse {
+  /** See Renderer.wait. Adds other problems: as errors if they may affect `key`, otherwise as warnings. */
+  async wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse> {
+    const response = await this.#outcomes.wait(revision, timeoutMs, this.#settledTo());
     const errors = [...response.errors];
     const warnings: string[] = [];
-    for (const error of configErrors) {
+    for (const error of this.#parts.adoption.errors) {
       if (!mayRead(error, key)) warnings.push(error.message);
       else if (!errors.some((known) => known.includes(error.message))) errors.push(error.message);
     }
@@ -254,7 +261,7 @@ export class Report {
   /** Files that don't match the keys, one line each, without the lines in `told`. */
   #troubles(told: readonly string[]): string[] {
     const known = new Set(told);
-    const lines = [...this.#targets]
+    const lines = [...this.#parts.targets]
       .filter(({ phase }) => phase === 'held' || phase === 'failed')
       .map(({ resource, phase, lastError }) => {
         return `${resource.dest}: ${phase === 'held' ? heldBecause(lastError) : lastError}`;

@@ -1,8 +1,9 @@
+import { Histogram } from '../../base/histogram.js';
+import type { RenderHistogram } from '../../proto/generated/render.js';
 import { numberOfLines } from '../pass/count-lines.js';
 import type { Activity, Fact, Swapped } from '../pass/facts.js';
 import { unifiedDiff } from './diff.js';
 import type { RenderEvent } from './events.js';
-import { Meters } from './meters.js';
 
 export interface ReporterOptions {
   /** Must not throw. */
@@ -59,5 +60,34 @@ export class Reporter {
           ? undefined
           : unifiedDiff(dest, before, after, { context }),
     });
+  }
+}
+
+/** In seconds. Most renders take less than 1 ms, most commands more than 10 ms. */
+const RENDERS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const COMMANDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
+
+const BOUNDS = { render: RENDERS, latency: RENDERS, check: COMMANDS, verify: COMMANDS, reload: COMMANDS };
+
+/** `render`: one run of a template, including lookups. `latency`: from a commit to the resulting swap. */
+type Meter = keyof typeof BOUNDS;
+
+/** Durations since startup. They aren't separated by file, since thousands of files would make too many series. */
+class Meters {
+  readonly #histograms = new Map<string, Histogram>(
+    Object.entries(BOUNDS).map(([name, bounds]) => [name, new Histogram(bounds)]),
+  );
+
+  observe(meter: Meter, durationMs: number): void {
+    this.#histograms.get(meter)?.observe(Math.max(0, durationMs) / 1000);
+  }
+
+  snapshot(): RenderHistogram[] {
+    return [...this.#histograms].map(([name, { bounds, counts, sum }]) => ({
+      name,
+      bounds: [...bounds],
+      counts: [...counts],
+      sum,
+    }));
   }
 }

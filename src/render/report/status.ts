@@ -14,17 +14,16 @@ import type { Cause } from '../target/due.js';
 import type { CommandRecord, ServiceRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
 
+interface Around {
+  readonly revision: number;
+  readonly group: ReloadGroup;
+  readonly agenda: Agenda;
+  readonly configErrors: readonly ConfigError[];
+  readonly clock: Clock;
+}
+
 /** The status of a target, as shown by `render status`. */
-export function statusOf(
-  target: Target,
-  around: {
-    readonly revision: number;
-    readonly group: ReloadGroup;
-    readonly agenda: Agenda;
-    readonly configErrors: readonly ConfigError[];
-    readonly clock: Clock;
-  },
-): ResourceStatus {
+export function statusOf(target: Target, around: Around): ResourceStatus {
   const { resource, state } = target;
   const pending = pendingOf(target, around);
   const settled = target.phase === 'in_sync' && target.unsettledFrom === undefined;
@@ -83,10 +82,7 @@ function stateOf({ phase }: Target, pending: string): string {
 const LONG_COMMAND_MS = 2_000;
 
 /** Describes what is still to be done. */
-function pendingOf(
-  target: Target,
-  { group, agenda, clock }: { readonly group: ReloadGroup; readonly agenda: Agenda; readonly clock: Clock },
-): string {
+function pendingOf(target: Target, { group, agenda, clock }: Around): string {
   const parts: string[] = [];
   const waitMs = target.phase === 'postponed' ? agenda.inMs(target) : undefined;
   if (waitMs !== undefined) return `write in ${seconds(waitMs)}`;

@@ -1,6 +1,6 @@
 import type { KeyDependency, RenderWhyResponse, ResourceStatus } from '../../proto/generated/render.js';
 import type { Lookup } from '../../template/lookups.js';
-import type { Dependencies, KeyView, RenderContext } from '../../template/types.js';
+import type { Dependencies, RenderContext } from '../../template/types.js';
 import { MirrorView } from '../keys/view.js';
 import type { PassContext } from '../pass/context.js';
 import { environmentOf } from '../pass/draft.js';
@@ -70,7 +70,7 @@ async function lookUp(
   // As the template sees them, and all at one revision, although the mirror may change meanwhile.
   const view = new MirrorView(mirror.clone(), resource);
   const { prefix } = resource;
-  const newest = new Newest();
+  let newest: KeyDependency | undefined;
   const keys = budget.list<KeyDependency>(dependencies?.keys.size ?? 0);
   let since = 0;
   const breathe = async (cost: number): Promise<void> => {
@@ -82,7 +82,7 @@ async function lookUp(
   for (const name of dependencies?.keys ?? []) {
     const pair = view.get(name.slice(prefix.length) || '/');
     const found = { key: name, exists: pair !== undefined, revision: pair?.modRevision ?? 0 };
-    newest.take(found);
+    newest = newer(newest, found);
     keys.add(name.length, () => found);
     await breathe(1);
   }
@@ -90,14 +90,14 @@ async function lookUp(
   const globs = budget.list<{ glob: string; matches: number; revision: number }>(patterns.length);
   for (const pattern of patterns) {
     const pairs = view.glob(pattern);
-    const matched = new Newest();
+    let matched: KeyDependency | undefined;
     for (const { key, modRevision } of pairs)
-      matched.take({ key: fullName(prefix, key), exists: true, revision: modRevision });
-    if (matched.found !== undefined) newest.take(matched.found);
+      matched = newer(matched, { key: fullName(prefix, key), exists: true, revision: modRevision });
+    if (matched !== undefined) newest = newer(newest, matched);
     globs.add(prefix.length + pattern.length, () => ({
       glob: prefix + pattern,
       matches: pairs.length,
-      revision: matched.found?.revision ?? 0,
+      revision: matched?.revision ?? 0,
     }));
     await breathe(pairs.length + 1);
   }
@@ -105,7 +105,7 @@ async function lookUp(
   for (const directory of dependencies?.directories ?? []) {
     directories.add(directory.length, () => ({
       directory: `${directory}/`,
-      names: namesIn(view, directory, prefix),
+      names: view.ls(directory.slice(prefix.length) || '/').length,
     }));
     await breathe(1);
   }
@@ -113,13 +113,9 @@ async function lookUp(
     keys: keys.done,
     globs: globs.done,
     directories: directories.done,
-    newest: newest.found,
-    hasRevisions: newest.found !== undefined && newest.found.revision > 0,
+    newest,
+    hasRevisions: newest !== undefined && newest.revision > 0,
   };
-}
-
-function namesIn(view: KeyView, directory: string, prefix: string): number {
-  return view.ls(directory.slice(prefix.length) || '/').length;
 }
 
 /** The source's name for a key that a template sees. */
@@ -172,13 +168,9 @@ function said(value: unknown): string {
   return typeof value === 'string' ? `${Buffer.byteLength(value)} bytes` : 'found';
 }
 
-/** The existing key with the highest revision; the first one if there are several. */
-class Newest {
-  found: KeyDependency | undefined;
-
-  take(one: KeyDependency): void {
-    if (one.exists && (this.found === undefined || one.revision > this.found.revision)) this.found = one;
-  }
+/** The existing key with the higher revision; the first one if they are equal. */
+function newer(first: KeyDependency | undefined, other: KeyDependency): KeyDependency | undefined {
+  return other.exists && (first === undefined || other.revision > first.revision) ? other : first;
 }
 
 /** Limits the size of a response. */

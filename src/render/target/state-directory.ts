@@ -9,7 +9,8 @@ import { type DestinationState, fromJson, newState } from './record.js';
 /** Stores the state of each destination in a JSON file. Without a directory, no state outlives the process. */
 export class StateDirectory {
   readonly #files: RenderFiles;
-  readonly #directory: string | undefined;
+  /** Undefined if no state outlives the process. */
+  readonly directory: string | undefined;
   readonly #log: Log;
   /** Previous files left behind by earlier processes. */
   readonly #left = new Set<string>();
@@ -18,18 +19,13 @@ export class StateDirectory {
 
   constructor(files: RenderFiles, directory: string | undefined, log: Log) {
     this.#files = files;
-    this.#directory = directory;
+    this.directory = directory;
     this.#log = log;
-  }
-
-  /** Undefined if no state outlives the process. */
-  get directory(): string | undefined {
-    return this.#directory;
   }
 
   /** Creates the directory, and removes incomplete files left by a crash. */
   async open(): Promise<void> {
-    const directory = this.#directory;
+    const { directory } = this;
     if (directory === undefined) return;
     try {
       await this.#files.makeDirectory(directory, 0o700);
@@ -94,7 +90,7 @@ export class StateDirectory {
 
   /** The states of all files that were made for items, in no particular order. Unreadable ones are omitted. */
   async ofItems(): Promise<readonly DestinationState[]> {
-    const directory = this.#directory;
+    const { directory } = this;
     if (directory === undefined) return [];
     const found: DestinationState[] = [];
     for (const name of await this.#files.list(directory)) {
@@ -122,12 +118,12 @@ export class StateDirectory {
 
   /** Reads data that isn't specific to one destination; undefined if there is none. */
   async note(name: string): Promise<string | undefined> {
-    if (this.#directory === undefined) return undefined;
-    return (await this.#files.read(join(this.#directory, name)))?.content.toString('utf8');
+    if (this.directory === undefined) return undefined;
+    return (await this.#files.read(join(this.directory, name)))?.content.toString('utf8');
   }
 
   async saveNote(name: string, content: string): Promise<void> {
-    if (this.#directory !== undefined) await this.#replace(join(this.#directory, name), Buffer.from(content));
+    if (this.directory !== undefined) await this.#replace(join(this.directory, name), Buffer.from(content));
   }
 
   async previous(dest: string): Promise<FileNow | undefined> {
@@ -159,7 +155,7 @@ export class StateDirectory {
       await this.#files.create(stage, attributes, content);
     }
     await this.#files.rename(stage, path);
-    await this.#files.syncDirectory(this.#directory ?? '');
+    await this.#files.syncDirectory(this.directory ?? '');
   }
 
   /**
@@ -167,7 +163,7 @@ export class StateDirectory {
    * directory is lost.
    */
   async #restoreDirectory(): Promise<void> {
-    const directory = this.#directory ?? '';
+    const directory = this.directory ?? '';
     await this.#files.resolve(directory);
     await this.#files.makeDirectory(directory, 0o700);
     this.#log.warn(
@@ -177,7 +173,7 @@ export class StateDirectory {
   }
 
   #path(dest: string, extension: string): string | undefined {
-    if (this.#directory === undefined) return undefined;
-    return join(this.#directory, `${hash('sha256', dest).slice(0, 32)}.${extension}`);
+    if (this.directory === undefined) return undefined;
+    return join(this.directory, `${hash('sha256', dest).slice(0, 32)}.${extension}`);
   }
 }

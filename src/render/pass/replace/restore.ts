@@ -52,11 +52,13 @@ async function restoreFile(
       // Otherwise it is still in place, because the swap failed or a crash prevented it.
       const { content } = former;
       const stage = await stageFile(target, { path, now }, former, content, context);
-      await (await swapFile(target, stage, { path, attributes: former, content }, context)).durable;
+      await swapFile(target, stage, { path, attributes: former, content }, context);
+      await files.syncDirectory(dirname(path));
     }
     return true;
   } catch (error) {
-    failed(target, error, context);
+    const { dest } = resource;
+    context.ports.log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
     return false;
   }
 }
@@ -79,10 +81,6 @@ async function clearRecord(target: Target, context: PassContext): Promise<void> 
   }
 }
 
-function failed({ resource: { dest } }: Target, error: unknown, { ports: { log } }: PassContext): void {
-  log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
-}
-
 /** The file from before the recorded swap; undefined if there was none. */
 async function previousOf(
   target: Target,
@@ -91,15 +89,10 @@ async function previousOf(
 ): Promise<FileNow | undefined> {
   const { former } = target.state.swap ?? {};
   if (former === 'none') return undefined;
-  const inMemory = previousFiles.get(target)?.now;
-  if (former === undefined) {
-    if (inMemory !== undefined) return inMemory;
-    throw new Error('its content was not saved');
-  }
-  const kept = await context.states.previous(target.resource.dest);
-  if (kept !== undefined) return { ...former, content: kept.content };
-  if (inMemory !== undefined) return inMemory;
-  throw new Error('its saved copy is missing');
+  const kept = former && (await context.states.previous(target.resource.dest));
+  const previous = former && kept ? { ...former, content: kept.content } : previousFiles.get(target)?.now;
+  if (previous !== undefined) return previous;
+  throw new Error(former === undefined ? 'its content was not saved' : 'its saved copy is missing');
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Target } from '../../target/target.js';
 import { check } from '../check.js';
 import type { Look } from '../compare.js';
 import type { PassContext } from '../context.js';
-import type { Proposal } from '../propose.js';
+import { leave, type Proposal } from '../propose.js';
 import { type Result, resultOf } from '../result.js';
 import { recordSwap } from './swap-record.js';
 
@@ -35,10 +35,8 @@ export function discardAll(
 
 /** Discards a staged file. Returns the result for it. */
 export async function withdraw(staged: Staged, status: PassOutcome, reason: string): Promise<Result> {
-  const { target, due, draft, look } = staged;
   await staged.discard();
-  target.present = look.now !== undefined;
-  return resultOf(target, due, status, { revision: draft.revision, reason });
+  return leave(staged, status, { reason });
 }
 
 /**

@@ -14,13 +14,15 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
   const { resource } = target;
   const { dest } = resource;
   const { revision, content } = draft;
+  const { files, clock, log } = context.ports;
   try {
     await keepBackup(resource, look, context);
-    const { swappedAtMs, durable } = await (content === undefined || staged.path === undefined
-      ? removeFile(look.path, context)
-      : swapFile(target, staged.path, { path: look.path, attributes: look.wanted, content }, context));
+    if (content === undefined || staged.path === undefined) await files.remove(look.path);
+    else await swapFile(target, staged.path, { path: look.path, attributes: look.wanted, content }, context);
+    const swappedAtMs = clock.monotonicMs();
+    const durable = files.syncDirectory(dirname(look.path));
     target.swaps++;
-    target.swappedAtMs = context.ports.clock.wallMs();
+    target.swappedAtMs = clock.wallMs();
     target.reportedDrift = '';
     target.isRenewed = false;
     const [before, after] = [look.now?.content, content];
@@ -31,37 +33,25 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
     await durable;
     const what = content === undefined ? 'removed' : 'updated';
     const reason = drift ? 'the file was edited by hand' : target.history.because(due);
-    context.ports.log.info(
+    log.info(
       { dest, resource: resource.name, revision, because: reason },
       `Target config ${dest} has been ${what}`,
     );
     return resultOf(target, due, 'written', { revision, swappedAtMs, swapped: isFinal ? undefined : fact });
   } catch (error) {
     // The swap may have happened. The next pass finds out from the recorded state.
-    if (staged.path !== undefined) await context.ports.files.remove(staged.path).catch(() => undefined);
+    if (staged.path !== undefined) await files.remove(staged.path).catch(() => undefined);
     return resultOf(target, due, 'failed', { revision, reason: messageOf(error) });
   }
 }
 
-/** Removes a destination. Returns the same as `swapFile`. */
-export async function removeFile(
-  path: string,
-  { ports: { files, clock } }: PassContext,
-): Promise<{ readonly swappedAtMs: number; readonly durable: Promise<void> }> {
-  await files.remove(path);
-  return { swappedAtMs: clock.monotonicMs(), durable: files.syncDirectory(dirname(path)) };
-}
-
-/**
- * Replaces a destination with a staged file. Returns when others see it, in terms of Clock.monotonicMs(), and a
- * promise that resolves when it is durable.
- */
+/** Replaces a destination with a staged file. That is durable once its directory has been synced. */
 export async function swapFile(
   target: Target,
   staged: string,
   { path, attributes, content }: { path: string; attributes: Attributes; content: Buffer },
-  { ports: { files, clock } }: PassContext,
-): Promise<{ readonly swappedAtMs: number; readonly durable: Promise<void> }> {
+  { ports: { files } }: PassContext,
+): Promise<void> {
   const { inPlace, stageDir } = target.resource;
   const writeThrough = async (): Promise<void> => {
     await files.overwrite(path, attributes, content);
@@ -85,5 +75,4 @@ export async function swapFile(
   const version = await files.version(path);
   target.extended = { version, present: target.extended?.present ?? false };
   target.fileVersion = version;
-  return { swappedAtMs: clock.monotonicMs(), durable: files.syncDirectory(dirname(path)) };
 }
