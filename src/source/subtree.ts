@@ -66,5 +66,7 @@ export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
   for (const subtree of [...new Set(subtrees)].sort()) {
     if (!kept.some((outer) => contains(outer, subtree))) kept.push(subtree);
   }
-  return kept;
+  // `/a//` sorts after `/a-b`, which it contains.
+  const byText = kept.filter((outer) => beginningOf(outer) !== undefined);
+  return kept.filter((inner) => !byText.some((outer) => outer !== inner && contains(outer, inner)));
 }

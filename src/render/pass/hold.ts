@@ -1,7 +1,7 @@
 import { clusterOf } from '../../base/store-history.js';
 import type { Resource } from '../../confdir/types.js';
 import type { Mirror } from '../../source/mirror.js';
-import { outermost } from '../../source/subtree.js';
+import { beginningOf, outermost } from '../../source/subtree.js';
 import type { FileNow } from '../ports/files.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
@@ -74,7 +74,7 @@ export function countEntries(
   for (const subtree of outermost(subtrees)) {
     if (count >= enough) break;
     if (subtree !== '' && mirror.get(subtree) !== undefined) count++;
-    mirror.scan(subtree === '' ? '' : `${subtree}/`, () => ++count < enough);
+    mirror.scan(subtree === '' ? '' : (beginningOf(subtree) ?? `${subtree}/`), () => ++count < enough);
   }
   return count;
 }

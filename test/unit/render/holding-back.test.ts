@@ -82,6 +82,14 @@ describe('holding back', () => {
     expect(rig.out('x')).toBe('2,3');
   });
 
+  it('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/*');
+    await rig.start(resource('x', { minEntries: 3, subtrees: ['/s//', '/s-b//'] }));
+    expect(rig.status('x').lastError).toContain('2 of at least 3 entries');
+    await rig.put({ '/s/c': '3' });
+    expect(rig.out('x')).toBe('1,3');
+  });
+
   it('puts a hand-edited file back, reloads, and counts it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 10_000 }).template('x', '$/a');
     await rig.start(resource('x', { reloadCmd: 'reload' }));
