@@ -49,12 +49,13 @@ export class Pipes {
   }
 
   async #fill(): Promise<boolean> {
+    if (!existsSync('/proc/self/fd')) return false;
     const directory = mkdtempSync(join(tmpdir(), 'confetd-pipes-'));
     try {
       const paths = Array.from({ length: BATCH }, (_, at) => join(directory, String(at)));
       await withChildStartLock(() => promisify(execFile)('mkfifo', paths));
       this.#spare.push(...paths.map((path) => openSync(path, O_RDWR)));
-      return existsSync('/proc/self/fd');
+      return true;
     } finally {
       // The descriptors remain usable.
       rmSync(directory, { recursive: true });
