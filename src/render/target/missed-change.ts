@@ -23,7 +23,7 @@ export function missedChange({ state, resource, dependencies }: Target, mirror: 
       if (isEarlier && (dependencies?.touchedBy(key) ?? inSubtrees(resource.subtrees, key))) first = pair;
       return --left > 0;
     });
-  if (first === undefined || left === 0) return undefined;
+  if (first === undefined || left <= 0) return undefined;
   const { key, modRevision: revision } = first;
   return { revision, at: 0, count: 1, keys: [{ key, revision, deleted: false, ...UNKNOWN_ORIGIN }] };
 }
