@@ -1,7 +1,6 @@
 import type { Resource } from '../confdir/types.js';
 import { unifiedDiff } from '../render/report/diff.js';
-import { selects } from '../source/ranges.js';
-import { outermost } from '../source/subtree.js';
+import { inSubtrees, outermost } from '../source/subtree.js';
 import type { Pair, Snapshot, Subtree } from '../source/types.js';
 import type { Previewer, PreviewFile } from './previewer.js';
 
@@ -51,7 +50,7 @@ export async function propose(
   keys: readonly ProposedKey[],
   changedAt = 0,
 ): Promise<Proposal> {
-  const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => selects(subtrees, key)));
+  const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
   if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
   const subtrees = outermost(concerned.flatMap((resource) => resource.subtrees));
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));

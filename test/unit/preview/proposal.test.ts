@@ -63,3 +63,9 @@ test('shows the files that an item would add or remove', async () => {
     ['/out/a', 'removed'],
   ]);
 });
+
+test('finds the files whose keys are selected by text, as with the file, env and consul backends', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a');
+  const found = await proposal(rig, [resource('a', { subtrees: ['/we//'] })], { key: '/web/a', value: '8' });
+  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'changed' }]);
+});
