@@ -35,7 +35,7 @@ export function authRoutes(parts: AuthParts): Route[] {
       preset(request.response, 'X-Etcd-Cluster-Id', parts.clusterId);
       const name = byteStringToUtf8(request.path.slice(path.length));
       try {
-        return await respond(parts, name, request);
+        return await respond(parts, name, request.verb === 'HEAD' ? { ...request, verb: 'GET' } : request);
       } catch (error) {
         if (error instanceof ConfetdError) return refusal(error, name);
         throw error;

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConfetdError } from '../../../../src/base/errors.js';
 import { etcdError } from '../../../../src/base/etcd-errors.js';
 import type { V2Request } from '../../../../src/proto/generated/member.js';
@@ -161,5 +161,17 @@ describe("etcd's v2 API", () => {
       409,
       { message: 'auth: already disabled' },
     ]);
+  });
+
+  it('does not disable authentication on a HEAD request', async () => {
+    const { rules, users } = harness.member;
+    rules.set('root', []);
+    const change = vi.spyOn(users, 'change').mockResolvedValue({ header: undefined });
+    vi.spyOn(users, 'users').mockResolvedValue({ header: undefined, users: [] });
+    const head = { method: 'HEAD', headers: { Authorization: `Basic ${btoa('root:secret')}` } };
+    expect(await ask('/auth/enable', head)).toEqual([200, '']);
+    expect(change).not.toHaveBeenCalled();
+    expect(await ask('/auth/users', head)).toEqual([200, '']);
+    expect(await ask('/auth/roles/root', head)).toEqual([200, '']);
   });
 });
