@@ -60,6 +60,8 @@ export class KeyWatch implements V2WatchSink, Receiver {
     });
     try {
       const watch = await admitted.admit(spec);
+      // If the client has left meanwhile, nothing would end the watcher.
+      if (response.destroyed) return admitted.close();
       started.#watcher = watch(spec, started);
     } catch (error) {
       admitted.close();

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Watcher } from '../../../../src/store/types.js';
 import type { V2Event, V2WatchSink, V2WatchSpec } from '../../../../src/v2/types.js';
 import { Harness } from '../harness.js';
@@ -150,5 +150,24 @@ describe('waiting for a change', () => {
     await until(() => delivered > 2 * full);
     response.destroy();
     await until(() => watch.isCancelled);
+  });
+
+  it('keeps no watcher for a client that leaves while its password is checked', async () => {
+    const { rules } = harness.member;
+    rules.set('root', []);
+    let checked = (): void => {};
+    rules.delay = new Promise((resolve) => {
+      checked = resolve;
+    });
+    const identify = vi.spyOn(rules, 'identify');
+    const request = get(`${harness.url}/v2/keys/a?wait=true`, { auth: 'root:secret' });
+    request.on('error', () => {});
+    await until(() => identify.mock.calls.length > 0);
+    request.destroy();
+    await until(() => harness.api.connections === 0);
+    checked();
+    const stats = await fetch(`${harness.url}/v2/stats/store`);
+    expect(await stats.json()).toMatchObject({ watchers: 0 });
+    expect(watches.filter(({ isCancelled }) => !isCancelled)).toEqual([]);
   });
 });
