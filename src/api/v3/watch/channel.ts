@@ -106,7 +106,7 @@ export class WatchChannel implements WatchSink {
     const limit = this.spec.fragmentBytes > 0 ? Math.min(MERGE_BYTES, this.spec.fragmentBytes) : MERGE_BYTES;
     if (this.#heldBytes + bytes > limit) this.flush();
     if (this.#held.length === 0) this.#port.dirty(this);
-    this.#held.push(...events);
+    for (const event of events) this.#held.push(event);
     this.#heldBytes += bytes;
     this.#heldRevision = revision;
     this.#port.output.hold(bytes);
