@@ -15,7 +15,7 @@ import type { BackendCopy } from '../store/backend/backend.js';
 import type { Store } from '../store/store.js';
 import type { RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
-import type { Alarms } from './apply/alarms.js';
+import { type Alarms, alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
@@ -141,9 +141,7 @@ export class Member implements MemberService {
       dbSizeInUse: size.inUse,
       dbSizeQuota: quota.limitBytes,
       isLearner: confState.learners.includes(id),
-      errors: alarms.raised.map(
-        ({ memberID, alarm }) => `memberID:${memberID} alarm:${AlarmType[alarm].toUpperCase()} `,
-      ),
+      errors: alarms.raised.map(({ memberID, alarm }) => `memberID:${memberID} alarm:${alarmName(alarm)} `),
     };
   }
 

@@ -2,8 +2,9 @@ import { BY_MEMBER } from '../../auth/types.js';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import type { Clock } from '../../io/clock.js';
+import { alarmName } from '../../member/apply/alarms.js';
 import type { MemberService } from '../../member/types.js';
-import { AlarmRequest, AlarmType, RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { type Method, method } from './method.js';
 
 /** How long a check waits for a linearizable read; milliseconds. */
@@ -128,5 +129,5 @@ function readAnyKey(member: MemberService): Promise<unknown> {
 /** The names of the raised alarms. */
 async function alarmsOf(member: MemberService): Promise<readonly string[]> {
   const { alarms } = await member.alarm(AlarmRequest.fromPartial({}));
-  return alarms.map(({ alarm }) => AlarmType[alarm].toUpperCase());
+  return alarms.map(({ alarm }) => alarmName(alarm));
 }

@@ -78,3 +78,8 @@ export class Alarms {
     return ended;
   }
 }
+
+/** As etcd prints it. Clients can raise alarms of any number. */
+export function alarmName(alarm: AlarmType): string {
+  return (AlarmType[alarm] ?? String(alarm)).toUpperCase();
+}

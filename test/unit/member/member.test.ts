@@ -3,6 +3,7 @@ import { ANONYMOUS } from '../../../src/auth/types.js';
 import type { RequestKind } from '../../../src/member/log/request-codec.js';
 import { Proposer } from '../../../src/member/proposals/proposer.js';
 import {
+  AlarmRequest_AlarmAction,
   CompactionRequest,
   LeaseGrantRequest,
   LeaseTimeToLiveRequest,
@@ -252,4 +253,13 @@ test('a start that takes longer than a read may wait is waited for', async () =>
   host.disk.setMaxLatency(5_000);
   const again = await clock.until(host.start());
   expect(await textAt(clock, again, '/a')).toBe('1');
+});
+
+test('an alarm of an unknown type does not break the status', async () => {
+  const { clock, member } = await started();
+  const unknown: number = 7;
+  await clock.until(
+    member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm: unknown }),
+  );
+  expect(member.status().errors).toEqual(['memberID:1 alarm:7 ']);
 });
