@@ -6,6 +6,7 @@ import {
   AlarmType,
   type CompactionRequest,
   type CompactionResponse,
+  type RequestOp,
   type ResponseHeader,
   type TxnRequest,
 } from '../../proto/generated/etcd_rpc.js';
@@ -125,18 +126,23 @@ function refuseWhileAlarmed({ alarms }: ApplyContext, kind: RequestKind): void {
   if (alarms.raised.length === 0) return;
   const kv = ['put', 'range', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke', 'v2'];
   if (alarms.isRaised(AlarmType.Corrupt) && kv.includes(kind.$case)) throw etcdError('corrupt');
-  if (!alarms.isRaised(AlarmType.Nospace)) return;
-  if (kind.$case === 'put' || kind.$case === 'leaseGrant') throw etcdError('noSpace');
-  if (kind.$case === 'txn' && mayPut(kind.value)) throw etcdError('noSpace');
-  if (kind.$case === 'v2' && kind.value.kind !== V2Request_Kind.DELETE) throw etcdError('noSpace');
+  if (alarms.isRaised(AlarmType.Nospace) && mayGrow(kind)) throw etcdError('noSpace');
+}
+
+/** Whether a request may add to the state. */
+export function mayGrow(kind: RequestKind): boolean {
+  if (kind.$case === 'put' || kind.$case === 'leaseGrant') return true;
+  if (kind.$case === 'v2') return kind.value.kind !== V2Request_Kind.DELETE;
+  return kind.$case === 'txn' && mayPut(kind.value);
 }
 
 /** Whether any branch of a transaction puts. */
-function mayPut(request: TxnRequest): boolean {
-  return [...request.success, ...request.failure].some(({ request: operation }) => {
-    if (operation?.$case === 'requestTxn') return mayPut(operation.value);
-    return operation?.$case === 'requestPut';
-  });
+function mayPut({ success, failure }: TxnRequest): boolean {
+  return success.some(puts) || failure.some(puts);
+}
+
+function puts({ request }: RequestOp): boolean {
+  return request?.$case === 'requestTxn' ? mayPut(request.value) : request?.$case === 'requestPut';
 }
 
 function applyMemberAttributes(context: ApplyContext, attributes: MemberAttributes): undefined {

@@ -1,8 +1,8 @@
 import { humanBytes } from '../../base/text/human-bytes.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { V2Request_Kind } from '../../proto/generated/member.js';
 import type { Store } from '../../store/store.js';
+import { mayGrow } from '../apply/apply.js';
 import type { RequestKind } from '../log/request-codec.js';
 
 /**
@@ -22,12 +22,6 @@ const OUTDATED_SHARE = 0.05;
 /** A warning is logged above the first share of the quota, and again only after usage was below the second. */
 const WARN_SHARE = 0.8;
 const CALM_SHARE = 0.7;
-
-/** Whether a request may add to the state. */
-function mayGrow(kind: RequestKind): boolean {
-  if (kind.$case === 'v2') return kind.value.kind !== V2Request_Kind.DELETE;
-  return kind.$case === 'put' || kind.$case === 'txn' || kind.$case === 'leaseGrant';
-}
 
 export interface QuotaParts {
   readonly limitBytes: number;

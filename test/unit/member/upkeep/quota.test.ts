@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RequestKind } from '../../../../src/member/log/request-codec.js';
 import { Quota } from '../../../../src/member/upkeep/quota.js';
-import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../../src/proto/generated/etcd_rpc.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 const put: RequestKind = { $case: 'put', value: PutRequest.fromPartial({}) };
@@ -64,4 +64,16 @@ test('allows a quarter more while compacted history is being deleted', () => {
   state.isFreeing = true;
   expect(quota.admits(put, 1_000)).toBe(true);
   expect(quota.admits(put, 20_000)).toBe(false);
+});
+
+test('admits a transaction that only deletes when the state is full', () => {
+  const { state, quota } = scene();
+  state.inUse = 110_000;
+  quota.measure();
+  const txn = (request: RequestOp['request']) => ({ compare: [], success: [], failure: [{ request }] });
+  const deletes = txn({ $case: 'requestDeleteRange', value: DeleteRangeRequest.fromPartial({}) });
+  const puts = txn({ $case: 'requestPut', value: PutRequest.fromPartial({}) });
+  expect(quota.admits({ $case: 'txn', value: deletes }, 100)).toBe(true);
+  expect(quota.admits({ $case: 'txn', value: puts }, 100)).toBe(false);
+  expect(quota.admits({ $case: 'txn', value: txn({ $case: 'requestTxn', value: puts }) }, 100)).toBe(false);
 });
