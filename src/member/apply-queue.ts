@@ -73,6 +73,11 @@ export class ApplyQueue {
       this.#entries = [...entries];
       this.#at = 0;
     } else {
+      // The queue of a member that is catching up may not run empty for a long time.
+      if (this.#at > this.length) {
+        this.#entries = this.#entries.slice(this.#at);
+        this.#at = 0;
+      }
       for (const entry of entries) this.#entries.push(entry);
     }
   }

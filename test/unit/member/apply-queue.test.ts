@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Applied } from '../../../src/member/apply/entry.js';
 import { ApplyQueue } from '../../../src/member/apply-queue.js';
@@ -187,5 +189,25 @@ describe('ApplyQueue', () => {
     await clock.advance(0);
     expect(failures.map(({ message }) => message)).toEqual(['broken']);
     expect(applied).toEqual([]);
+  });
+
+  it('lets go of applied entries even if it never runs empty', async () => {
+    costMs = 1;
+    leads = true;
+    const add = (added: Entry[]) => {
+      queue.add(added);
+      return new WeakRef(added[0] as Entry);
+    };
+    const first = add(entries(11, 30));
+    for (let next = 31; next < 200; next += 16) {
+      queue.applySome(nowMs);
+      expect(queue.length).toBe(4);
+      add(entries(next, next + 15));
+    }
+    expect(applied).toEqual(entries(11, queue.appliedIndex).map(({ index }) => index));
+    await new Promise((resolve) => setImmediate(resolve));
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    expect(first.deref()).toBeUndefined();
   });
 });
