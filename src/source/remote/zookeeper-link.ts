@@ -50,10 +50,11 @@ export class ZookeeperLink {
     dialTimeoutMs = CONNECT_TIMEOUT_MS,
   ): Promise<ZookeeperLink> {
     const client = zookeeper.createClient(servers, { sessionTimeout: SESSION_TIMEOUT_MS, retries: 0 });
+    let timer: Timer | undefined;
     const connected = new Promise<void>((resolve, reject) => {
       client.once('connected', resolve);
       client.once('authenticationFailed', () => reject(new Error('the login was refused')));
-      const timer = clock.schedule(dialTimeoutMs, () =>
+      timer = clock.schedule(dialTimeoutMs, () =>
         reject(
           new ConfetdError(
             'unavailable',
@@ -61,7 +62,6 @@ export class ZookeeperLink {
           ),
         ),
       );
-      client.once('connected', () => timer.cancel());
     });
     client.connect();
     try {
@@ -69,6 +69,8 @@ export class ZookeeperLink {
     } catch (error) {
       client.close();
       throw error;
+    } finally {
+      timer?.cancel();
     }
     return new ZookeeperLink(servers, client, clock);
   }
