@@ -42,7 +42,9 @@ export function shownOutput(text: string): string {
 function shownText(bytes: ByteString, hidden: RegExp): string {
   const text = decoded(bytes);
   if (text !== undefined) return text.replace(hidden, escaped);
-  return bytes.replace(/[^ -~]/g, (char) => (char === '\n' && !hidden.test(char) ? char : escaped(char)));
+  return bytes.replace(/[^ -~]/g, (char) =>
+    char === '\n' && hidden === HIDDEN_IN_LINES ? char : escaped(char),
+  );
 }
 
 /** A key or short value in one line of at most `max` characters. */

@@ -35,3 +35,7 @@ test('every key has an address', () => {
   expect(fromAddress(toAddress(key))).toBe(key);
   expect(toAddress('/sites/shop cert\xff')).toBe('/sites/shop%20cert%FF');
 });
+
+test('escapes every line break of a binary value in a line', () => {
+  expect(inLine('\xff\n\n\n')).toBe('\\xff\\x0a\\x0a\\x0a');
+});
