@@ -33,3 +33,7 @@ export function readFailed(path: string, cause: unknown): ConfetdError {
     { cause },
   );
 }
+
+export function closed(directory: string): ConfetdError {
+  return new ConfetdError('cancelled', `the log in ${directory} was closed`);
+}

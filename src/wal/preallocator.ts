@@ -1,6 +1,7 @@
-import { ConfetdError, systemCode } from '../base/errors.js';
-import type { Clock, Timer } from '../io/clock.js';
+import { systemCode } from '../base/errors.js';
+import { type Clock, sleep } from '../io/clock.js';
 import type { Disk } from '../io/disk.js';
+import { closed } from './errors.js';
 import { makeStage, type Stage } from './stage.js';
 import type { WalOptions } from './types.js';
 
@@ -21,19 +22,13 @@ export class Preallocator {
   readonly #onDiskFull: WalOptions['onDiskFull'];
   #stage: Promise<Stage> | undefined;
   #full = false;
-  #closed = false;
-  #retry: { timer: Timer; wake: () => void } | undefined;
+  readonly #closing = new AbortController();
 
   constructor(disk: Disk, directory: string, clock: Clock, onDiskFull: WalOptions['onDiskFull']) {
     this.#disk = disk;
     this.#directory = directory;
     this.#clock = clock;
     this.#onDiskFull = onDiskFull;
-  }
-
-  /** Whether the disk was full at the last attempt. */
-  get full(): boolean {
-    return this.#full;
   }
 
   get started(): boolean {
@@ -63,9 +58,7 @@ export class Preallocator {
 
   /** Stops waiting; the next start removes a file that was already prepared. */
   async close(): Promise<void> {
-    this.#closed = true;
-    this.#retry?.timer.cancel();
-    this.#retry?.wake();
+    this.#closing.abort();
     const promised = this.#stage;
     const stage = await promised?.catch(() => undefined);
     // A batch that was waiting for it may just have taken it.
@@ -81,7 +74,7 @@ export class Preallocator {
 
   async #prepare(sequence: number, bytes: number): Promise<Stage> {
     for (let pause = FIRST_RETRY_MS; ; pause = Math.min(pause * 2, LAST_RETRY_MS)) {
-      if (this.#closed) throw new ConfetdError('cancelled', `the log in ${this.#directory} was closed`);
+      if (this.#closing.signal.aborted) throw closed(this.#directory);
       try {
         const stage = await makeStage(this.#disk, this.#directory, sequence, bytes);
         this.#tell(false);
@@ -89,16 +82,9 @@ export class Preallocator {
       } catch (error) {
         if (!isFull(error)) throw error;
         this.#tell(true);
-        await this.#pause(pause);
+        await sleep(this.#clock, pause, this.#closing.signal);
       }
     }
-  }
-
-  #pause(ms: number): Promise<void> {
-    if (this.#closed) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#retry = { timer: this.#clock.schedule(ms, resolve), wake: resolve };
-    });
   }
 
   #tell(full: boolean): void {

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { crc32c } from '../base/crc32c.js';
 import { ConfetdError } from '../base/errors.js';
 import type { Disk, DiskFile } from '../io/disk.js';
@@ -9,9 +10,9 @@ import { corrupt } from './errors.js';
 import { RecordType, readSnapshot } from './record.js';
 import { Replay } from './replay.js';
 import { endOfData, scanFrames } from './scanner.js';
-import { isStageName, parentDirectory, parseSegmentName, type Segment } from './segment.js';
+import { isStageName, parseSegmentName, type Segment } from './segment.js';
+import { fillZeros } from './stage.js';
 import { WAL_FORMAT, type WalContents } from './types.js';
-import { fillZeros } from './zeros.js';
 
 /** The result of {@link recover}: the log's contents, and what is needed to continue writing. */
 export interface Recovered {
@@ -92,7 +93,7 @@ export async function recover(disk: Disk, directory: string, afterIndex: number)
       if (isStageName(name)) await disk.remove(`${directory}/${name}`);
     }
     await disk.syncDirectory(directory);
-    await disk.syncDirectory(parentDirectory(directory));
+    await disk.syncDirectory(dirname(directory));
     return {
       contents,
       segments,
@@ -191,7 +192,7 @@ function addRecord(
     case RecordType.hardState: {
       const state = decoded(() => HardState.decode(data));
       if (state === undefined) return 'its data is not a hard state';
-      replay.setHardState(state);
+      replay.hardState = state;
       return undefined;
     }
     case RecordType.snapshot: {

@@ -9,31 +9,15 @@ export class Replay {
   /** The locations of all retained entries. */
   readonly index: EntryIndex;
   readonly #afterIndex: number;
-  #entries: Entry[] = [];
-  #hardState: HardState | undefined;
-  #snapshot: SnapshotMetadata | undefined;
+  /** The entries after `afterIndex`, without gaps. */
+  entries: Entry[] = [];
+  hardState: HardState | undefined;
+  snapshot: SnapshotMetadata | undefined;
 
   /** `firstIndex` is the index of the first entry that the oldest segment can contain. */
   constructor(afterIndex: number, firstIndex: number) {
     this.#afterIndex = afterIndex;
     this.index = new EntryIndex(Math.max(firstIndex, 1));
-  }
-
-  /** The entries after `afterIndex`, without gaps. */
-  get entries(): Entry[] {
-    return this.#entries;
-  }
-
-  get hardState(): HardState | undefined {
-    return this.#hardState;
-  }
-
-  get snapshot(): SnapshotMetadata | undefined {
-    return this.#snapshot;
-  }
-
-  setHardState(state: HardState): void {
-    this.#hardState = state;
   }
 
   /**
@@ -46,18 +30,18 @@ export class Replay {
     if (index > lastIndex + 1) return `entry ${index} follows entry ${lastIndex}`;
     if (index <= lastIndex) this.#truncate(index);
     this.index.add(index, term, place);
-    if (index > this.#afterIndex) this.#entries.push(decode());
+    if (index > this.#afterIndex) this.entries.push(decode());
     return undefined;
   }
 
   addSnapshot(snapshot: SnapshotMetadata, place: Place): void {
-    this.#snapshot = snapshot;
-    if (this.index.addSnapshot(snapshot, place)) this.#entries = [];
+    this.snapshot = snapshot;
+    if (this.index.addSnapshot(snapshot, place)) this.entries = [];
   }
 
   #truncate(from: number): void {
-    const first = this.#entries[0];
+    const first = this.entries[0];
     if (first !== undefined)
-      this.#entries.length = Math.min(this.#entries.length, Math.max(from - first.index, 0));
+      this.entries.length = Math.min(this.entries.length, Math.max(from - first.index, 0));
   }
 }

@@ -49,12 +49,6 @@ export function parseSegmentName(name: string): Segment | undefined {
   return newSegment(Number.parseInt(match[1] as string, 16), Number.parseInt(match[2] as string, 16));
 }
 
-/** The directory that contains a directory. */
-export function parentDirectory(directory: string): string {
-  const at = directory.replace(/\/+$/, '').lastIndexOf('/');
-  return at < 0 ? '.' : directory.slice(0, Math.max(at, 1));
-}
-
 function hex16(value: number): string {
   return value.toString(16).padStart(16, '0');
 }

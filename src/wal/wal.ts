@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { assert } from '../base/assert.js';
 import { ConfetdError } from '../base/errors.js';
 import type { Clock } from '../io/clock.js';
@@ -7,13 +8,12 @@ import type { Entry, HardState, SnapshotMetadata } from '../proto/generated/raft
 import { Metadata } from '../proto/generated/wal.js';
 import { Encoder, FRAME_OVERHEAD } from './encoder.js';
 import { EntryIndex, type Place } from './entry-index.js';
-import { writeFailed } from './errors.js';
+import { closed, writeFailed } from './errors.js';
 import { Preallocator } from './preallocator.js';
-import { readExtent } from './read-back.js';
 import { recover } from './recovery.js';
-import { newSegment, parentDirectory, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.js';
-import { makeStage } from './stage.js';
-import { activate, type Tail } from './tail.js';
+import { RetainedSegments } from './retained.js';
+import { newSegment, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.js';
+import { activate, makeStage, type Tail } from './stage.js';
 import { WAL_FORMAT, type WalContents, type WalOptions } from './types.js';
 
 /** Approximate number of bytes encoded in one turn of the event loop: 1 ms. */
@@ -26,7 +26,7 @@ interface Start {
   readonly tail: Tail;
   readonly encoder: Encoder;
   readonly index: EntryIndex;
-  readonly hardState: HardState | undefined;
+  readonly hardState?: HardState | undefined;
 }
 
 /**
@@ -45,13 +45,12 @@ export class Wal {
   readonly #metadata: Uint8Array;
   readonly #encoder: Encoder;
   readonly #preallocator: Preallocator;
-  readonly #segments: Segment[];
+  readonly #segments: RetainedSegments;
   #tail: Tail;
   readonly #index: EntryIndex;
   #hardState: HardState | undefined;
   readonly #direct = new DirectWrites();
   #writing: Promise<void> | undefined;
-  readonly #reads = new Set<Promise<unknown>>();
   #releasing: Promise<void> | undefined;
   #releaseIndex = 0;
   #failure: ConfetdError | undefined;
@@ -66,7 +65,7 @@ export class Wal {
     this.#preallocator = new Preallocator(disk, directory, options.clock, options.onDiskFull);
     this.#metadata = start.metadata;
     this.#encoder = start.encoder;
-    this.#segments = start.segments;
+    this.#segments = new RetainedSegments(disk, directory, start.segments, start.index);
     this.#tail = start.tail;
     this.#index = start.index;
     this.#hardState = start.hardState;
@@ -103,15 +102,8 @@ export class Wal {
     try {
       const stage = await makeStage(disk, directory, 0, bytes);
       const tail = await activate(disk, directory, stage, segment, encoder);
-      await disk.syncDirectory(parentDirectory(directory));
-      const start = {
-        segments: [segment],
-        metadata: encoded,
-        tail,
-        encoder,
-        index: new EntryIndex(1),
-        hardState: undefined,
-      };
+      await disk.syncDirectory(dirname(directory));
+      const start = { segments: [segment], metadata: encoded, tail, encoder, index: new EntryIndex(1) };
       return new Wal(disk, directory, options, start);
     } catch (error) {
       throw writeFailed(path, error);
@@ -160,19 +152,9 @@ export class Wal {
     return this.#index.term(index);
   }
 
-  /** Whether the disk was too full for the next segment at the last attempt; this is retried until there is space. */
-  get diskFull(): boolean {
-    return this.#preallocator.full;
-  }
-
-  /** The error after which this log accepts no more writes. */
-  get failure(): ConfetdError | undefined {
-    return this.#failure;
-  }
-
   /** Names of the retained segments, oldest first. */
   get segments(): readonly string[] {
-    return this.#segments.map((segment) => segment.name);
+    return this.#segments.names;
   }
 
   /**
@@ -212,30 +194,7 @@ export class Wal {
    * reads. Rejects with `wal_corrupt` or `disk`, naming file and byte, and with `cancelled` once the log is closed.
    */
   read(low: number, high: number, maxBytes: number): Promise<Entry[]> {
-    if (this.#closed) return Promise.reject(this.#cancelled());
-    const located = this.#index.locate(low, high, maxBytes);
-    const reading = this.#read(located).finally(() => this.#reads.delete(reading));
-    this.#reads.add(reading);
-    return reading;
-  }
-
-  async #read({ extents, terms }: ReturnType<EntryIndex['locate']>): Promise<Entry[]> {
-    // Determined before the first await: a segment that is released meanwhile is deleted only after it has been read.
-    const paths = extents.map(({ sequence }) => this.#pathOf(sequence));
-    const entries: Entry[] = [];
-    for (const [at, extent] of extents.entries()) {
-      if (this.#closed) throw this.#cancelled();
-      for (const entry of await readExtent(this.#disk, paths[at] as string, extent, terms))
-        entries.push(entry);
-    }
-    return entries;
-  }
-
-  #pathOf(sequence: number): string {
-    const [oldest] = this.#segments;
-    const segment = this.#segments[sequence - (oldest?.sequence ?? 0)];
-    assert(segment?.sequence === sequence, `segment ${sequence} of the log is missing`);
-    return `${this.#directory}/${segment.name}`;
+    return this.#segments.read(low, high, maxBytes);
   }
 
   /**
@@ -254,17 +213,18 @@ export class Wal {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    const reading = this.#segments.close();
     await this.#preallocator.close();
     await this.#writing?.catch(() => undefined);
     await this.#releasing?.catch(() => undefined);
-    await Promise.allSettled(this.#reads);
+    await reading;
     await this.#tail.file.close();
   }
 
   #exclusive<Work extends Promise<void> | undefined>(work: () => Work): Work | Promise<void> {
     assert(this.#writing === undefined, 'only one write to the log at a time');
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed) return Promise.reject(this.#cancelled());
+    if (this.#closed) return Promise.reject(closed(this.#directory));
     const writing = work();
     if (writing === undefined) return writing;
     this.#writing = writing.finally(() => {
@@ -322,7 +282,7 @@ export class Wal {
 
   #appended(entries: readonly Entry[], places: readonly Place[], hardState: HardState | undefined): void {
     this.#hardState = hardState ?? this.#hardState;
-    const segment = this.#segments.at(-1) as Segment;
+    const segment = this.#segments.last;
     for (const [at, { index, term }] of entries.entries()) {
       this.#index.add(index, term, places[at] as Place);
       segment.maxIndex = Math.max(segment.maxIndex, index);
@@ -339,7 +299,7 @@ export class Wal {
   /** The location of bytes [begin, end) of the batch. */
   #place(begin: number, end: number): Place {
     const { used } = this.#tail;
-    const { sequence } = this.#segments.at(-1) as Segment;
+    const { sequence } = this.#segments.last;
     return { sequence, offset: used + begin, end: used + end };
   }
 
@@ -387,7 +347,7 @@ export class Wal {
   async #makeRoom(bytes: number): Promise<void> {
     if (this.#hasRoom(bytes)) return;
     const head = this.#metadata.length + 3 * FRAME_OVERHEAD;
-    const segment = newSegment((this.#segments.at(-1) as Segment).sequence + 1, this.lastIndex + 1);
+    const segment = newSegment(this.#segments.last.sequence + 1, this.lastIndex + 1);
     const size = Math.max(this.#segmentBytes, head + bytes);
     try {
       const stage = await this.#preallocator.take(segment.sequence, size);
@@ -396,7 +356,7 @@ export class Wal {
       if (this.#hardState !== undefined) this.#encoder.addHardState(this.#hardState);
       const full = this.#tail;
       this.#tail = await activate(this.#disk, this.#directory, stage, segment, this.#encoder);
-      this.#segments.push(segment);
+      this.#segments.add(segment);
       await full.file.close();
     } catch (error) {
       if (this.#closed && error instanceof ConfetdError) throw error;
@@ -407,7 +367,7 @@ export class Wal {
   /** Starts preparing the next segment when the tail is half full. */
   #prepareNext(): void {
     if (this.#closed || this.#preallocator.started || this.#tail.used * 2 < this.#tail.bytes) return;
-    const sequence = (this.#segments.at(-1) as Segment).sequence + 1;
+    const sequence = this.#segments.last.sequence + 1;
     this.#preallocator.start(sequence, this.#segmentBytes).catch((error: unknown) => {
       if (!this.#closed) this.#fail(writeFailed(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
     });
@@ -416,32 +376,16 @@ export class Wal {
   async #deleteReleased(): Promise<void> {
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
-      const [oldest] = this.#segments;
-      const releasable =
-        this.#segments.length > 1 && oldest !== undefined && oldest.maxIndex <= this.#releaseIndex;
-      if (!releasable || this.#closed) return;
-      const path = `${this.#directory}/${oldest.name}`;
-      // New reads no longer find the segment; active reads are waited for.
-      this.#index.drop(oldest.sequence);
-      await Promise.allSettled(this.#reads);
-      try {
-        await this.#disk.remove(path);
-        // Sync after each removal: if a power loss undid only the first of two removals, the chain would have a gap.
-        await this.#disk.syncDirectory(this.#directory);
-      } catch (error) {
-        throw this.#fail(writeFailed(path, error));
-      }
-      this.#segments.shift();
+      if (this.#closed || !this.#segments.hasSpare(this.#releaseIndex)) return;
+      await this.#segments.deleteOldest().catch((error: ConfetdError) => {
+        throw this.#fail(error);
+      });
     }
   }
 
   #fail(error: ConfetdError): ConfetdError {
     this.#failure ??= error;
     return this.#failure;
-  }
-
-  #cancelled(): ConfetdError {
-    return new ConfetdError('cancelled', `the log in ${this.#directory} was closed`);
   }
 }
 

@@ -19,7 +19,6 @@ describe('a Wal on a bad disk', () => {
       });
       disk.failWhen(undefined);
       const error = await failed?.catch((reason: unknown) => reason);
-      expect(wal.failure).toBe(error);
       await expect(wal.append([entry(2)], undefined)).rejects.toBe(error);
       await expect(wal.saveSnapshot({ index: 1, term: 1, confState: undefined })).rejects.toBe(error);
       await wal.close();
@@ -67,7 +66,6 @@ describe('a Wal on a full disk', () => {
     await wal.append(entries(1, 1, 1, 2500), undefined);
     await turn();
     expect(told).toEqual([[true, DIRECTORY]]);
-    expect(wal.diskFull).toBe(true);
     // What half of a segment would take is given back.
     expect(disk.used).toBe(SEGMENT);
     await wal.append([entry(2)], undefined);
@@ -85,7 +83,6 @@ describe('a Wal on a full disk', () => {
       [true, DIRECTORY],
       [false, DIRECTORY],
     ]);
-    expect(wal.diskFull).toBe(false);
     await wal.append([entry(4)], undefined);
     await wal.close();
     const { contents } = await openLog(disk);
