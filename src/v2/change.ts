@@ -37,7 +37,7 @@ export function* applyChange(context: V2Context, request: V2Request): Sliced<V2E
     case 'delete':
       return yield* remove(context, request, path);
     case 'compareAndDelete':
-      return yield* compareAndDelete(context, request, path);
+      return yield* deleteNode(context, yield* requireMatch(context.txn, request, path), action);
     case 'create':
       return yield* create(context, request, createdPath(context.txn, request, path));
     case 'compareAndSwap':
@@ -91,11 +91,6 @@ function* compareAndSwap(context: V2Context, request: V2Request, path: ByteStrin
   const previous = yield* requireMatch(txn, request, path);
   const parents = yield* missingParents(txn, path);
   return write(context, request, { action: 'compareAndSwap', path, parents, previous });
-}
-
-function* compareAndDelete(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
-  const file = yield* requireMatch(context.txn, request, path);
-  return yield* deleteNode(context, file, 'compareAndDelete');
 }
 
 function* remove(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {

@@ -17,7 +17,7 @@ export function* deleteNode(
   action: V2Action,
   recursive = false,
 ): Sliced<V2Event> {
-  const { txn } = context;
+  const { txn, lessor } = context;
   const index = txn.revision + 1;
   const { path, isDirectory } = found;
   const previous = toNode(txn, found);
@@ -25,7 +25,7 @@ export function* deleteNode(
   deleteFile(context, path);
   if (isDirectory && recursive) {
     yield* deleteDirectoriesBelow(context, path);
-    yield* deleteFilesBelow(context, path);
+    yield* lessor.endTtls(txn, yield* txn.deleteRange(prefixOf(path), endOf(path)));
   }
   const { createdIndex } = previous;
   const node = isDirectory
@@ -59,10 +59,6 @@ function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<v
     start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
     if (txn.pace.spent(start === undefined ? chunk.rows.length : limit)) yield;
   }
-}
-
-function* deleteFilesBelow({ txn, lessor }: V2Context, path: ByteString): Sliced<void> {
-  yield* lessor.endTtls(txn, yield* txn.deleteRange(prefixOf(path), endOf(path)));
 }
 
 /** Applies the end of a node's TTL: deletes the node, a directory with its contents, unless the TTL was replaced. */

@@ -12,11 +12,7 @@ export interface DirectoryRow {
 
 export function getDirectory(rows: Pick<RowReads, 'get'>, path: ByteString): DirectoryRow | undefined {
   const row = rows.get(path);
-  return row === undefined ? undefined : decodeDirectory(row);
-}
-
-export function decodeDirectory(row: Buffer): DirectoryRow {
-  return StoredDirectory.decode(row);
+  return row === undefined ? undefined : StoredDirectory.decode(row);
 }
 
 export function putDirectory(rows: Pick<RowAccess, 'put'>, path: ByteString, directory: DirectoryRow): void {

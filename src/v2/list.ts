@@ -1,9 +1,10 @@
 import type { ByteString } from '../base/bytes.js';
 import type { Sliced } from '../base/sliced.js';
+import { StoredDirectory } from '../proto/generated/store.js';
 import { rangeQuery } from '../store/read/range-query.js';
 import type { ReadView } from '../store/read/read-view.js';
 import type { KeyValue } from '../store/types.js';
-import { type DirectoryRow, decodeDirectory } from './directories.js';
+import type { DirectoryRow } from './directories.js';
 import { type FoundDirectory, failure, requireNode, toNode } from './nodes.js';
 import { afterUnclean, endOf, isHiddenName, isPath, isText, prefixOf } from './paths.js';
 import type { V2Event, V2Node } from './types.js';
@@ -65,7 +66,7 @@ function* readDirectories(
   const { rows, cut } = table.chunk({ start, end: endOf(path), limit });
   const directories: DirectoryAt[] = [];
   for (const { key, value } of rows) {
-    const row = decodeDirectory(value);
+    const row = StoredDirectory.decode(value);
     if (row.created <= view.revision) directories.push({ key, ...row });
   }
   if (view.pace.spent(cut === undefined ? rows.length : limit)) yield;

@@ -6,7 +6,7 @@ import { rangeQuery } from '../store/read/range-query.js';
 import type { ReadView } from '../store/read/read-view.js';
 import type { KeyValue } from '../store/types.js';
 import { getDirectory } from './directories.js';
-import { V2Error } from './errors.js';
+import { V2Error, type V2ErrorCode } from './errors.js';
 import { afterUnclean, endOf, parentsOf, prefixOf, ROOT } from './paths.js';
 import type { V2Node } from './types.js';
 
@@ -56,11 +56,7 @@ export function* requireNode(view: ReadView, path: ByteString): Sliced<Found> {
 }
 
 /** An error about a path. */
-export function failure(
-  view: Pick<ReadView, 'revision'>,
-  code: ConstructorParameters<typeof V2Error>[0],
-  path: ByteString,
-): V2Error {
+export function failure(view: Pick<ReadView, 'revision'>, code: V2ErrorCode, path: ByteString): V2Error {
   return new V2Error(code, byteStringToUtf8(path), view.revision);
 }
 
