@@ -2,7 +2,6 @@ import { toByteString, toBytes } from '../base/bytes.js';
 import type { Sliced } from '../base/sliced.js';
 import { getMember } from '../cluster/members.js';
 import {
-  type ChangeOrigin,
   type ChangesRequest,
   type ChangesResponse,
   type KeyChange,
@@ -11,7 +10,6 @@ import {
 import { type Change, readChanges } from '../store/changes.js';
 import type { ReadView } from '../store/read/read-view.js';
 import type { Store } from '../store/store.js';
-import type { Origin } from '../store/types.js';
 import type { RowReads } from '../store/write-txn.js';
 import { revisionHeader } from './apply/convert.js';
 
@@ -47,11 +45,6 @@ function toKeyChange(change: Change, members: RowReads): KeyChange {
     revision,
     value,
     previousValue: previous,
-    origin: origin === undefined ? undefined : toChangeOrigin(origin, members),
+    origin: origin && { ...origin, memberName: getMember(members, origin.member)?.name ?? '' },
   };
-}
-
-/** `members` is the table of the cluster's members, which adds the name. */
-function toChangeOrigin(origin: Origin, members: Pick<RowReads, 'get'>): ChangeOrigin {
-  return { ...origin, memberName: getMember(members, origin.member)?.name ?? '' };
 }

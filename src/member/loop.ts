@@ -16,11 +16,11 @@ import type { SnapshotInstall } from './directory/snapshot-install.js';
 import type { Halt } from './halt.js';
 import type { LogRetention } from './log/log-retention.js';
 import type { MemberLog } from './log/log-storage.js';
-import type { News } from './news.js';
 import { ProposalForwarder } from './proposals/forwarder.js';
 import type { Proposals } from './proposals/proposals.js';
 import { Reads } from './reads.js';
 import type { Headed, ResponseHeaders } from './response-headers.js';
+import type { News } from './upkeep/duty.js';
 import type { Statistics } from './upkeep/statistics.js';
 
 export interface LoopParts {
@@ -199,12 +199,13 @@ export class RaftLoop {
     try {
       work();
     } catch (error) {
-      this.#halt(error instanceof Error ? error : new Error(messageOf(error)));
+      this.#halt(error);
     }
   }
 
-  #halt(reason: Error): void {
+  #halt(error: unknown): void {
     if (this.#ended) return;
+    const reason = error instanceof Error ? error : new Error(messageOf(error));
     this.#end(reason);
     const { halt } = this.#parts;
     halt.because(
@@ -284,7 +285,7 @@ export class RaftLoop {
           this.#turn();
         });
       },
-      (error) => this.#halt(error instanceof Error ? error : new Error(messageOf(error))),
+      (error) => this.#halt(error),
     );
   }
 

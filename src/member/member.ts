@@ -8,7 +8,7 @@ import { inSlices, Pace } from '../base/sliced.js';
 import { isRemoved, listMembers, memberName } from '../cluster/members.js';
 import type { Clock } from '../io/clock.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
-import { AlarmRequest_AlarmAction, AlarmType } from '../proto/generated/etcd_rpc.js';
+import { AlarmRequest_AlarmAction } from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
 import type { RawNode } from '../raft/rawnode.js';
 import type { BackendCopy } from '../store/backend/backend.js';
@@ -22,10 +22,10 @@ import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Defragmentation } from './directory/defragmentation.js';
 import type { LocalState } from './directory/local-state.js';
 import { keyHistory } from './history.js';
-import type { Leadership } from './leadership.js';
 import type { Leases } from './leases.js';
 import type { RaftLoop } from './loop.js';
-import type { Membership } from './membership/membership.js';
+import type { Leadership } from './membership/leadership.js';
+import { type Membership, toRpcMember } from './membership/membership.js';
 import type { Proposals } from './proposals/proposals.js';
 import type { Proposer } from './proposals/proposer.js';
 import { readInParts } from './range-stream.js';
@@ -65,24 +65,22 @@ export interface MemberParts {
 
 /** A running member, with the operations that clients can request. */
 export class Member implements MemberService {
+  readonly identity: Identity;
+  readonly rules: AuthRules;
+  readonly authenticator: Authenticator;
+  readonly users: UserService;
+  readonly v2: V2Keys;
   readonly #parts: MemberParts;
   readonly #accesses = new Accesses((lease, from) => this.nextLeaseKey(lease, from));
   #stopped = false;
 
   constructor(parts: MemberParts) {
+    this.identity = parts.identity;
+    this.rules = parts.rules;
+    this.authenticator = parts.authenticator;
+    this.users = parts.users;
+    this.v2 = parts.v2;
     this.#parts = parts;
-  }
-
-  get identity(): Identity {
-    return this.#parts.identity;
-  }
-
-  get rules(): AuthRules {
-    return this.#parts.rules;
-  }
-
-  get authenticator(): Authenticator {
-    return this.#parts.authenticator;
   }
 
   get revision(): number {
@@ -153,15 +151,12 @@ export class Member implements MemberService {
   range(request: rpc.RangeRequest, author = ANONYMOUS): Promise<rpc.RangeResponse> {
     const read = async () => {
       confirmPermission(this.rules, author, this.#accesses.range, request);
-      this.#refuseIfCorrupt();
-      const { store, clock } = this.#parts;
+      this.#parts.alarms.refuseIfCorrupt();
+      const { store, clock, headers } = this.#parts;
       const result = await store.range(toRangeQuery(request));
-      if (result.kvs.length <= RESPONSE_SLICE_ROWS)
-        return this.#parts.headers.complete(toRangeResponse(result));
+      if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
       const pace = new Pace(RESPONSE_SLICE_ROWS);
-      return this.#parts.headers.complete(
-        await inSlices(toLongRangeResponse(result, pace), () => clock.yield()),
-      );
+      return headers.complete(await inSlices(toLongRangeResponse(result, pace), () => clock.yield()));
     };
     return request.serializable ? read() : this.linearizable().then(read);
   }
@@ -170,7 +165,7 @@ export class Member implements MemberService {
     if (!request.serializable) await this.linearizable();
     const { store, headers } = this.#parts;
     const read = (query: RangeQuery) => {
-      this.#refuseIfCorrupt();
+      this.#parts.alarms.refuseIfCorrupt();
       return store.range(query);
     };
     for await (const part of readInParts(request, read)) yield headers.complete(part);
@@ -201,7 +196,7 @@ export class Member implements MemberService {
   async #readTxn(request: rpc.TxnRequest, author: Author): Promise<rpc.TxnResponse> {
     if (!isSerializable(request)) await this.linearizable();
     confirmPermission(this.rules, author, this.#accesses.txn, request);
-    this.#refuseIfCorrupt();
+    this.#parts.alarms.refuseIfCorrupt();
     return this.#parts.headers.complete(await this.#parts.store.reading((txn) => readTxn({ txn }, request)));
   }
 
@@ -217,20 +212,12 @@ export class Member implements MemberService {
   async changes(request: ChangesRequest, author = ANONYMOUS): Promise<ChangesResponse> {
     if (!request.serializable) await this.linearizable();
     confirmPermission(this.rules, author, this.#accesses.range, request);
-    this.#refuseIfCorrupt();
+    this.#parts.alarms.refuseIfCorrupt();
     return this.#parts.headers.complete(await keyHistory(this.#parts.store, request));
   }
 
   watch(spec: WatchSpec, sink: WatchSink): Watcher {
     return this.#parts.store.watch(spec, sink);
-  }
-
-  get users(): UserService {
-    return this.#parts.users;
-  }
-
-  get v2(): V2Keys {
-    return this.#parts.v2;
   }
 
   leaseGrant(request: rpc.LeaseGrantRequest, author = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
@@ -258,19 +245,19 @@ export class Member implements MemberService {
   }
 
   memberAdd(request: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
-    return this.#parts.membership.add(request).then((response) => this.#parts.headers.complete(response));
+    return this.#parts.membership.add(request);
   }
 
   memberRemove(request: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
-    return this.#parts.membership.remove(request).then((response) => this.#parts.headers.complete(response));
+    return this.#parts.membership.remove(request);
   }
 
   memberUpdate(request: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
-    return this.#parts.membership.update(request).then((response) => this.#parts.headers.complete(response));
+    return this.#parts.membership.update(request);
   }
 
   memberPromote(request: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
-    return this.#parts.membership.promote(request).then((response) => this.#parts.headers.complete(response));
+    return this.#parts.membership.promote(request);
   }
 
   moveLeader(target: bigint): Promise<void> {
@@ -293,13 +280,7 @@ export class Member implements MemberService {
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     if (request.linearizable) await this.linearizable();
     const { store } = this.#parts;
-    const members = listMembers(store.table('members')).map((member) => ({
-      ID: member.id,
-      name: member.name,
-      peerURLs: member.peerUrls,
-      clientURLs: member.clientUrls,
-      isLearner: member.isLearner,
-    }));
+    const members = listMembers(store.table('members')).map(toRpcMember);
     return this.#parts.headers.complete({ header: revisionHeader(0), members });
   }
 
@@ -307,9 +288,7 @@ export class Member implements MemberService {
     if (request.action !== AlarmRequest_AlarmAction.Get)
       return await this.#parts.proposer.propose({ $case: 'alarm', value: request }, author);
     const { alarms, store } = this.#parts;
-    const wanted = alarms.raised.filter(
-      ({ alarm }) => request.alarm === AlarmType.None || alarm === request.alarm,
-    );
+    const wanted = alarms.matching(request.alarm);
     return this.#parts.headers.complete({ header: revisionHeader(store.revision), alarms: wanted });
   }
 
@@ -349,9 +328,5 @@ export class Member implements MemberService {
     this.#stopped = true;
     this.#parts.proposer.stop();
     await this.#parts.close(cleanly);
-  }
-
-  #refuseIfCorrupt(): void {
-    if (this.#parts.alarms.isRaised(AlarmType.Corrupt)) throw etcdError('corrupt');
   }
 }

@@ -2,11 +2,9 @@ import type { Logins } from '../auth/tokens.js';
 import type { ConfetdError } from '../base/errors.js';
 import type { InitialCluster } from '../cluster/bootstrap.js';
 import type { Clock } from '../io/clock.js';
-import type { Disk } from '../io/disk.js';
-import type { Log } from '../io/log.js';
 import type { Random } from '../io/random.js';
-import type { Backend } from '../store/backend/backend.js';
 import type { PeerNetwork } from '../transport/types.js';
+import type { StateDirectoryPorts } from './directory/state-directory.js';
 
 /** What the leader compacts automatically. */
 export type CompactionPolicy =
@@ -58,17 +56,9 @@ export interface MemberOptions {
   readonly applySliceRows?: number;
 }
 
-export interface MemberPorts {
-  readonly disk: Disk;
+export interface MemberPorts extends StateDirectoryPorts {
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Log;
-  /** Opens the state at a path; creates it if it doesn't exist. */
-  openBackend(path: string): Promise<Backend>;
-  /** Creates a state at a path that has none yet, durably, from the chunks of a {@link Backend.copy}, and opens it. */
-  importBackend(path: string, chunks: AsyncIterable<Buffer>): Promise<Backend>;
-  /** Removes the state at a path, if there is one. It must be closed. */
-  removeBackend(path: string): Promise<void>;
   readonly logins: Logins;
   /** Connects to the other members. */
   readonly network: PeerNetwork;

@@ -45,18 +45,14 @@ export interface PeersParts {
 
 /** Handles what the other members ask of this one. */
 export class Peers implements PeerHost {
+  readonly hello: Hello;
+  readonly nameOf: (id: bigint) => string;
   readonly #parts: PeersParts;
 
   constructor(parts: PeersParts) {
+    this.hello = parts.hello;
+    this.nameOf = parts.nameOf;
     this.#parts = parts;
-  }
-
-  get hello(): Hello {
-    return this.#parts.hello;
-  }
-
-  nameOf(id: bigint): string {
-    return this.#parts.nameOf(id);
   }
 
   async admit(hello: Hello): Promise<Refusal> {
@@ -102,8 +98,7 @@ export class Peers implements PeerHost {
   }
 
   async openSnapshot(): Promise<OutgoingSnapshot> {
-    const { store } = this.#parts;
-    return await store.copy();
+    return await this.#parts.store.copy();
   }
 
   async receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void> {

@@ -19,9 +19,7 @@ import { Defragmentation } from './directory/defragmentation.js';
 import { KnownPeers, PEER_PROTOCOL } from './directory/known-peers.js';
 import { SnapshotInstall } from './directory/snapshot-install.js';
 import { failureOf } from './halt.js';
-import { Leadership } from './leadership.js';
-import { LeaseIds } from './lease-ids.js';
-import { Leases } from './leases.js';
+import { LeaseIds, Leases } from './leases.js';
 import { LogRetention } from './log/log-retention.js';
 import { MemberLog } from './log/log-storage.js';
 import { AUTH_LOG_VERSION, LOG_VERSION } from './log/log-version.js';
@@ -29,20 +27,19 @@ import { openRaft, readConfState } from './log/open-raft.js';
 import { RaftLoop } from './loop.js';
 import { Member } from './member.js';
 import { LeaderCalls } from './membership/leader-calls.js';
+import { Leadership } from './membership/leadership.js';
 import { Membership } from './membership/membership.js';
-import type { News } from './news.js';
 import { type Opened, openState } from './open-state.js';
 import type { MemberOptions, MemberPorts } from './options.js';
 import { Peers } from './peers.js';
 import { Proposals } from './proposals/proposals.js';
 import { Proposer } from './proposals/proposer.js';
 import { ResponseHeaders } from './response-headers.js';
-import { MemberTokenLog } from './token-log.js';
 import type { Identity } from './types.js';
 import { AutoCompaction } from './upkeep/auto-compaction.js';
 import { catchUp } from './upkeep/catch-up.js';
 import { Connections } from './upkeep/connections.js';
-import type { Duty } from './upkeep/duty.js';
+import type { Duty, News } from './upkeep/duty.js';
 import { Elections } from './upkeep/elections.js';
 import { HashCheck, hashKv } from './upkeep/hash-check.js';
 import { Introduction } from './upkeep/introduction.js';
@@ -51,7 +48,7 @@ import { Quota } from './upkeep/quota.js';
 import { Removal } from './upkeep/removal.js';
 import { Space } from './upkeep/space.js';
 import { Statistics } from './upkeep/statistics.js';
-import { Users } from './users.js';
+import { tokenLog, Users } from './users.js';
 import { MemberV2Keys } from './v2-keys.js';
 
 const MiB = 1024 * 1024;
@@ -81,8 +78,8 @@ export async function startMember(options: MemberOptions, ports: MemberPorts): P
  */
 async function run(opened: Opened): Promise<Member> {
   const { options, ports, directory, wal, contents, store, fullDisk, halt } = opened;
-  const { clock, log, logins, network } = ports;
-  const { electionMs } = options;
+  const { clock, log, logins, network, random } = ports;
+  const { electionMs, heartbeatMs, maxRequestBytes, clientUrls } = options;
   const { transport } = network;
   const { identity: own, local, states, boot } = directory;
   const self = own.memberId;
@@ -101,7 +98,7 @@ async function run(opened: Opened): Promise<Member> {
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
     boot,
-    bootId: drawId(ports.random),
+    bootId: drawId(random),
   };
   // For the log. While the member is stopping, its state can't be read.
   const nameOf = (id: bigint) => {
@@ -128,8 +125,8 @@ async function run(opened: Opened): Promise<Member> {
   const raft = openRaft({
     self,
     electionMs,
-    heartbeatMs: options.heartbeatMs,
-    random: ports.random,
+    heartbeatMs,
+    random,
     storage,
     hardState: contents.hardState,
     store,
@@ -138,6 +135,8 @@ async function run(opened: Opened): Promise<Member> {
   const auth = new AuthState(store, logins);
   const lessor = new Lessor({ clock, minTtlSeconds: Math.ceil((1.5 * electionMs) / 1000) });
   lessor.load(store);
+  // What most parts need. Each declares in its own type what it takes from these.
+  const base = { self, identity, clock, log, halt, nameOf, transport, raft, store, local, alarms, lessor };
   const requestTimeoutMs = 5_000 + 2 * electionMs;
   const proposals = new Proposals({ member: self, boot }, requestTimeoutMs);
   const retention = new LogRetention({
@@ -151,48 +150,26 @@ async function run(opened: Opened): Promise<Member> {
   });
   const v2Counts = new V2Counts();
   const permissions = new AppliedPermissions(auth, (lease, from) => store.nextLeaseKey(lease, from));
-  const applier = new EntryApplier({ store, lessor, alarms, auth, permissions, raft, clock, v2Counts });
-  const install = new SnapshotInstall({ raft, states, store, lessor, alarms, auth });
+  const applier = new EntryApplier({ ...base, auth, permissions, v2Counts });
+  const install = new SnapshotInstall({ ...base, states, auth });
   const statistics = new Statistics(identity, clock);
   const headers = new ResponseHeaders(identity, raft);
   const loop = new RaftLoop(
-    {
-      raft,
-      storage,
-      wal,
-      retention,
-      store,
-      applier,
-      install,
-      proposals,
-      headers,
-      transport,
-      clock,
-      halt,
-      statistics,
-    },
-    { member: self, boot, tickMs: options.heartbeatMs, requestTimeoutMs, electionTimeoutMs: electionMs },
+    { ...base, storage, wal, retention, applier, install, proposals, headers, statistics },
+    { member: self, boot, tickMs: heartbeatMs, requestTimeoutMs, electionTimeoutMs: electionMs },
   );
 
   // What handles requests from clients and peers.
   const quota = new Quota({ limitBytes: options.quotaBytes, clock, log, store });
-  const { maxRequestBytes } = options;
-  const proposer = new Proposer({ self, clock, log, raft, loop, proposals, quota, alarms, maxRequestBytes });
-  const leadership = new Leadership({ self, raft, loop, clock, electionMs, transport });
-  const leaderCalls = new LeaderCalls({
-    hello,
-    clock,
-    transport,
-    timeoutMs: requestTimeoutMs,
-    leader: () => raft.status.leader,
-  });
-  const ids = new LeaseIds(self, clock.wallMs());
-  const leases = new Leases({ headers, ids, store, lessor, loop, proposer, leadership, leaderCalls });
-  const tokenLog = new MemberTokenLog({ store, local, loop, proposer });
-  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog });
-  const { passwords } = logins;
-  const users = new Users({ headers, state: auth, passwords, authenticator, store, local, loop, proposer });
-  const v2 = new MemberV2Keys({ store, local, alarms, loop, proposer, counts: v2Counts });
+  const proposer = new Proposer({ ...base, loop, proposals, quota, maxRequestBytes });
+  const leadership = new Leadership({ ...base, loop, electionMs });
+  const serving = { ...base, loop, headers, proposer, leadership };
+  const leader = () => raft.status.leader;
+  const leaderCalls = new LeaderCalls({ hello, clock, transport, timeoutMs: requestTimeoutMs, leader });
+  const leases = new Leases({ ...serving, ids: new LeaseIds(self, clock.wallMs()), leaderCalls });
+  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving) });
+  const users = new Users({ ...serving, state: auth, passwords: logins.passwords, authenticator });
+  const v2 = new MemberV2Keys({ ...serving, counts: v2Counts });
   const membership = new Membership({
     identity,
     token: options.clusterToken,
@@ -209,11 +186,8 @@ async function run(opened: Opened): Promise<Member> {
 
   // What the member does on its own.
   const autoCompaction = new AutoCompaction({
+    ...base,
     policy: options.autoCompaction,
-    clock,
-    log,
-    store,
-    local,
     compact: async (revision) => {
       const value = { revision, physical: false };
       const applied = await proposer.proposeAsLeader<AppliedCompaction>({ $case: 'compaction', value });
@@ -221,12 +195,9 @@ async function run(opened: Opened): Promise<Member> {
     },
   });
   const hashCheck = new HashCheck({
-    self,
-    clock,
-    log,
-    nameOf,
+    ...base,
     intervalMs: options.hashCheckMs,
-    leader: () => raft.status.leader,
+    leader,
     others: () => {
       const { voters, learners } = raft.status.confState;
       return [...voters, ...learners].filter((id) => id !== self);
@@ -242,59 +213,33 @@ async function run(opened: Opened): Promise<Member> {
   });
   const duties: readonly Duty[] = [
     new Elections({
-      self,
+      ...serving,
       electionMs,
-      clock,
-      log,
-      raft,
-      loop,
-      nameOf,
       unreachable: () =>
         listMembers(store.table('members'))
           .map(({ id }) => id)
           .filter((id) => id !== self && transport.activeSince(id) === undefined),
     }),
-    new Connections({ self, store, transport, loop }),
-    new Introduction({
-      identity,
-      clientUrls: options.clientUrls,
-      intervalMs: electionMs,
-      raft,
-      store,
-      requests: proposer,
-    }),
+    new Connections(serving),
+    new Introduction({ ...base, clientUrls, intervalMs: electionMs, requests: proposer }),
     new Space({ self, log, fullDisk, quota, autoCompaction, leadership }),
     new LeaseExpiry(self, lessor, proposer),
-    new Removal({ self, electionMs, clock, store, loop, halt }),
+    new Removal({ ...serving, electionMs }),
     statistics,
   ];
 
   const member = new Member({
-    identity,
-    headers,
-    clock,
-    raft,
-    loop,
-    store,
-    alarms,
+    ...serving,
     proposals,
-    proposer,
     quota,
     leases,
     rules: auth,
     authenticator,
     users,
     v2,
-    leadership,
     membership,
     statistics,
-    local,
-    defragmentation: new Defragmentation({
-      store,
-      states,
-      log,
-      failed: (error) => halt.because(error),
-    }),
+    defragmentation: new Defragmentation({ ...base, states }),
     close: async (cleanly) => {
       const reason = etcdError('stopped');
       await loop.stop(reason);
@@ -331,19 +276,14 @@ async function run(opened: Opened): Promise<Member> {
     },
   });
   const peers = new Peers({
-    hello,
-    nameOf,
+    ...serving,
     log: peerLog,
-    raft,
-    loop,
-    store,
-    local,
+    hello,
     knownPeers,
     membership,
     retention,
     install,
     leases,
-    halt,
   });
 
   await new Promise<void>((takesPart, failed) => {
@@ -364,7 +304,7 @@ async function run(opened: Opened): Promise<Member> {
     hear({ is: 'members' });
     // A joining member can't reach anyone until the leader contacts it.
     if (own.joined) takesPart();
-    void catchUp({ clock, log, raft, loop, local }).then(takesPart);
+    void catchUp(serving).then(takesPart);
   });
   return member;
 }

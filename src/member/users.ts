@@ -3,6 +3,7 @@ import { ROOT, type UserChange } from '../auth/changes.js';
 import type { Passwords } from '../auth/passwords.js';
 import { getRole } from '../auth/rows.js';
 import type { AuthState } from '../auth/state.js';
+import type { TokenLog } from '../auth/tokens.js';
 import { ANONYMOUS } from '../auth/types.js';
 import { byteStringToUtf8 } from '../base/bytes.js';
 import { etcdError } from '../base/etcd-errors.js';
@@ -134,4 +135,20 @@ export class Users implements UserService {
     const { headers, store } = this.#parts;
     return headers.complete({ header: revisionHeader(store.revision), ...fields });
   }
+}
+
+/** Passes tokens through the log, so that they are valid on all members. */
+export function tokenLog(parts: Pick<UsersParts, 'store' | 'local' | 'loop' | 'proposer'>): TokenLog {
+  const { store, local, loop, proposer } = parts;
+  return {
+    get appliedIndex() {
+      return loop.appliedIndex;
+    },
+    async grant(value) {
+      requireLogVersion(AUTH_LOG_VERSION, local, store);
+      const change = { $case: 'tokenGrant', value } as const;
+      return (await proposer.propose<AppliedAuthChange>({ $case: 'auth', value: { change } })).index;
+    },
+    linearizable: () => loop.readIndex(),
+  };
 }

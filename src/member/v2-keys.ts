@@ -1,8 +1,6 @@
 import { ANONYMOUS } from '../auth/types.js';
 import { type ByteString, byteStringToUtf8, toByteString } from '../base/bytes.js';
 import { ConfetdError } from '../base/errors.js';
-import { etcdError } from '../base/etcd-errors.js';
-import { AlarmType } from '../proto/generated/etcd_rpc.js';
 import type { V2Request } from '../proto/generated/member.js';
 import type { Store } from '../store/store.js';
 import type { Watcher } from '../store/types.js';
@@ -39,7 +37,7 @@ export class MemberV2Keys implements V2Keys {
   async get({ path, recursive, quorum }: V2Query): Promise<V2Event> {
     const { loop, alarms, store, counts } = this.#parts;
     if (quorum) await loop.readIndex();
-    if (alarms.isRaised(AlarmType.Corrupt)) throw etcdError('corrupt');
+    alarms.refuseIfCorrupt();
     try {
       const event = await store.reading((view) => readNode(view, path, recursive));
       counts.count('get', true);

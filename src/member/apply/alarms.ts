@@ -1,4 +1,5 @@
 import type { ByteString } from '../../base/bytes.js';
+import { etcdError } from '../../base/etcd-errors.js';
 import {
   type AlarmMember,
   type AlarmRequest,
@@ -45,6 +46,15 @@ export class Alarms {
     return this.#raised.some((member) => member.alarm === alarm);
   }
 
+  /** The raised alarms of a type; all for `None`. */
+  matching(alarm: AlarmType): AlarmMember[] {
+    return this.#raised.filter((raised) => alarm === AlarmType.None || raised.alarm === alarm);
+  }
+
+  refuseIfCorrupt(): void {
+    if (this.isRaised(AlarmType.Corrupt)) throw etcdError('corrupt');
+  }
+
   /** Applies a request and returns the alarms that it concerns: all matching ones (get), or those that it changed. */
   apply(rows: RowAccess, request: AlarmRequest): AlarmMember[] {
     const { action, memberID, alarm } = request;
@@ -54,7 +64,7 @@ export class Alarms {
       case AlarmRequest_AlarmAction.Deactivate:
         return this.#deactivate(rows, { memberID, alarm });
       case AlarmRequest_AlarmAction.Get:
-        return this.#raised.filter((raised) => alarm === AlarmType.None || raised.alarm === alarm);
+        return this.matching(alarm);
       default:
         // An action that only newer clients know changes nothing.
         return [];

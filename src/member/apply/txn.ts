@@ -1,4 +1,3 @@
-import { unreachable } from '../../base/assert.js';
 import type { Sliced } from '../../base/sliced.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { comparesHold } from './compare.js';
@@ -21,7 +20,7 @@ interface Chosen {
 export function* applyTxn(context: ApplyContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
   const chosen = yield* choose(context, request);
   check(context, chosen);
-  const response = yield* execute(context, chosen);
+  const response = yield* respond(chosen, context, context);
   return { ...response, header: revisionHeader(context.txn.revision) };
 }
 
@@ -58,52 +57,28 @@ function* operationsOf({ operations, nested }: Chosen): Generator<rpc.RequestOp[
   }
 }
 
-function execute(context: ApplyContext, chosen: Chosen): Sliced<rpc.TxnResponse> {
-  return respond(chosen, {
-    short: (operation) => {
-      switch (operation.$case) {
-        case 'requestPut':
-          return { $case: 'responsePut', value: applyPut(context, operation.value) };
-        case 'requestDeleteRange':
-          return { $case: 'responseDeleteRange', value: applyDelete(context, operation.value) };
-        case 'requestRange':
-          return { $case: 'responseRange', value: applyGet(context, operation.value) };
-        case 'requestTxn':
-          return undefined;
-        default:
-          return unreachable(operation);
-      }
-    },
-    *long(operation) {
-      if (operation.$case === 'requestDeleteRange') {
-        return { $case: 'responseDeleteRange', value: yield* applyDeleteRange(context, operation.value) };
-      }
-      if (operation.$case !== 'requestRange') return undefined;
-      return { $case: 'responseRange', value: yield* applyRange(context, operation.value) };
-    },
-  });
-}
-
-type Operation = NonNullable<rpc.RequestOp['request']>;
-type OperationResponse = rpc.ResponseOp['response'];
-
-/** How to run each single operation. */
-interface Operations {
-  /** For an operation on one key. */
-  short(operation: Operation): OperationResponse;
-  long(operation: Operation): Sliced<OperationResponse>;
-}
-
-/** The responses of the chosen branches, in order. */
-function* respond(chosen: Chosen, run: Operations): Sliced<rpc.TxnResponse> {
+/** Runs the chosen branches and returns their responses, in order. A read-only transaction has no `writes`. */
+function* respond(chosen: Chosen, reads: ReadContext, writes?: ApplyContext): Sliced<rpc.TxnResponse> {
   const responses: rpc.ResponseOp[] = [];
   for (const [position, operation] of chosen.operations.entries()) {
     const { request } = operation;
     const nested = chosen.nested.get(position);
-    let response: OperationResponse;
-    if (nested !== undefined) response = { $case: 'responseTxn', value: yield* respond(nested, run) };
-    else if (isOfRange(operation)) response = request && (yield* run.long(request));
-    else response = request && run.short(request);
+    let response: rpc.ResponseOp['response'];
+    if (nested !== undefined) {
+      response = { $case: 'responseTxn', value: yield* respond(nested, reads, writes) };
+    } else if (request?.$case === 'requestRange') {
+      const value = isOfRange(operation)
+        ? yield* applyRange(reads, request.value)
+        : applyGet(reads, request.value);
+      response = { $case: 'responseRange', value };
+    } else if (request?.$case === 'requestPut' && writes !== undefined) {
+      response = { $case: 'responsePut', value: applyPut(writes, request.value) };
+    } else if (request?.$case === 'requestDeleteRange' && writes !== undefined) {
+      const value = isOfRange(operation)
+        ? yield* applyDeleteRange(writes, request.value)
+        : applyDelete(writes, request.value);
+      response = { $case: 'responseDeleteRange', value };
+    }
     responses.push({ response });
   }
   return { header: revisionHeader(0), succeeded: chosen.succeeded, responses };
@@ -111,16 +86,7 @@ function* respond(chosen: Chosen, run: Operations): Sliced<rpc.TxnResponse> {
 
 /** Runs a read-only transaction, without an entry in the log. Throws like its ranges. */
 export function* readTxn(context: ReadContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
-  const response = yield* respond(yield* choose(context, request), {
-    short: (operation) =>
-      operation.$case === 'requestRange'
-        ? { $case: 'responseRange', value: applyGet(context, operation.value) }
-        : undefined,
-    *long(operation) {
-      if (operation.$case !== 'requestRange') return undefined;
-      return { $case: 'responseRange', value: yield* applyRange(context, operation.value) };
-    },
-  });
+  const response = yield* respond(yield* choose(context, request), context);
   return { ...response, header: revisionHeader(context.txn.revision) };
 }
 

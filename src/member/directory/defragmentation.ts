@@ -1,13 +1,13 @@
 import type { Log } from '../../io/log.js';
 import type { Store } from '../../store/store.js';
+import type { Halt } from '../halt.js';
 import type { StateDirectory } from './state-directory.js';
 
 export interface DefragmentationParts {
   readonly store: Store;
   readonly states: StateDirectory;
   readonly log: Log;
-  /** It is unknown which state is the live one: the member must halt. */
-  failed(error: unknown): void;
+  readonly halt: Halt;
 }
 
 /**
@@ -39,11 +39,12 @@ export class Defragmentation {
   }
 
   async #copy() {
-    const { states } = this.#parts;
+    const { states, halt } = this.#parts;
     try {
       return await states.defragment();
     } catch (error) {
-      if (states.isUncertain) this.#parts.failed(error);
+      // It is unknown which state is the live one.
+      if (states.isUncertain) halt.because(error);
       throw error;
     }
   }

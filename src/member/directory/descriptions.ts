@@ -1,4 +1,5 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
+import type { InitialMember } from '../../cluster/bootstrap.js';
 import { formatId } from '../../cluster/identity.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
@@ -26,10 +27,7 @@ export interface BootstrapPorts {
 const ASK_TIMEOUT_MS = 2_000;
 
 /** A member named in --initial-cluster, which may be able to describe the cluster. */
-export interface Informant {
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-}
+export type Informant = Pick<InitialMember, 'name' | 'peerUrls'>;
 
 export interface Answer {
   readonly from: Informant;

@@ -1,13 +1,10 @@
-import type { Disk } from '../../io/disk.js';
 import type { Backend } from '../../store/backend/backend.js';
 import type { WalOptions } from '../../wal/types.js';
 import { Wal } from '../../wal/wal.js';
 import { type DirectoryIdentity, writeIdentity } from './identity.js';
+import type { StateDirectoryPorts } from './state-directory.js';
 
-export interface NewMemberPorts {
-  readonly disk: Disk;
-  /** Opens the state at a path; creates it if it doesn't exist. */
-  openBackend(path: string): Promise<Backend>;
+export interface NewMemberPorts extends Pick<StateDirectoryPorts, 'disk' | 'openBackend'> {
   readonly walOptions: WalOptions;
 }
 

@@ -36,9 +36,6 @@ export interface Staged {
   readonly term: number;
   readonly revision: number;
   readonly confState: ConfState;
-}
-
-interface StagedState extends Staged {
   readonly name: string;
 }
 
@@ -57,7 +54,7 @@ export class StateDirectory {
   readonly #ports: StateDirectoryPorts;
   #live: string;
   #backend: Backend;
-  #staged: StagedState | undefined;
+  #staged: Staged | undefined;
   /** The log may refer to the staged state: nothing else may replace it. */
   #accepted = false;
   /** The state that an install has replaced; its files stay until its backend is closed. */
@@ -133,7 +130,8 @@ export class StateDirectory {
    * Must be called before the log's snapshot record is written: from then on the staged state can only be installed.
    */
   accept(staged: Staged): void {
-    this.#check(staged);
+    if (this.#staged !== staged)
+      throw new ConfetdError('internal', 'the snapshot to install is not the one that was staged');
     this.#accepted = true;
   }
 
@@ -141,24 +139,16 @@ export class StateDirectory {
   async drop(staged: Staged): Promise<void> {
     if (this.#staged !== staged || this.#accepted) return;
     this.#staged = undefined;
-    await this.#discard((staged as StagedState).name);
+    await this.#discard(staged.name);
   }
 
   /**
-   * Makes the staged state the live one and opens it; the log's snapshot record must be durable. `localRow` reads this
-   * member's own rows, which the live backend may not have yet. The previous state's files stay until {@link forget}.
-   * If this fails, the member must halt, and its next start completes the install.
+   * Makes the staged state the live one and opens it; the log's snapshot record must be durable. The previous state's
+   * files stay until {@link forget}. If this fails, the member must halt, and its next start completes the install.
    */
-  async install(
-    staged: Staged,
-    localRow: (key: string) => Buffer | undefined = (key) => this.#backend.get('meta', key),
-  ): Promise<Backend> {
-    const { name } = this.#check(staged);
-    this.#accepted = true;
-    const backend = await this.#switchTo(name, localRow);
-    this.#former = this.#live;
-    this.#live = name;
-    this.#backend = backend;
+  async install(staged: Staged): Promise<Backend> {
+    this.accept(staged);
+    const backend = await this.#replaceLive(staged.name);
     this.#staged = undefined;
     this.#accepted = false;
     return backend;
@@ -188,11 +178,7 @@ export class StateDirectory {
       await this.#copyTo(stage, index);
       await disk.rename(stage, this.#path(name));
       await disk.syncDirectory(this.#directory);
-      const previous = this.#backend;
-      this.#backend = await this.#switchTo(name, (key) => previous.get('meta', key));
-      this.#former = this.#live;
-      this.#live = name;
-      return this.#backend;
+      return await this.#replaceLive(name);
     } catch (error) {
       await this.#discard(STAGE);
       this.#defragmenting = false;
@@ -240,7 +226,7 @@ export class StateDirectory {
         );
       }
       const former = this.#backend;
-      this.#backend = await this.#switchTo(name, (key) => former.get('meta', key));
+      this.#backend = await this.#switchTo(name);
       this.#live = name;
       await former.close();
       this.#ports.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
@@ -251,9 +237,9 @@ export class StateDirectory {
     return this.#backend;
   }
 
-  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<StagedState> {
+  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<Staged> {
     const backend = await this.#ports.importBackend(stage, chunks);
-    let staged: StagedState;
+    let staged: Staged;
     try {
       staged = describe(backend);
     } finally {
@@ -271,13 +257,20 @@ export class StateDirectory {
     return staged;
   }
 
+  async #replaceLive(name: string): Promise<Backend> {
+    this.#backend = await this.#switchTo(name);
+    this.#former = this.#live;
+    this.#live = name;
+    return this.#backend;
+  }
+
   /** Can be repeated after a crash at any point: the previous state stays live until the last step. */
-  async #switchTo(name: string, localRow: (key: string) => Buffer | undefined): Promise<Backend> {
+  async #switchTo(name: string): Promise<Backend> {
     const { disk } = this.#ports;
     const backend = await this.#ports.openBackend(this.#path(name));
     try {
       await backend.write(
-        LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: localRow(key) })),
+        LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: this.#backend.get('meta', key) })),
       );
       const stage = this.#path(CURRENT_STAGE);
       await disk.remove(stage);
@@ -295,13 +288,6 @@ export class StateDirectory {
 
   #checkFree(): void {
     if (this.#accepted) throw new ConfetdError('unavailable', 'a snapshot is being installed');
-  }
-
-  #check(staged: Staged): StagedState {
-    if (this.#staged === undefined || this.#staged !== staged) {
-      throw new ConfetdError('internal', 'the snapshot to install is not the one that was staged');
-    }
-    return this.#staged;
   }
 
   /** If removing fails, the next start removes the state. */
@@ -326,7 +312,7 @@ function nameOf(index: number): string {
 }
 
 /** Reads the metadata of a state from its rows. */
-function describe(backend: Backend): StagedState {
+function describe(backend: Backend): Staged {
   const row = backend.get('meta', CONF_STATE_ROW);
   if (row === undefined) {
     throw new ConfetdError('data_loss', 'the snapshot holds no configuration; send it again');

@@ -55,25 +55,25 @@ export class Membership {
     const id = this.#freshId(peerUrls);
     const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
     const { members } = await this.#decide(MemberChange_Kind.ADD, member);
-    return { header: undefined, member: onWire(member), members: members.map(onWire) };
+    return { header: undefined, member: toRpcMember(member), members: members.map(toRpcMember) };
   }
 
   async remove({ ID }: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
     const { members } = await this.#decide(MemberChange_Kind.REMOVE, named(ID));
-    return { header: undefined, members: members.map(onWire) };
+    return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Changes a member's peer URLs. The member keeps its ID and continues to listen on the URLs in its own flags. */
   async update({ ID, peerURLs }: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
     const wanted = { ...named(ID), peerUrls: checkedUrls(peerURLs) };
     const { members } = await this.#decide(MemberChange_Kind.UPDATE, wanted);
-    return { header: undefined, members: members.map(onWire) };
+    return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Makes a learner a voting member. */
   async promote({ ID }: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
     const { members } = await this.#decide(MemberChange_Kind.PROMOTE, named(ID));
-    return { header: undefined, members: members.map(onWire) };
+    return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Skips IDs that were ever used: the same URLs produce the same ID within one second. */
@@ -155,6 +155,6 @@ function named(id: bigint): Member {
   return { id, name: '', peerUrls: [], clientUrls: [], isLearner: false };
 }
 
-function onWire({ id, name, peerUrls, clientUrls, isLearner }: Member): rpc.Member {
+export function toRpcMember({ id, name, peerUrls, clientUrls, isLearner }: Member): rpc.Member {
   return { ID: id, name, peerURLs: peerUrls, clientURLs: clientUrls, isLearner };
 }

@@ -63,11 +63,7 @@ function removalFault(view: ClusterView, id: bigint): ConfetdError | undefined {
   const { self, members } = view;
   if (members.find((member) => member.id === id)?.isLearner === true) return undefined;
   const voters = votersOf(view);
-  const fault = enoughStarted(
-    voters.filter((voter) => voter.id !== id),
-    0,
-    0,
-  );
+  const fault = enoughStarted(voters.filter((voter) => voter.id !== id));
   if (fault !== undefined) return fault;
   // Removing a member that is down doesn't reduce the number of connected ones.
   if (id !== self && view.activeSince(id) === undefined) return undefined;
@@ -85,11 +81,7 @@ function isStarted({ name }: Member): boolean {
 }
 
 /** Checks that the started voters are a quorum after adding `more` members, `moreStarted` of which are running. */
-function enoughStarted(
-  voters: readonly Member[],
-  more: number,
-  moreStarted: number,
-): ConfetdError | undefined {
+function enoughStarted(voters: readonly Member[], more = 0, moreStarted = 0): ConfetdError | undefined {
   const quorum = Math.floor((voters.length + more) / 2) + 1;
   const started = voters.filter(isStarted).length + moreStarted;
   return started < quorum ? etcdError('notEnoughStarted') : undefined;

@@ -1,8 +1,7 @@
 import { listMembers } from '../../cluster/members.js';
 import type { Store } from '../../store/store.js';
 import type { Transport } from '../../transport/types.js';
-import type { News } from '../news.js';
-import type { Duty } from './duty.js';
+import type { Duty, News } from './duty.js';
 
 export interface ConnectionsParts {
   readonly self: bigint;

@@ -1,5 +1,12 @@
+import type { SoftState } from '../../raft/types.js';
 import type { RequestKind } from '../log/request-codec.js';
-import type { News } from '../news.js';
+
+/** Events that the parts of a member that act on their own listen to. */
+export type News =
+  | { readonly is: 'leader'; readonly state: SoftState }
+  /** The members of the cluster may have changed, or have become known. */
+  | { readonly is: 'members' }
+  | { readonly is: 'tick'; readonly nowMs: number };
 
 /** Something that a member does on its own. */
 export interface Duty {

@@ -1,8 +1,7 @@
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { RawNode } from '../../raft/rawnode.js';
-import type { News } from '../news.js';
-import type { Duty } from './duty.js';
+import type { Duty, News } from './duty.js';
 
 /** Number of election timeouts without a leader after which that is logged. */
 const LEADERLESS_ELECTIONS = 3;

@@ -3,9 +3,8 @@ import type { RawNode } from '../../raft/rawnode.js';
 import type { Store } from '../../store/store.js';
 import { CLUSTER_VERSION_ROW } from '../apply/apply.js';
 import type { RequestKind } from '../log/request-codec.js';
-import type { News } from '../news.js';
 import type { Identity } from '../types.js';
-import type { Duty, OwnRequests } from './duty.js';
+import type { Duty, News, OwnRequests } from './duty.js';
 
 /**
  * The version of the cluster in its state and in snapshots. No etcd starts with the data of a cluster that is newer than

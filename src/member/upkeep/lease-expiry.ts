@@ -1,7 +1,6 @@
 import type { Lessor } from '../../lease/lessor.js';
 import { isTtlLease } from '../../store/ttl-leases.js';
-import type { News } from '../news.js';
-import type { Duty, OwnRequests } from './duty.js';
+import type { Duty, News, OwnRequests } from './duty.js';
 
 /** As in etcd: interval between two checks for expired leases, and the maximum number revoked each time. */
 const INTERVAL_MS = 500;

@@ -3,8 +3,7 @@ import type { Clock } from '../../io/clock.js';
 import type { Store } from '../../store/store.js';
 import { removedError } from '../directory/expulsion.js';
 import type { Halt } from '../halt.js';
-import type { News } from '../news.js';
-import type { Duty } from './duty.js';
+import type { Duty, News } from './duty.js';
 
 export interface RemovalParts {
   readonly self: bigint;

@@ -1,8 +1,7 @@
 import type { Log } from '../../io/log.js';
 import type { FullDisk } from '../directory/full-disk.js';
-import type { News } from '../news.js';
 import type { AutoCompaction } from './auto-compaction.js';
-import type { Duty } from './duty.js';
+import type { Duty, News } from './duty.js';
 import type { Quota } from './quota.js';
 
 const MEASURE_INTERVAL_MS = 1_000;

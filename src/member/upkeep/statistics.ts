@@ -1,9 +1,8 @@
 import type { Clock } from '../../io/clock.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import type { Role } from '../../raft/types.js';
-import type { News } from '../news.js';
 import type { FollowerStatistics, Identity, MemberStatistics, Traffic } from '../types.js';
-import type { Duty } from './duty.js';
+import type { Duty, News } from './duty.js';
 
 /** An append without a response after this time has failed. */
 const LOST_MS = 5_000;

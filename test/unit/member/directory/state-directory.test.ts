@@ -22,14 +22,6 @@ describe('state directory', () => {
     expect(read((await machine.open()).backend)).toBe(20);
   });
 
-  it('takes local rows from where they are newer than the live backend', async () => {
-    const machine = await new Machine(1).setUp();
-    const directory = await machine.open();
-    const staged = await directory.stage(await snapshotAt(20));
-    const backend = await directory.install(staged, (key) => Buffer.from(`pending ${key}`));
-    expect(backend.get('meta', 'instances')?.toString()).toBe('pending instances');
-  });
-
   it.each(['crashProcess', 'losePower'] as const)(
     'holds a whole state, never older than the log’s record, after any number of crashes (%s)',
     async (crash) => {

@@ -1,8 +1,8 @@
-import { etcdError } from '../base/etcd-errors.js';
-import { type Clock, sleep } from '../io/clock.js';
-import type { RawNode } from '../raft/rawnode.js';
-import type { Transport } from '../transport/types.js';
-import type { RaftLoop } from './loop.js';
+import { etcdError } from '../../base/etcd-errors.js';
+import { type Clock, sleep } from '../../io/clock.js';
+import type { RawNode } from '../../raft/rawnode.js';
+import type { Transport } from '../../transport/types.js';
+import type { RaftLoop } from '../loop.js';
 
 /** How often the state of a transfer is checked. */
 const LOOK_AGAIN_MS = 10;
