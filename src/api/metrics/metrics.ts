@@ -1,6 +1,36 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
 import type { MemberService } from '../../member/types.js';
 
+/** Registers a gauge that is read at each scrape. */
+export function registerGauge(
+  registry: Registry,
+  name: string,
+  help: string,
+  read: () => number | Promise<number>,
+): void {
+  new Gauge({
+    name,
+    help,
+    registers: [registry],
+    async collect() {
+      this.set(await read());
+    },
+  });
+}
+
+/** Registers a counter that is kept elsewhere and read at each scrape. */
+export function registerCounter(registry: Registry, name: string, help: string, read: () => number): void {
+  new Counter({
+    name,
+    help,
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(read());
+    },
+  });
+}
+
 /** Measurements that only the member can take; it reports them here. */
 export interface MemberMeters {
   /** Duration of an fsync of the write-ahead log, in seconds. */
@@ -20,14 +50,12 @@ export function registerSnapshotMetrics(
   registry: Registry,
   scheduled: { readonly lastSuccessMs: number },
 ): void {
-  new Gauge({
-    name: 'confetd_snapshot_last_success_timestamp_seconds',
-    help: 'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.',
-    registers: [registry],
-    collect() {
-      this.set(scheduled.lastSuccessMs / 1000);
-    },
-  });
+  registerGauge(
+    registry,
+    'confetd_snapshot_last_success_timestamp_seconds',
+    'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.',
+    () => scheduled.lastSuccessMs / 1000,
+  );
 }
 
 /** Registers metrics with etcd's names wherever the meaning is the same, and the process's own metrics. */
@@ -39,25 +67,8 @@ export function registerMetrics(
 ): MemberMeters {
   collectDefaultMetrics({ register: registry });
   const registers = [registry];
-  const gauge = (name: string, help: string, read: () => number) =>
-    new Gauge({
-      name,
-      help,
-      registers,
-      collect() {
-        this.set(read());
-      },
-    });
-  const counter = (name: string, help: string, read: () => number) =>
-    new Counter({
-      name,
-      help,
-      registers,
-      collect() {
-        this.reset();
-        this.inc(read());
-      },
-    });
+  const gauge = registerGauge.bind(undefined, registry);
+  const counter = registerCounter.bind(undefined, registry);
   const flag = (condition: boolean) => (condition ? 1 : 0);
   const { memberId } = member.identity;
   gauge('etcd_server_has_leader', 'Whether a leader is known (1 or 0).', () => flag(member.leader !== 0n));
@@ -90,9 +101,7 @@ export function registerMetrics(
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
     'Size of the state on disk in bytes, without free pages.',
-    () => {
-      return member.status().dbSizeInUse;
-    },
+    () => member.status().dbSizeInUse,
   );
   gauge(
     'etcd_server_quota_backend_bytes',

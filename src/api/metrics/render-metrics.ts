@@ -3,6 +3,7 @@ import type { Clock } from '../../io/clock.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
 import { LatestStatus } from '../methods/render/latest-status.js';
 import type { RenderControl } from '../methods/render/render-control.js';
+import { registerGauge } from './metrics.js';
 import { TalliedHistogram } from './tallied-histogram.js';
 
 const STATES = ['in_sync', 'pending', 'failed', 'held'];
@@ -10,16 +11,8 @@ const STATES = ['in_sync', 'pending', 'failed', 'held'];
 /** Registers metrics of the renderer and its source. They are requested from the renderer at each scrape. */
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
   const latest = new LatestStatus(render, clock);
-  const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void => {
-    new Gauge({
-      name,
-      help,
-      registers: [registry],
-      async collect() {
-        this.set(read(await latest.get()));
-      },
-    });
-  };
+  const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
+    registerGauge(registry, name, help, async () => read(await latest.get()));
   // A source that no resource wants to watch counts as connected.
   const connected = ({ sourceState }: RenderStatusResponse): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
@@ -106,9 +99,7 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
   gauge(
     'last_swap_timestamp_seconds',
     'Time when the file was last replaced; 0 if not since the start.',
-    (one) => {
-      return one.swappedAt / 1000;
-    },
+    ({ swappedAt }) => swappedAt / 1000,
   );
   gauge('last_reload_ok', 'Whether the last reload succeeded or none was needed (1 or 0).', ({ reload }) =>
     reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,

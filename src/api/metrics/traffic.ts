@@ -1,5 +1,6 @@
 import { Counter, type Registry } from 'prom-client';
 import type { PeerCounts } from '../../transport/peer-traffic.js';
+import { registerCounter } from './metrics.js';
 import { TalliedHistogram } from './tallied-histogram.js';
 
 /** Registers the traffic of gRPC clients, with the framing of HTTP/2. */
@@ -11,15 +12,12 @@ export function registerClientTraffic(
     ['received', 'Number of bytes received from gRPC clients.'],
     ['sent', 'Number of bytes sent to gRPC clients.'],
   ] as const) {
-    new Counter({
-      name: `etcd_network_client_grpc_${direction}_bytes_total`,
+    registerCounter(
+      registry,
+      `etcd_network_client_grpc_${direction}_bytes_total`,
       help,
-      registers: [registry],
-      collect() {
-        this.reset();
-        this.inc(bytes[direction]);
-      },
-    });
+      () => bytes[direction],
+    );
   }
 }
 
