@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import { goJson } from './go-json.js';
 
 export interface HttpAnswer {
   readonly status: number;
@@ -10,6 +11,11 @@ export interface HttpAnswer {
 
 export function json(status: number, body: object): HttpAnswer {
   return { status, contentType: 'application/json', body: JSON.stringify(body) };
+}
+
+/** As Go's json.Encoder writes it. */
+export function jsonLine(status: number, body: object): HttpAnswer {
+  return { status, contentType: 'application/json', body: `${goJson(body)}\n` };
 }
 
 export function text(status: number, body: string): HttpAnswer {

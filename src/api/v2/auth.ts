@@ -1,21 +1,23 @@
-import { byteStringToUtf8, toBytes } from '../../base/bytes.js';
+import { byteStringToUtf8, type KeyRange, toBytes } from '../../base/bytes.js';
 import { ConfetdError } from '../../base/errors.js';
 import { etcdMessage } from '../../base/etcd-errors.js';
+import { fieldsOf, isRecord, parseJson } from '../../base/text/json.js';
 import { Permission_Type as Type } from '../../proto/generated/etcd_auth.js';
 import type { AuthRoleGetResponse } from '../../proto/generated/etcd_rpc.js';
-import { type HttpAnswer, json, preset } from '../http/answer.js';
+import { type HttpAnswer, jsonLine, preset } from '../http/answer.js';
 import { HttpCaller } from '../http/caller.js';
-import { goJson } from '../http/go-json.js';
 import type { HttpRequest, Route, Verb } from '../http/route.js';
 import type { AuthMethods } from '../methods/auth.js';
 import type { V2Methods } from '../methods/v2.js';
-import { isUnauthorized, messageAnswer, unauthorizedAnswer } from './errors.js';
-import { type Patterns, patternsOf, type Range, rangeOf } from './patterns.js';
+import { isUnauthorized, messageAnswer, refusedWith, unauthorizedAnswer } from './errors.js';
+import { type Patterns, patternsOf, rangeOf } from './patterns.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 const ROOT = 'root';
 /** Requests without credentials are those of this user, who has the role of the same name. */
 const GUEST = 'guest';
+/** A success without a body. */
+const DONE: HttpAnswer = { status: 200, contentType: 'application/json', body: '' };
 
 interface AuthParts {
   readonly auth: AuthMethods;
@@ -34,12 +36,10 @@ export function authRoutes(parts: AuthParts): Route[] {
     serve: async (request) => {
       preset(request.response, 'X-Etcd-Cluster-Id', parts.clusterId);
       const name = byteStringToUtf8(request.path.slice(path.length));
-      try {
-        return await respond(parts, name, request.verb === 'HEAD' ? { ...request, verb: 'GET' } : request);
-      } catch (error) {
-        if (error instanceof ConfetdError) return refusal(error, name);
-        throw error;
-      }
+      const verb = request.verb === 'HEAD' ? 'GET' : request.verb;
+      return await respond(parts, name, { ...request, verb }).catch(
+        refusedWith((error) => refusal(error, name)),
+      );
     },
   }));
 }
@@ -49,10 +49,10 @@ type Respond = (parts: AuthParts, name: string, request: HttpRequest) => Promise
 const enable: Respond = async ({ auth, v2 }, _name, request) => {
   const caller = new HttpCaller(request);
   const enabled = await v2.isAuthEnabled();
-  if (request.verb === 'GET') return answer(200, { enabled });
+  if (request.verb === 'GET') return jsonLine(200, { enabled });
   if (request.verb === 'DELETE' && !enabled) return messageAnswer(409, 'auth: already disabled');
   await (request.verb === 'PUT' ? auth.authEnable({}, caller) : auth.authDisable({}, caller));
-  return json200();
+  return DONE;
 };
 
 const users: Respond = async ({ auth }, name, request) => {
@@ -63,12 +63,12 @@ const users: Respond = async ({ auth }, name, request) => {
   };
   if (request.verb === 'GET' && name === '') {
     const { users: names } = await auth.userList({}, caller);
-    return answer(200, { users: names.length === 0 ? null : await Promise.all(names.map(show)) });
+    return jsonLine(200, { users: names.length === 0 ? null : await Promise.all(names.map(show)) });
   }
-  if (request.verb === 'GET') return answer(200, await show(name));
+  if (request.verb === 'GET') return jsonLine(200, await show(name));
   if (request.verb === 'DELETE') {
     await auth.userDelete({ name }, caller);
-    return json200();
+    return DONE;
   }
   const asked = await readBody(request, 'user', name);
   const { users: known } = await auth.userList({}, caller);
@@ -88,7 +88,7 @@ const users: Respond = async ({ auth }, name, request) => {
   for (const role of granted) await auth.userGrantRole({ user: name, role }, caller);
   for (const role of revoked) await auth.userRevokeRole({ name, role }, caller);
   const { roles: names } = await auth.userGet({ name }, caller);
-  return answer(isNew && granted.length === 0 ? 201 : 200, { user: name, roles: names });
+  return jsonLine(isNew && granted.length === 0 ? 201 : 200, { user: name, roles: names });
 };
 
 const roles: Respond = async ({ auth }, name, request) => {
@@ -96,13 +96,13 @@ const roles: Respond = async ({ auth }, name, request) => {
   if (request.verb === 'GET' && name === '') {
     const { roles: names } = await auth.roleList({}, caller);
     const all = [...new Set([...names, ROOT])].sort();
-    return answer(200, { roles: await Promise.all(all.map((role) => showRole(auth, role, caller))) });
+    return jsonLine(200, { roles: await Promise.all(all.map((role) => showRole(auth, role, caller))) });
   }
-  if (request.verb === 'GET') return answer(200, await showRole(auth, name, caller));
+  if (request.verb === 'GET') return jsonLine(200, await showRole(auth, name, caller));
   if (name === ROOT) return messageAnswer(403, 'auth: Cannot modify role root: is root role.');
   if (request.verb === 'DELETE') {
     await auth.roleDelete({ role: name }, caller);
-    return json200();
+    return DONE;
   }
   const asked = await readBody(request, 'role', name);
   const { roles: known } = await auth.roleList({}, caller);
@@ -113,7 +113,7 @@ const roles: Respond = async ({ auth }, name, request) => {
   for (const access of granted) await setAccess(auth, name, access, true, caller);
   for (const access of revoked) await setAccess(auth, name, access, false, caller);
   if (name === GUEST) await addGuest(auth, caller);
-  return answer(isNew ? 201 : 200, await showRole(auth, name, caller));
+  return jsonLine(isNew ? 201 : 200, await showRole(auth, name, caller));
 };
 
 async function addGuest(auth: AuthMethods, caller: HttpCaller): Promise<void> {
@@ -135,7 +135,7 @@ async function showRole(
   return { role, permissions: patternsOf(perm) };
 }
 
-interface Access extends Range {
+interface Access extends KeyRange {
   readonly type: Type.Read | Type.Write;
 }
 
@@ -169,22 +169,10 @@ async function readBody(
   name: string,
 ): Promise<Readonly<Record<string, unknown>>> {
   const parsed = parseJson((await body()).toString('utf8'));
-  if (!isObject(parsed)) throw new ConfetdError('invalid_argument', 'Invalid JSON in request body.');
+  if (!isRecord(parsed)) throw new ConfetdError('invalid_argument', 'Invalid JSON in request body.');
   if (parsed[kind] === name) return parsed;
   const what = kind === 'user' ? 'User' : 'Role';
   throw new ConfetdError('invalid_argument', `${what} JSON name does not match the name in the URL`);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function namesIn(value: unknown): readonly string[] {
@@ -193,19 +181,10 @@ function namesIn(value: unknown): readonly string[] {
 
 /** What `{"kv":{"read":["/web*"],"write":[]}}` lists. */
 function accessesIn(value: unknown): readonly Access[] {
-  const kv = isObject(value) && isObject(value.kv) ? value.kv : {};
+  const kv = fieldsOf(fieldsOf(value).kv);
   const listed = (patterns: unknown, type: Access['type']): Access[] =>
     Array.isArray(patterns) ? patterns.map((pattern) => ({ ...rangeOf(pattern), type })) : [];
   return [...listed(kv.read, Type.Read), ...listed(kv.write, Type.Write)];
-}
-
-function answer(status: number, value: object): HttpAnswer {
-  return { ...json(status, {}), body: `${goJson(value)}\n` };
-}
-
-/** A success without a body. */
-function json200(): HttpAnswer {
-  return { ...json(200, {}), body: '' };
 }
 
 function refusal(error: ConfetdError, name: string): HttpAnswer {

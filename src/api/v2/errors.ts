@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../base/errors.js';
 import { etcdMessage } from '../../base/etcd-errors.js';
 import { V2Error } from '../../v2/errors.js';
-import { type HttpAnswer, json } from '../http/answer.js';
+import { type HttpAnswer, jsonLine } from '../http/answer.js';
 import { goJson } from '../http/go-json.js';
 
 /** etcd's codes and messages for requests that can be refused without looking at the keys. */
@@ -56,14 +56,10 @@ const STATUS: Readonly<Record<number, number>> = {
 
 /** The response of `/v2/keys` to a request that failed. */
 export function keyErrorAnswer(error: ConfetdError): HttpAnswer {
-  const { errorCode, message, cause, index } = inEtcdsWords(error);
-  return {
-    // From 500 on, etcd's clients would try another member and hide the message.
-    status: error.code === 'unimplemented' ? 409 : (STATUS[errorCode] ?? 400),
-    contentType: 'application/json',
-    headers: { 'X-Etcd-Index': String(index) },
-    body: `${goJson({ errorCode, message, cause, index })}\n`,
-  };
+  const words = inEtcdsWords(error);
+  // From 500 on, etcd's clients would try another member and hide the message.
+  const status = error.code === 'unimplemented' ? 409 : (STATUS[words.errorCode] ?? 400);
+  return { ...jsonLine(status, words), headers: { 'X-Etcd-Index': String(words.index) } };
 }
 
 function inEtcdsWords(error: ConfetdError): {
@@ -90,5 +86,13 @@ function inEtcdsWords(error: ConfetdError): {
 
 /** The response of the other v2 paths to a request that failed. */
 export function messageAnswer(status: number, message: string): HttpAnswer {
-  return { ...json(status, {}), body: goJson({ message }) };
+  return { status, contentType: 'application/json', body: goJson({ message }) };
+}
+
+/** For `catch`: responds to a refusal, and throws any other error. */
+export function refusedWith(answer: (error: ConfetdError) => HttpAnswer): (error: unknown) => HttpAnswer {
+  return (error) => {
+    if (error instanceof ConfetdError) return answer(error);
+    throw error;
+  };
 }

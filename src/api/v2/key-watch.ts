@@ -1,13 +1,14 @@
 import type { ServerResponse } from 'node:http';
+import type { Clock } from '../../io/clock.js';
 import type { Watcher } from '../../store/types.js';
 import type { V2Event, V2WatchSink } from '../../v2/types.js';
 import { begin } from '../http/answer.js';
 import type { HttpCaller } from '../http/caller.js';
-import type { Receiver } from '../http/turns.js';
+import { type Receiver, Turns } from '../http/turns.js';
 import type { ResponseHeaders } from '../methods/header.js';
 import type { V2Methods } from '../methods/v2.js';
+import { eventJson } from './event-json.js';
 import type { KeyRequest } from './key-request.js';
-import type { Outbox } from './outbox.js';
 
 /** Characters that may wait to be written to one client. */
 const MAX_PENDING = 64 * 1024;
@@ -118,5 +119,27 @@ export class KeyWatch implements V2WatchSink, Receiver {
     this.#parts.waiting.clients--;
     this.#watcher?.cancel();
     this.#admitted?.close();
+  }
+}
+
+/** Sends events to waiting clients. */
+export class Outbox extends Turns {
+  readonly #wallClock: Pick<Clock, 'wallMs'>;
+  #last: { readonly event: V2Event; readonly json: string } | undefined;
+
+  constructor(clock: Clock) {
+    super(clock);
+    this.#wallClock = clock;
+  }
+
+  /** The same text for all clients that wait for this event. */
+  jsonOf(event: V2Event): string {
+    if (this.#last?.event !== event)
+      this.#last = { event, json: [...eventJson(event, this.#wallClock.wallMs())].join('') };
+    return this.#last.json;
+  }
+
+  protected override idle(): void {
+    this.#last = undefined;
   }
 }

@@ -1,4 +1,3 @@
-import { ConfetdError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { V2Event } from '../../v2/types.js';
 import { type HttpAnswer, preset } from '../http/answer.js';
@@ -7,7 +6,7 @@ import { sendPieces } from '../http/pieces.js';
 import type { HttpRequest, Route } from '../http/route.js';
 import { cleanPath } from '../http/target.js';
 import type { V2Methods } from '../methods/v2.js';
-import { keyErrorAnswer } from './errors.js';
+import { keyErrorAnswer, refusedWith } from './errors.js';
 import { eventJson } from './event-json.js';
 import { readForm } from './form.js';
 import { parseKeyRequest } from './key-request.js';
@@ -29,14 +28,9 @@ export function keysRoute(parts: KeyParts): Route {
     path: `${PREFIX}/`,
     maxBodyBytes: ENCODED_SIZE * parts.maxRequestBytes,
     verbs: ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'],
-    serve: async (request) => {
+    serve: (request) => {
       preset(request.response, 'X-Etcd-Cluster-Id', parts.headers.clusterId);
-      try {
-        return await serve(request, parts);
-      } catch (error) {
-        if (!(error instanceof ConfetdError)) throw error;
-        return keyErrorAnswer(error);
-      }
+      return serve(request, parts).catch(refusedWith(keyErrorAnswer));
     },
   };
 }

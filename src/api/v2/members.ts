@@ -1,13 +1,13 @@
 import { ConfetdError } from '../../base/errors.js';
+import { parseJson } from '../../base/text/json.js';
 import { jsonFault, jsonKind } from '../../base/text/json-fault.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
-import { type HttpAnswer, preset, text } from '../http/answer.js';
+import { type HttpAnswer, jsonLine, preset, text } from '../http/answer.js';
 import { HttpCaller } from '../http/caller.js';
-import { goJson } from '../http/go-json.js';
 import type { HttpRequest, Route } from '../http/route.js';
 import type { Methods } from '../methods/methods.js';
 import type { V2Methods } from '../methods/v2.js';
-import { isUnauthorized, messageAnswer, unauthorizedAnswer } from './errors.js';
+import { isUnauthorized, messageAnswer, refusedWith, unauthorizedAnswer } from './errors.js';
 
 const PREFIX = '/v2/members';
 const MAX_BODY_BYTES = 64 * 1024;
@@ -20,18 +20,14 @@ interface MemberMethods {
 
 /** `/v2/machines`: the client URLs of all members. */
 export function machinesRoute(v2: V2Methods): Route {
+  const list = async (request: HttpRequest) => {
+    const members = await v2.members(undefined, new HttpCaller(request));
+    return text(200, members.flatMap(({ clientURLs }) => clientURLs).join(', '));
+  };
   return {
     path: '/v2/machines',
     verbs: ['GET', 'HEAD'],
-    serve: async (request) => {
-      try {
-        const members = await v2.members(undefined, new HttpCaller(request));
-        return text(200, members.flatMap(({ clientURLs }) => clientURLs).join(', '));
-      } catch (error) {
-        if (error instanceof ConfetdError) return refusal(error);
-        throw error;
-      }
-    },
+    serve: (request) => list(request).catch(refusedWith(refusal)),
   };
 }
 
@@ -44,12 +40,7 @@ export function membersRoute(methods: MemberMethods): Route {
     serve: async (request) => {
       preset(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
       const name = request.path.slice(PREFIX.length + 1);
-      try {
-        return await SERVE[request.verb](methods, name, request);
-      } catch (error) {
-        if (error instanceof ConfetdError) return refusal(error);
-        throw error;
-      }
+      return await SERVE[request.verb](methods, name, request).catch(refusedWith(refusal));
     },
   };
 }
@@ -58,16 +49,16 @@ type Serve = (methods: MemberMethods, name: string, request: HttpRequest) => Pro
 
 const read: Serve = async ({ v2 }, name, request) => {
   const caller = new HttpCaller(request);
-  if (name === '') return body(200, { members: (await v2.members(undefined, caller)).map(inV2) });
+  if (name === '') return jsonLine(200, { members: (await v2.members(undefined, caller)).map(inV2) });
   if (name !== 'leader') return messageAnswer(404, 'Not found');
   const leader = await v2.leader(undefined, caller);
-  return leader === undefined ? messageAnswer(503, 'During election') : body(200, inV2(leader));
+  return leader === undefined ? messageAnswer(503, 'During election') : jsonLine(200, inV2(leader));
 };
 
 const add: Serve = async ({ cluster }, _name, request) => {
   const peerURLs = await readPeerUrls(request);
   const { member } = await cluster.memberAdd({ peerURLs, isLearner: false }, new HttpCaller(request));
-  return body(201, member === undefined ? {} : inV2(member));
+  return jsonLine(201, member === undefined ? {} : inV2(member));
 };
 
 const update: Serve = (methods, name, request) =>
@@ -102,12 +93,12 @@ async function change(
 }
 
 /** Reads `{"peerURLs":["http://10.0.0.1:2380"]}`. Throws in etcd's words. */
-async function readPeerUrls({ headers, body: receive }: HttpRequest): Promise<string[]> {
+async function readPeerUrls({ headers, body }: HttpRequest): Promise<string[]> {
   const header = headers['content-type'] ?? '';
   const type = header.includes(';') ? (header.split(';', 1)[0] ?? '').trim().toLowerCase() : header;
   if (type !== 'application/json')
     throw new UnsupportedType(`Bad Content-Type ${type}, accept application/json`);
-  const json = (await receive()).toString('utf8');
+  const json = (await body()).toString('utf8');
   const urls = peerUrlsOf(json);
   if (urls.length === 0) throw new ConfetdError('invalid_argument', 'no valid URLs given');
   for (const url of urls) {
@@ -124,12 +115,8 @@ class UnsupportedType extends ConfetdError {
 }
 
 function peerUrlsOf(json: string): string[] {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(json);
-  } catch {
-    throw new ConfetdError('invalid_argument', jsonFault(json).sentence);
-  }
+  const parsed = parseJson(json);
+  if (parsed === undefined) throw new ConfetdError('invalid_argument', jsonFault(json).sentence);
   const wrong = (found: unknown, what: string) =>
     new ConfetdError('invalid_argument', `json: cannot unmarshal ${jsonKind(found)} into ${what}`);
   if (parsed === null) return [];
@@ -165,8 +152,4 @@ function refusal(error: ConfetdError): HttpAnswer {
 
 function inV2({ ID, name, peerURLs, clientURLs }: Member): object {
   return { id: ID.toString(16), name, peerURLs, clientURLs };
-}
-
-function body(status: number, value: object): HttpAnswer {
-  return { status, contentType: 'application/json', body: `${goJson(value)}\n` };
 }

@@ -1,6 +1,6 @@
 import {
-  type ByteString,
   byteStringToUtf8,
+  type KeyRange,
   prefixEnd,
   toByteString,
   utf8ToByteString,
@@ -13,13 +13,8 @@ export interface Patterns {
   readonly kv: { readonly read: readonly string[]; readonly write: readonly string[] };
 }
 
-export interface Range {
-  readonly key: ByteString;
-  readonly end: ByteString;
-}
-
 /** Throws `invalid_argument`, in etcd's words. */
-export function rangeOf(pattern: unknown): Range {
+export function rangeOf(pattern: unknown): KeyRange {
   if (typeof pattern !== 'string' || !pattern.startsWith('/'))
     throw new ConfetdError(
       'invalid_argument',

@@ -2,9 +2,9 @@ import type { Clock } from '../../io/clock.js';
 import type { Route } from '../http/route.js';
 import type { Methods } from '../methods/methods.js';
 import { authRoutes } from './auth.js';
+import { Outbox } from './key-watch.js';
 import { keysRoute } from './keys.js';
 import { machinesRoute, membersRoute } from './members.js';
-import { Outbox } from './outbox.js';
 import { statsRoutes } from './stats.js';
 
 /** etcd's v2 API. */
