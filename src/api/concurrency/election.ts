@@ -6,8 +6,7 @@ import type { ElectionService, LeaderKey, LeaderResponse } from '../../proto/gen
 import type { ResponseHeaders } from '../methods/header.js';
 import type { MemberGate } from '../methods/method.js';
 import type { ServiceMethods } from '../methods/service-methods.js';
-import { changes } from './changes.js';
-import { placesOf, Queue, type QueueParts } from './queue.js';
+import { changes, placesOf, Queue, type QueueParts } from './queue.js';
 
 interface ElectionParts extends QueueParts {
   readonly headers: ResponseHeaders;

@@ -21,9 +21,8 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { KeyRange, WatchSpec } from '../../store/types.js';
+import type { KeyRange, WatchBatch, WatchSpec } from '../../store/types.js';
 import type { ServiceMethods } from '../methods/service-methods.js';
-import { changes } from './changes.js';
 
 /** The TTL of the lease that is granted to a client without one; seconds. */
 const LEASE_TTL = 60;
@@ -209,4 +208,50 @@ function createdAt(key: Buffer, revision: number): Compare {
     target: Compare_CompareTarget.Create,
     targetUnion: { $case: 'createRevision', value: revision },
   });
+}
+
+/**
+ * The revisions that a watch finds. Each one is read when the caller asks for it, so a slow caller needs no queue. Ends
+ * if the next one was compacted, and throws the signal's reason when it is aborted.
+ */
+export async function* changes(
+  member: Pick<MemberService, 'watch'>,
+  spec: WatchSpec,
+  signal: AbortSignal,
+): AsyncGenerator<WatchBatch, void> {
+  signal.throwIfAborted();
+  let found: WatchBatch | undefined;
+  let compacted = false;
+  let wake = (): void => {};
+  const awake = (): void => wake();
+  signal.addEventListener('abort', awake);
+  const watcher = member.watch(spec, {
+    deliver: (batch) => {
+      found = batch;
+      wake();
+      return false;
+    },
+    compacted: () => {
+      compacted = true;
+      wake();
+    },
+  });
+  try {
+    for (;;) {
+      if (found === undefined && !compacted) {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+      }
+      signal.throwIfAborted();
+      if (found === undefined) return;
+      const batch: WatchBatch = found;
+      found = undefined;
+      yield batch;
+      watcher.resume();
+    }
+  } finally {
+    signal.removeEventListener('abort', awake);
+    watcher.cancel();
+  }
 }

@@ -5,26 +5,29 @@ import type { HttpRequest } from './route.js';
 
 /** The client of an HTTP request. */
 export class HttpCaller implements Caller {
-  readonly requiresLeader = false;
-  readonly #request: Pick<HttpRequest, 'headers' | 'response'>;
+  protected readonly request: Pick<HttpRequest, 'headers' | 'response'>;
 
   constructor(request: Pick<HttpRequest, 'headers' | 'response'>) {
-    this.#request = request;
+    this.request = request;
+  }
+
+  get requiresLeader(): boolean {
+    return false;
   }
 
   get address(): string {
-    return this.#request.response.socket?.remoteAddress ?? '';
+    return this.request.response.socket?.remoteAddress ?? '';
   }
 
   get credentials(): Credentials {
     const { certificate } = this;
-    const login = loginOf(this.#request.headers, this.address);
+    const login = loginOf(this.request.headers, this.address);
     return login === undefined ? { token: '', certificate } : { token: '', certificate, login };
   }
 
   /** Empty for requests through a proxy: the certificate would be that of the proxy. */
   get certificate(): string {
-    const { headers, response } = this.#request;
+    const { headers, response } = this.request;
     return headers.via === undefined ? commonNameOf(response.socket) : '';
   }
 }
@@ -43,4 +46,22 @@ export function commonNameOf(socket: unknown): string {
   if (!(socket instanceof TLSSocket)) return '';
   const name: unknown = socket.getPeerCertificate().subject?.CN;
   return typeof name === 'string' ? name : '';
+}
+
+/** The client of the JSON gateway. Its certificate names no user, as in etcd. */
+export class GatewayCaller extends HttpCaller {
+  override get requiresLeader(): boolean {
+    return this.request.headers['grpc-metadata-hasleader'] === 'true';
+  }
+
+  override get credentials(): Credentials {
+    return { token: this.request.headers.authorization ?? '', certificate: '' };
+  }
+
+  whenLeft(left: () => void): void {
+    const { response } = this.request;
+    response.once('close', () => {
+      if (!response.writableFinished) left();
+    });
+  }
 }

@@ -1,11 +1,17 @@
 import { BY_MEMBER } from '../../auth/types.js';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
-import type { Clock } from '../../io/clock.js';
+import { type Clock, within } from '../../io/clock.js';
 import { alarmName } from '../../member/apply/alarms.js';
 import type { MemberService } from '../../member/types.js';
 import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { type Method, method } from './method.js';
+import {
+  type HealthCheckRequest,
+  type HealthCheckResponse,
+  HealthCheckResponse_ServingStatus as Status,
+} from '../../proto/generated/grpc_health.js';
+import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
+import type { Messages } from './service-methods.js';
 
 /** How long a check waits for a linearizable read; milliseconds. */
 const READ_INDEX_MS = 1_000;
@@ -110,14 +116,9 @@ async function checked(name: CheckName, member: MemberService, clock: Clock): Pr
 
 async function linearizableRead(member: MemberService, clock: Clock): Promise<void> {
   if (member.leader === 0n) throw etcdError('noLeader');
-  await new Promise<void>((resolve, reject) => {
-    const late = `no quorum responded within ${READ_INDEX_MS} ms`;
-    const timer = clock.schedule(READ_INDEX_MS, () => reject(new ConfetdError('unavailable', late)));
-    member
-      .linearizable()
-      .then(resolve, reject)
-      .finally(() => timer.cancel());
-  });
+  const responded = member.linearizable().then(() => true);
+  if ((await within(clock, READ_INDEX_MS, responded)) === undefined)
+    throw new ConfetdError('unavailable', `no quorum responded within ${READ_INDEX_MS} ms`);
   await readAnyKey(member);
 }
 
@@ -130,4 +131,37 @@ function readAnyKey(member: MemberService): Promise<unknown> {
 async function alarmsOf(member: MemberService): Promise<readonly string[]> {
   const { alarms } = await member.alarm(AlarmRequest.fromPartial({}));
   return alarms.map(({ alarm }) => alarmName(alarm));
+}
+
+/** gRPC's health service. */
+export interface HealthMethods {
+  readonly check: Method<HealthCheckRequest, HealthCheckResponse>;
+  readonly watch: StreamMethod<HealthCheckRequest, Messages<HealthCheckRequest, HealthCheckResponse>>;
+}
+
+/**
+ * As in etcd, the server as a whole is serving as long as it responds, whatever the state of the cluster: clients must
+ * not leave a member because of an election. Calls of `watch` end when the member stops.
+ */
+export function healthMethods(gate: MemberGate): HealthMethods {
+  return {
+    check: method({
+      permission: 'none',
+      run: async ({ service }) => {
+        if (service === '') return { status: Status.Serving };
+        throw new ConfetdError('not_found', 'unknown service');
+      },
+    }),
+    watch: gate.stream({
+      permission: 'none',
+      learner: true,
+      run: async function* ({ service }, _caller, signal) {
+        yield { status: service === '' ? Status.Serving : Status.ServiceUnknown };
+        await new Promise((_, ended) => {
+          signal.addEventListener('abort', () => ended(signal.reason));
+          if (signal.aborted) ended(signal.reason);
+        });
+      },
+    }),
+  };
 }

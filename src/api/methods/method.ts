@@ -86,16 +86,15 @@ export interface AdmittedStream<Request, Ask> {
 }
 
 /** A method that is available in any state of the cluster. */
-export function method<Request, Response>({
-  permission,
-  check = nothingToCheck,
-  run,
-}: UnaryRow<Request, Response>): Method<Request, Response> {
-  const ask = (request: Request): Eventual<Response> => {
-    check(request);
-    return run(request, ANONYMOUS, NOBODY);
+export function method<Request, Response>(
+  row: UnaryRow<Request, Response>,
+  authorOf: (caller: Caller) => Author = () => ANONYMOUS,
+): Method<Request, Response> {
+  const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
+    row.check?.(request);
+    return row.run(request, authorOf(caller), caller);
   };
-  return Object.assign(ask, { permission });
+  return Object.assign(ask, { permission: row.permission });
 }
 
 type GateMember = Pick<MemberService, 'isLearner' | 'leader' | 'rules' | 'authenticator' | 'linearizable'>;

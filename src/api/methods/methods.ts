@@ -32,6 +32,7 @@ import {
 } from './checks/checks.js';
 import { downgrade } from './downgrade.js';
 import { ResponseHeaders } from './header.js';
+import { type HealthMethods, healthMethods } from './health.js';
 import { leaseMethods } from './lease.js';
 import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
 import { MemberGate } from './method.js';
@@ -40,7 +41,6 @@ import { type OtherHosts, type RenderMethods, renderMethods } from './render/ren
 import type { RenderControl } from './render/render-control.js';
 import { memberRenderGate } from './render/render-gates.js';
 import type { ServiceMethods } from './service-methods.js';
-import { type HealthMethods, healthMethods } from './serving.js';
 import { snapshotBlobs } from './snapshot.js';
 import { type V2Methods, v2Methods } from './v2.js';
 import type { ApiVersions } from './versions.js';

@@ -15,9 +15,8 @@ export class OpenStreams {
   readonly #clock: Pick<Clock, 'yield'>;
   readonly #streams = new Set<OpenStream>();
   #closed = false;
-  /** Changes of permissions so far, and those that all streams have been judged by. */
-  #changes = 0;
-  #judgedChanges = 0;
+  /** Permissions have changed since the last round of judging began. */
+  #hasChanged = false;
   #isJudging = false;
 
   constructor(clock: Pick<Clock, 'yield'>) {
@@ -36,10 +35,6 @@ export class OpenStreams {
     };
   }
 
-  get size(): number {
-    return this.#streams.size;
-  }
-
   endAll(): void {
     this.#closed = true;
     const ending = [...this.#streams];
@@ -49,13 +44,12 @@ export class OpenStreams {
 
   /** To be called when permissions have changed. Judges the first thousand watchers in this turn. */
   async judgeAgain(): Promise<void> {
-    this.#changes++;
+    this.#hasChanged = true;
     if (this.#isJudging) return;
     this.#isJudging = true;
-    while (this.#judgedChanges < this.#changes) {
-      const changes = this.#changes;
+    while (this.#hasChanged) {
+      this.#hasChanged = false;
       await inSlices(this.#judgeAll(), () => this.#clock.yield());
-      this.#judgedChanges = changes;
     }
     this.#isJudging = false;
   }

@@ -15,7 +15,7 @@ import type { StreamContext } from '../grpc/context.js';
 import { serverStream } from '../grpc/server-stream.js';
 import type { Methods } from '../methods/methods.js';
 import { keepAlive } from './keep-alive.js';
-import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/watch.js';
+import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/stream.js';
 
 /** A client that receives nothing of a snapshot for this long is disconnected, because it blocks a slot. */
 const SNAPSHOT_STALL_MS = 60_000;
@@ -31,14 +31,10 @@ export function grpcServices(
   context: StreamContext,
   options: WatchOptions,
 ): GrpcServices {
-  const { rangeStream, ...kv } = KV;
-  const { leaseKeepAlive, ...lease } = Lease;
-  const { snapshot, ...maintenance } = Maintenance;
-  const { observe, ...election } = Election;
   return {
     KV: {
       definition: KVService,
-      handlers: { ...kv, rangeStream: serverStream(rangeStream, context) },
+      handlers: { ...KV, rangeStream: serverStream(KV.rangeStream, context) },
     },
     Health: {
       definition: HealthService,
@@ -53,20 +49,20 @@ export function grpcServices(
     },
     Lease: {
       definition: LeaseService,
-      handlers: { ...lease, leaseKeepAlive: keepAlive(leaseKeepAlive, context) },
+      handlers: { ...Lease, leaseKeepAlive: keepAlive(Lease.leaseKeepAlive, context) },
     },
     Cluster: { definition: ClusterService, handlers: Cluster },
     Maintenance: {
       definition: MaintenanceService,
       handlers: {
-        ...maintenance,
-        snapshot: serverStream(snapshot, context, SNAPSHOT_STALL_MS),
+        ...Maintenance,
+        snapshot: serverStream(Maintenance.snapshot, context, SNAPSHOT_STALL_MS),
       },
     },
     Lock: { definition: LockService, handlers: Lock },
     Election: {
       definition: ElectionService,
-      handlers: { ...election, observe: serverStream(observe, context) },
+      handlers: { ...Election, observe: serverStream(Election.observe, context) },
     },
     Auth: { definition: AuthService, handlers: Auth },
     History: { definition: HistoryService, handlers: History },

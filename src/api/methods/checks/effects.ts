@@ -20,54 +20,6 @@ type Effects<Service> = {
     : never;
 };
 
-const KV: Effects<typeof KVService> = {
-  range: 'read',
-  rangeStream: 'read',
-  put: 'write',
-  deleteRange: 'write',
-  txn: (request) => (hasChange(request) ? 'write' : 'read'),
-  compact: 'write',
-};
-
-const WATCH: Effects<typeof WatchService> = { watch: 'read' };
-
-const LEASE: Effects<typeof LeaseService> = {
-  leaseGrant: 'write',
-  leaseRevoke: 'write',
-  leaseKeepAlive: 'write',
-  leaseTimeToLive: 'read',
-  leaseLeases: 'read',
-};
-
-const CLUSTER: Effects<typeof ClusterService> = {
-  memberAdd: 'write',
-  memberRemove: 'write',
-  memberUpdate: 'write',
-  memberPromote: 'write',
-  memberList: 'read',
-};
-
-const MAINTENANCE: Effects<typeof MaintenanceService> = {
-  alarm: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'read' : 'write'),
-  status: 'read',
-  defragment: 'write',
-  hash: 'read',
-  hashKv: 'read',
-  snapshot: 'read',
-  moveLeader: 'write',
-  downgrade: 'write',
-};
-
-const LOCK: Effects<typeof LockService> = { lock: 'write', unlock: 'write' };
-
-const ELECTION: Effects<typeof ElectionService> = {
-  campaign: 'write',
-  proclaim: 'write',
-  leader: 'read',
-  observe: 'read',
-  resign: 'write',
-};
-
 /** Methods of other services of etcd that change nothing. */
 const FOREIGN_READS = [
   ...['Authenticate', 'AuthStatus', 'UserGet', 'UserList', 'RoleGet', 'RoleList'].map(
@@ -79,13 +31,47 @@ const FOREIGN_READS = [
 
 const BY_PATH: ReadonlyMap<string, Effect | ((message: Buffer) => Effect)> = new Map([
   ...FOREIGN_READS.map((path) => [path, 'read'] as const),
-  ...entriesOf(KVService, KV),
-  ...entriesOf(WatchService, WATCH),
-  ...entriesOf(LeaseService, LEASE),
-  ...entriesOf(ClusterService, CLUSTER),
-  ...entriesOf(MaintenanceService, MAINTENANCE),
-  ...entriesOf(LockService, LOCK),
-  ...entriesOf(ElectionService, ELECTION),
+  ...entriesOf(KVService, {
+    range: 'read',
+    rangeStream: 'read',
+    put: 'write',
+    deleteRange: 'write',
+    txn: (request) => (hasChange(request) ? 'write' : 'read'),
+    compact: 'write',
+  }),
+  ...entriesOf(WatchService, { watch: 'read' }),
+  ...entriesOf(LeaseService, {
+    leaseGrant: 'write',
+    leaseRevoke: 'write',
+    leaseKeepAlive: 'write',
+    leaseTimeToLive: 'read',
+    leaseLeases: 'read',
+  }),
+  ...entriesOf(ClusterService, {
+    memberAdd: 'write',
+    memberRemove: 'write',
+    memberUpdate: 'write',
+    memberPromote: 'write',
+    memberList: 'read',
+  }),
+  ...entriesOf(MaintenanceService, {
+    alarm: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'read' : 'write'),
+    status: 'read',
+    defragment: 'write',
+    hash: 'read',
+    hashKv: 'read',
+    snapshot: 'read',
+    moveLeader: 'write',
+    downgrade: 'write',
+  }),
+  ...entriesOf(LockService, { lock: 'write', unlock: 'write' }),
+  ...entriesOf(ElectionService, {
+    campaign: 'write',
+    proclaim: 'write',
+    leader: 'read',
+    observe: 'read',
+    resign: 'write',
+  }),
 ]);
 
 /**

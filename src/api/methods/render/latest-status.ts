@@ -1,5 +1,5 @@
 import { messageOf } from '../../../base/errors.js';
-import type { Clock } from '../../../io/clock.js';
+import { type Clock, within } from '../../../io/clock.js';
 import { RenderStatusResponse } from '../../../proto/generated/render.js';
 import type { RenderControl } from './render-control.js';
 
@@ -16,7 +16,7 @@ export class LatestStatus {
   #last = RenderStatusResponse.fromPartial({});
   /** Why the last request failed; '' if it succeeded. */
   #failure = '';
-  #asked: Promise<void> | undefined;
+  #asked: Promise<true> | undefined;
 
   constructor(render: Pick<RenderControl, 'status'>, clock: Clock) {
     this.#render = render;
@@ -40,17 +40,10 @@ export class LatestStatus {
   /** Whether the renderer responded in time. */
   async #answered(): Promise<boolean> {
     this.#asked ??= this.#ask();
-    const asked = this.#asked;
-    return await new Promise<boolean>((resolve) => {
-      const timer = this.#clock.schedule(PATIENCE_MS, () => resolve(false));
-      void asked.then(() => {
-        timer.cancel();
-        resolve(true);
-      });
-    });
+    return (await within(this.#clock, PATIENCE_MS, this.#asked)) ?? false;
   }
 
-  async #ask(): Promise<void> {
+  async #ask(): Promise<true> {
     try {
       this.#last = await this.#render.status();
       this.#failure = '';
@@ -59,5 +52,6 @@ export class LatestStatus {
       this.#last = { ...this.#last, sourceState: '' };
     }
     this.#asked = undefined;
+    return true;
   }
 }

@@ -1,11 +1,10 @@
-import { ANONYMOUS, type Author, BY_MEMBER, type KeyAccess, NOBODY } from '../../../auth/types.js';
+import { ANONYMOUS, type Author, BY_MEMBER, type KeyAccess } from '../../../auth/types.js';
 import { FROM_KEY_END, toBytes, utf8ToByteString } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
-import type { Eventual } from '../../../base/eventual.js';
 import type { MemberService } from '../../../member/types.js';
 import { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import { isLoopback } from '../../port/listen-url.js';
-import type { MemberGate, Method, UnaryRow } from '../method.js';
+import { type MemberGate, method } from '../method.js';
 import type { RenderGate } from './render.js';
 
 /** The users of the cluster, in a daemon with a member. */
@@ -54,17 +53,7 @@ const LOCAL: Author = { ...ANONYMOUS };
 
 /** A daemon without a member has no users: anyone who can connect sees its files, but only this host changes them. */
 export const LOCAL_RENDER_GATE: RenderGate = {
-  method<Request, Response>({
-    permission,
-    check,
-    run,
-  }: UnaryRow<Request, Response>): Method<Request, Response> {
-    const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
-      check?.(request);
-      return run(request, isLoopback(caller.address) ? LOCAL : ANONYMOUS, caller);
-    };
-    return Object.assign(ask, { permission });
-  },
+  method: (row) => method(row, ({ address }) => (isLoopback(address) ? LOCAL : ANONYMOUS)),
   async allows(author, _subtrees, access) {
     if (access === 'read' || author === LOCAL) return true;
     throw new ConfetdError(

@@ -86,15 +86,12 @@ export class WatchChannel implements WatchSink {
   /** Sends the held events. */
   flush(): void {
     if (this.#held.length === 0) return;
-    const { output } = this.#port;
     const message = joinResponse(this.#port.header(this.#heldRevision), this.#id, this.#held, false);
-    output.hold(-this.#heldBytes);
-    this.#held = [];
-    this.#heldBytes = 0;
-    output.send(message);
+    this.drop();
+    this.#port.output.send(message);
   }
 
-  /** Discards the held events; the watcher has ended. */
+  /** Discards the held events. */
   drop(): void {
     this.#port.output.hold(-this.#heldBytes);
     this.#held = [];

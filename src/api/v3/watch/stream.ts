@@ -1,3 +1,4 @@
+import type { ServiceDefinition } from '@grpc/grpc-js';
 import { FROM_KEY_END, toByteString } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { Pace, Sliced } from '../../../base/sliced.js';
@@ -6,10 +7,11 @@ import {
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
+  WatchService,
 } from '../../../proto/generated/etcd_rpc.js';
 import type { WatchSpec } from '../../../store/types.js';
-import type { EventCache } from '../../codec/watch-response.js';
-import type { StreamCall, StreamHandler } from '../../grpc/call.js';
+import { EventCache } from '../../codec/watch-response.js';
+import type { OpenStream, StreamCall, StreamHandler } from '../../grpc/call.js';
 import type { StreamContext } from '../../grpc/context.js';
 import {
   toGrpcStatus,
@@ -22,7 +24,7 @@ import { maxReceiveBytes } from '../../methods/limits.js';
 import type { Streams } from '../../methods/service-methods.js';
 import { type ChannelPort, WatchChannel } from './channel.js';
 import { WatchOutput } from './output.js';
-import { WatchProgress } from './progress.js';
+import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.js';
 
 /** The watch_id of responses that belong to no watcher. */
 const NO_WATCHER = -1n;
@@ -31,10 +33,37 @@ type Admitted = ReturnType<Streams['watch']>;
 type Watch = Awaited<ReturnType<Admitted['admit']>>;
 
 /** Objects shared by all streams of a server. */
-export interface WatchShared {
+interface WatchShared {
   readonly context: StreamContext;
   readonly events: EventCache;
   readonly progressIntervalMs: number;
+}
+
+export interface WatchOptions {
+  /** Interval of progress notifications; by default etcd's ten minutes. */
+  readonly progressIntervalMs?: number | undefined;
+}
+
+/** etcdserverpb.Watch; the stream encodes its responses itself. */
+export const WATCH_DEFINITION = {
+  watch: {
+    ...WatchService.watch,
+    responseSerialize: (encoded: Buffer) => encoded,
+    responseDeserialize: (encoded: Buffer) => encoded,
+  },
+} satisfies ServiceDefinition;
+
+export function watchHandler(
+  method: Streams['watch'],
+  context: StreamContext,
+  options: WatchOptions,
+): OpenStream<WatchRequest, Buffer> {
+  const shared: WatchShared = {
+    context,
+    events: new EventCache(),
+    progressIntervalMs: options.progressIntervalMs ?? PROGRESS_INTERVAL_MS,
+  };
+  return (call) => new WatchStream(shared, call, method);
 }
 
 /** One Watch call: its watchers, its requests in order, and its responses with a size limit. */
@@ -60,7 +89,7 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
     this.#progress = new WatchProgress(context.clock, shared.progressIntervalMs, {
       channels: () => this.#channels.values(),
-      send: (channel) => this.#sendProgress(channel),
+      send: (channel) => this.#answer({ watchId: channel?.spec.id ?? NO_WATCHER }),
     });
     try {
       this.#admitted = method(call.caller, {
@@ -245,10 +274,6 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     this.#channels.delete(channel.spec.id);
     this.#stalled.delete(channel);
     channel.watcher?.cancel();
-  }
-
-  #sendProgress(channel: WatchChannel | undefined): void {
-    this.#answer({ watchId: channel === undefined ? NO_WATCHER : channel.spec.id });
   }
 
   /** Sends a response without events, with the store's current revision. */
