@@ -33,7 +33,6 @@ export class MemoryBackend implements Backend {
   }
 
   get(table: TableName, key: string): Buffer | undefined {
-    checkRowKey(table, key);
     return this.#table(table).get(key);
   }
 
@@ -131,7 +130,7 @@ export class MemoryBackend implements Backend {
   }
 }
 
-/** LMDB refuses an empty key, also when reading. */
+/** LMDB refuses to write an empty key. */
 function checkRowKey(table: TableName, key: string): void {
   assert(key.length > 0, `an empty key in table ${table}`);
 }

@@ -17,6 +17,17 @@ export function toBytes(text: ByteString): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
+/** Up to this length, a loop is faster than a call into Node's native code. */
+const SHORT_BYTES = 64;
+
+/** Writes a {@link ByteString}, for which there must be room, at `at`; returns the offset after it. */
+export function writeByteString(target: Buffer, at: number, text: ByteString): number {
+  const { length } = text;
+  if (length > SHORT_BYTES) return at + target.write(text, at, 'latin1');
+  for (let index = 0; index < length; index++) target[at + index] = text.charCodeAt(index);
+  return at + length;
+}
+
 /** Converts text, such as a key in a template, to a {@link ByteString}. */
 export function utf8ToByteString(text: string): ByteString {
   return bytesOf(text).toString('latin1');

@@ -4,12 +4,6 @@ import { ConfetdError } from '../base/errors.js';
 /** Limit for a key's length plus its number of zero bytes, so that every composite key fits LMDB's 1,978 bytes. */
 export const MAX_KEY_COST = 1_900;
 
-/** Longer than any stored key: truncating a longer range bound to this length selects the same keys. */
-const MAX_BOUND = MAX_KEY_COST + 1;
-
-/** The same for an escaped bound, with space for a zero byte and its escape at the end. */
-const MAX_ESCAPED_BOUND = MAX_KEY_COST + 50;
-
 const ZERO = '\0';
 const ESCAPED_ZERO = '\0\u00ff';
 const TERMINATOR = '\0\0';
@@ -129,21 +123,11 @@ export interface Bounds {
 
 /** The rows of table `latest` that a client's range [key, end) selects; `end` is not '' (a single key). */
 export function latestBounds(key: ByteString, end: ByteString): Bounds {
-  return {
-    start: key.slice(0, MAX_BOUND),
-    end: end === ZERO ? undefined : end.slice(0, MAX_BOUND),
-  };
+  return { start: key, end: end === ZERO ? undefined : end };
 }
 
 /** The rows of `past` whose keys are within these bounds of `latest`. */
-export function pastBounds(bounds: Bounds): Bounds {
-  return {
-    start: pastBound(bounds.start),
-    end: bounds.end === undefined ? undefined : pastBound(bounds.end),
-  };
-}
-
-/** Sorts before every version of `key`, and after every version of smaller keys. */
-function pastBound(key: ByteString): ByteString {
-  return escapeKey(key).slice(0, MAX_ESCAPED_BOUND);
+export function pastBounds({ start, end }: Bounds): Bounds {
+  // An escaped key sorts before all of its versions, and after every version of smaller keys.
+  return { start: escapeKey(start), end: end === undefined ? undefined : escapeKey(end) };
 }

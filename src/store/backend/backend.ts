@@ -94,6 +94,7 @@ export function stateClosed(): ConfetdError {
  * resolved batch, and hold no resources after they return. After {@link close} they throw {@link stateClosed}.
  */
 export interface Backend {
+  /** Keys and bounds of reads may have any length. */
   get(table: TableName, key: ByteString): Buffer | undefined;
   range(table: TableName, range: RowRange): Row[];
   /**

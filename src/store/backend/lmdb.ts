@@ -1,33 +1,19 @@
 import { statfs } from 'node:fs/promises';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase, RootDatabaseOptionsWithPath } from 'lmdb';
-import { type ByteString, toBytes } from '../../base/bytes.js';
+import type { ByteString } from '../../base/bytes.js';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { type Disk, writeFile } from '../../io/disk.js';
-import { EMPTY_VALUE } from '../record.js';
 import type { Backend, BackendCopy, Row, RowRange, StateSize, TableName, Write } from './backend.js';
 import { BackendFullError, HISTORY_TABLES, stateClosed, TABLES } from './backend.js';
 import { CopyCheck } from './copy-check.js';
 import { checkLength } from './file-length.js';
 import { causeOf, fullMessage, isFull, openFailure } from './lmdb-errors.js';
+import { CODING, readRow, readRows, type Table } from './lmdb-rows.js';
 import { makeLockFile } from './lock-file.js';
 import { QueueMemory } from './queue-memory.js';
 import { removeDatabase } from './remove-database.js';
 import { WriteStart } from './write-start.js';
-
-type Table = Database<Buffer, Buffer>;
-
-interface PreparedWrite {
-  readonly table: Table;
-  readonly key: Buffer;
-  readonly value: Buffer | undefined;
-}
-
-/** The result of a range read with {@link READING}. */
-interface Reading {
-  getRange(range: object): Iterable<Row>;
-  getKeys(range: object): Iterable<ByteString>;
-}
 
 const GIBIBYTE = 2 ** 30;
 const DATA_FILE = 'data.mdb';
@@ -43,30 +29,6 @@ const TIDY_MS = 1;
 const BEFORE_REMOVAL_MS = 3_000;
 /** Pause between the steps of removing a copy: 45 steps without a pause delayed the log's syncs by 20 ms and more. */
 const REMOVAL_REST_MS = 40;
-
-const BEFORE_ALL = Buffer.from([0]);
-
-/**
- * Sorts after every stored key, because those are shorter. LMDB needs a key to start a reverse read of a whole table.
- */
-const AFTER_ALL = Buffer.alloc(1_970, 0xff);
-
-function copied(bytes: Uint8Array, length: number): Buffer {
-  const copy = Buffer.allocUnsafe(length);
-  copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset, length));
-  return copy;
-}
-
-/**
- * How a range read decodes its rows, using an undeclared hook of lmdb's encoders. lmdb's own decoders allocate two
- * off-heap buffers per row, and garbage collection then takes half of the time. Writes use the default encoders,
- * because they rely on a buffer that throws if a key is too long.
- */
-const READING = {
-  readKey: (bytes: Buffer, start: number, end: number): ByteString => bytes.toString('latin1', start, end),
-  decoder: { decode: copied },
-  decoderCopies: true,
-};
 
 export interface LmdbOptions {
   /** Directory of the database; created if missing. */
@@ -98,9 +60,11 @@ export class LmdbBackend implements Backend {
     this.#options = options;
     this.#start = new WriteStart(root);
     const open = (name: TableName): Table =>
-      root.openDB<Buffer, Buffer>({ name, encoding: 'binary', keyEncoding: 'binary' });
+      Object.assign(
+        root.openDB<Buffer, ByteString>({ name, encoding: 'binary', keyEncoding: 'binary' }),
+        CODING,
+      );
     const tables = Object.fromEntries(TABLES.map((name) => [name, open(name)])) as Record<TableName, Table>;
-    for (const table of Object.values(tables)) Object.assign(table, READING);
     this.#tables = tables;
     this.#writers = Object.fromEntries(
       TABLES.map((name) => [name, this.#queueMemory.writer(tables[name])]),
@@ -124,29 +88,12 @@ export class LmdbBackend implements Backend {
 
   get(table: TableName, key: ByteString): Buffer | undefined {
     this.#refuseIfClosed();
-    const found = this.#tables[table].getBinaryFast(toBytes(key));
-    if (found === undefined) return undefined;
-    // `found` is lmdb's own buffer, valid until the next read and longer than its reported length. Copying into Node's
-    // pool costs less than half as much as the separate buffer that `getBinary` allocates.
-    return copied(found, found.length);
+    return readRow(this.#tables[table], key);
   }
 
   range(table: TableName, range: RowRange): Row[] {
     this.#refuseIfClosed();
-    const { keysOnly = false } = range;
-    const database = this.#tables[table] as unknown as Reading;
-    const rows: Row[] = [];
-    // Read to the end in the same turn, so that no cursor or read transaction stays open.
-    if (keysOnly) {
-      for (const key of database.getKeys(bounds(range))) {
-        rows.push({ key, value: EMPTY_VALUE });
-      }
-    } else {
-      for (const { key, value } of database.getRange(bounds(range))) {
-        rows.push({ key, value });
-      }
-    }
-    return rows;
+    return readRows(this.#tables[table], range);
   }
 
   async write(writes: Iterable<Write>): Promise<void> {
@@ -154,7 +101,7 @@ export class LmdbBackend implements Backend {
     if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError('No space left on device');
     const source = writes[Symbol.iterator]();
     const before = this.#lastTransaction();
-    const first = this.#prepare(source, WHOLE_WRITES);
+    const first = take(source, WHOLE_WRITES);
     if (first.length === 0) return;
     const isLong = first.length === WHOLE_WRITES;
     const isHeld = isLong && this.#start.hold();
@@ -179,24 +126,13 @@ export class LmdbBackend implements Backend {
     this.#root.resetReadTxn();
   }
 
-  /** The next part of a batch. */
-  #prepare(source: Iterator<Write>, most: number): PreparedWrite[] {
-    const prepared: PreparedWrite[] = [];
-    while (prepared.length < most) {
-      const next = source.next();
-      if (next.done === true) break;
-      const { table, key, value } = next.value;
-      prepared.push({ table: this.#writers[table], key: toBytes(key), value });
-    }
-    return prepared;
-  }
-
-  #queue(prepared: readonly PreparedWrite[]): Promise<boolean> {
-    // An exception in this callback would commit the writes before it, so it only replays prepared writes.
+  #queue(writes: readonly Write[]): Promise<boolean> {
+    // An exception in this callback would commit the writes before it, so they have been listed already.
     let last: Promise<boolean> | undefined;
     return this.#root.batch(() => {
-      for (const { table, key, value } of prepared) {
-        const written = value === undefined ? table.remove(key) : table.put(key, value);
+      for (const { table, key, value } of writes) {
+        const writer = this.#writers[table];
+        const written = value === undefined ? writer.remove(key) : writer.put(key, value);
         // On a full disk each of these promises rejects. The batch reports the error once; without a handler the other
         // rejections would end the process.
         if (written !== last) written.catch(() => {});
@@ -212,7 +148,7 @@ export class LmdbBackend implements Backend {
   async #queueRest(source: Iterator<Write>, isHeld: boolean, committed: Promise<boolean>[]): Promise<void> {
     for (;;) {
       if (isHeld) await setImmediate();
-      const more = this.#prepare(source, SLICE_WRITES);
+      const more = take(source, SLICE_WRITES);
       if (more.length === 0) break;
       const slice = this.#queue(more);
       if (slice !== committed.at(-1)) committed.push(slice);
@@ -385,28 +321,22 @@ interface Stats {
   readonly overflowPages: number;
 }
 
-function statsOf(table: Table): Stats {
+function statsOf(table: Pick<Database, 'getStats'>): Stats {
   return table.getStats() as Stats;
 }
 
-function pagesOf(table: Table): number {
+function pagesOf(table: Pick<Database, 'getStats'>): number {
   const { treeBranchPageCount, treeLeafPageCount, overflowPages } = statsOf(table);
   return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }
 
-/** Without spreads, which take longer than reading a few rows. */
-function bounds({ start, end, limit, reverse = false }: RowRange): object {
-  if (!reverse) {
-    const to = end === undefined ? undefined : toBytes(end);
-    // For lmdb, an undefined start isn't the same as none.
-    return start === '' ? { end: to, limit } : { start: toBytes(start), end: to, limit };
+/** The next part of a batch. */
+function take(source: Iterator<Write>, most: number): Write[] {
+  const writes: Write[] = [];
+  while (writes.length < most) {
+    const next = source.next();
+    if (next.done === true) break;
+    writes.push(next.value);
   }
-  return {
-    limit,
-    reverse: true,
-    start: end === undefined ? AFTER_ALL : toBytes(end),
-    exclusiveStart: true,
-    end: start === '' ? BEFORE_ALL : toBytes(start),
-    inclusiveEnd: true,
-  };
+  return writes;
 }

@@ -1,12 +1,4 @@
-import type { Database } from 'lmdb';
-
-type Table = Database<Buffer, Buffer>;
-
-/** The part of lmdb's undeclared interface that is used here. */
-interface KeyWriter {
-  /** Copies a key into a buffer of the queue, and returns the position after it. */
-  writeKey(key: Buffer, target: Buffer, start: number): number;
-}
+import type { Table } from './lmdb-rows.js';
 
 /**
  * Keeps the memory in which lmdb queues the writes of a batch until the batch is over.
@@ -21,9 +13,9 @@ export class QueueMemory {
 
   /** The same table, for writes. */
   writer(table: Table): Table {
-    const writeKey: KeyWriter['writeKey'] = (key, target, start) => {
+    const writeKey: Table['writeKey'] = (key, target, start) => {
       if (this.#buffers.at(-1) !== target) this.#buffers.push(target);
-      return (table as unknown as KeyWriter).writeKey(key, target, start);
+      return table.writeKey(key, target, start);
     };
     return Object.create(table, { writeKey: { value: writeKey } }) as Table;
   }

@@ -62,7 +62,6 @@ it('keeps the order of a bound that is longer than any key', () => {
     fc.property(stored, revision, long, (name, at, bound) => {
       expect(keyFits(name)).toBe(true);
       const { start } = pastBounds({ start: bound, end: undefined });
-      expect(start.length).toBeLessThan(1_978);
       expect(pastKey(name, at).length).toBeLessThan(1_978);
       expect(pastKey(name, at) >= start).toBe(name >= bound);
     }),

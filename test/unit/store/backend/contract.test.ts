@@ -121,6 +121,22 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(keys({ start: 'k', end: '\u00ff'.repeat(1_950), limit: 2 })).toEqual(['k', long]);
   });
 
+  it.each([1_970, 1_979, 3_000, 100_000])(
+    'reads with a key or bound of %i bytes, which no row has',
+    async (bytes) => {
+      const [stored, long] = ['k'.repeat(1_910), 'k'.repeat(bytes)];
+      await backend.write([put('a'), put(stored), put('z')]);
+      expect(backend.get('latest', long)).toBeUndefined();
+      expect(backend.get('latest', '')).toBeUndefined();
+      // Several times, because lmdb collects bounds in a buffer until it is full.
+      for (const reverse of [false, true, false, true, false, true]) {
+        expect(keys({ ...all, reverse, start: long })).toEqual(['z']);
+        expect(keys({ ...all, reverse, end: long }).sort()).toEqual(['a', stored]);
+        expect(keys({ ...all, reverse, start: `${long}a`, end: `${long}b` })).toEqual([]);
+      }
+    },
+  );
+
   it('answers ranges as a sorted list does', async () => {
     const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), minLength: 1, maxLength: 4 });
     const bound = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), maxLength: 4 });

@@ -70,7 +70,7 @@ it('the memory in which a batch is queued is kept until LMDB has written the bat
   const backend = await open();
   // lmdb copies each key into its queue with this undeclared function.
   const { allDbs } = (await import('lmdb')) as unknown as {
-    allDbs: Map<string, { writeKey: (key: Buffer, target: Buffer, start: number) => number }>;
+    allDbs: Map<string, { writeKey: (key: string, target: Buffer, start: number) => number }>;
   };
   const table = allDbs.get('state-latest');
   assert(table !== undefined);
