@@ -41,6 +41,10 @@ await build({
     // Node.js loads CommonJS faster, and version 20 can keep only its compiled code: see bin/compile-cache-node20.cjs.
     format: 'cjs',
     dynamicImportInCjs: false,
+    // As in ES modules, which the unit tests run.
+    strict: true,
+    // Node.js defines this global with a getter, which V8 would call for each use.
+    intro: 'const { Buffer } = globalThis;',
     // As deep as src/*/, since files of the package, such as package.json, are found by a relative path.
     dir: 'dist/main',
     sourcemap: true,
