@@ -18,6 +18,8 @@ const NOTHING = Buffer.alloc(0);
 const LINGER_MS = 1_000;
 /** How long a client may take to answer the ping that is sent with the first GOAWAY frame. */
 const ROUND_TRIP_MS = 1_000;
+/** For each open stream, so that copying them costs each request a constant time. */
+const DELETIONS_PER_COPY = 8;
 
 export interface ConnectionPorts {
   readonly clock: Clock;
@@ -42,7 +44,8 @@ export class Connection implements StreamPort {
     { tableBytes: TABLE_BYTES, listBytes: MAX_HEADER_BYTES },
     (fields, isComplete) => new RequestHeaders(fields, isComplete),
   );
-  readonly #streams = new Map<number, Http2Stream>();
+  #streams = new Map<number, Http2Stream>();
+  #deletions = 0;
   /** Requests whose client has left, but that are still being worked on. */
   #abandoned = 0;
   /** Streams that this side ended before the client did, the oldest first. */
@@ -135,8 +138,18 @@ export class Connection implements StreamPort {
 
   ended(stream: Http2Stream, isEarly: boolean): void {
     this.#streams.delete(stream.id);
+    if (++this.#deletions > DELETIONS_PER_COPY * this.#streams.size) this.#copyStreams();
     if (isEarly) this.#rememberEarly(stream.id);
     if (this.#isDraining && this.#streams.size === 0) this.#ports.due(this);
+  }
+
+  /**
+   * V8 replaces the table of a Map after every few deletions. Once the Map is old, only a full garbage collection frees
+   * these tables, and until then they keep ended streams and their requests in memory. See docs/decisions/0010.
+   */
+  #copyStreams(): void {
+    this.#streams = this.#streams.size === 0 ? new Map() : new Map(this.#streams);
+    this.#deletions = 0;
   }
 
   #rememberEarly(id: number): void {
