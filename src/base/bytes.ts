@@ -14,7 +14,9 @@ export function toByteString(bytes: Buffer): ByteString {
 
 /** Converts a {@link ByteString} to a buffer. */
 export function toBytes(text: ByteString): Buffer {
-  return Buffer.from(text, 'latin1');
+  const bytes = Buffer.allocUnsafe(text.length);
+  writeByteString(bytes, 0, text);
+  return bytes;
 }
 
 /** Up to this length, a loop is faster than a call into Node's native code. */

@@ -1,5 +1,4 @@
-import type { ByteString } from '../base/bytes.js';
-import { toByteString, toBytes } from '../base/bytes.js';
+import { type ByteString, toByteString, toBytes, writeByteString } from '../base/bytes.js';
 import { varintBytes, writeVarint } from '../base/varint.js';
 import { StoredEvent, StoredEvent_Kind, type V2Record } from '../proto/generated/store.js';
 import { EMPTY_VALUE } from './record.js';
@@ -54,7 +53,7 @@ function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer
   if (keyBytes > 0) {
     row[at++] = 0x12;
     at = writeVarint(row, at, key.length);
-    at += row.write(key, at, 'latin1');
+    at = writeByteString(row, at, key);
   }
   if (previousBytes > 0) {
     row[at++] = 0x18;

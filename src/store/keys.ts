@@ -80,7 +80,10 @@ export function keyOfPast(composite: ByteString): ByteString {
 
 /** Key of table `events`: the revision, then the position within it. */
 export function eventKey(revision: number, sub: number): ByteString {
-  return revisionBytes(revision) + revisionBytes(sub).slice(4);
+  return (
+    revisionBytes(revision) +
+    String.fromCharCode(sub >>> 24, (sub >>> 16) & 0xff, (sub >>> 8) & 0xff, sub & 0xff)
+  );
 }
 
 export function revisionOfEvent(key: ByteString): number {

@@ -30,9 +30,10 @@ export function encodeRecord(kv: KeyValue): Buffer {
   record.writeUIntBE(kv.createRevision, CREATE, 6);
   record.writeUIntBE(kv.modRevision, MOD, 6);
   record.writeUIntBE(kv.version, VERSION, 6);
-  record.fill(0, UNTIL, HEADER_BYTES);
+  // `fill` and `copy` call Node's native code, which takes longer than the rest of this function.
+  for (let at = UNTIL; at < HEADER_BYTES; at++) record[at] = 0;
   if (kv.lease !== 0n) record.writeBigInt64BE(kv.lease, LEASE);
-  kv.value.copy(record, HEADER_BYTES);
+  record.set(kv.value, HEADER_BYTES);
   return record;
 }
 

@@ -62,7 +62,7 @@ export class FrameWriter {
   /** Writes a frame whose payload is a part of `bytes`. */
   frame(type: number, flags: number, stream: number, bytes = NOTHING, from = 0, to = bytes.length): void {
     const at = this.#head(type, flags, stream, to - from);
-    bytes.copy(this.#bytes, at, from, to);
+    this.#bytes.set(to - from === bytes.length ? bytes : bytes.subarray(from, to), at);
   }
 
   /** Writes a header block of any length. */

@@ -72,6 +72,8 @@ export class Output {
   }
 
   forget(stream: WaitingStream): void {
+    // Almost always, nothing waits. A search would first have to give the stream a hash.
+    if (this.#waiting.size + this.#delayed.size === 0) return;
     this.#waiting.delete(stream);
     this.#delayed.delete(stream);
     if (this.#delayed.size > 0) this.#due();

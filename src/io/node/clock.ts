@@ -3,12 +3,14 @@ import type { Clock, Timer } from '../clock.js';
 /** The longest delay of a Node timer in ms (24.8 days); a longer one would fire after 1 ms. Leases can last longer. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
+const { hrtime } = process;
+
 /** The system's clocks and Node's timers. */
 export class NodeClock implements Clock {
   /** All threads of the process have the same time. */
   monotonicMs(): number {
     // Not performance.now(), for which a short run would first have to load ten of Node's modules.
-    const [seconds, nanoseconds] = process.hrtime();
+    const [seconds, nanoseconds] = hrtime();
     return seconds * 1e3 + nanoseconds / 1e6;
   }
 

@@ -9,8 +9,8 @@ import { applyDelete, applyDeleteRange, applyGet, applyPut, applyRange, checkPut
 interface Chosen {
   readonly succeeded: boolean;
   readonly operations: readonly rpc.RequestOp[];
-  /** Key: the position of the nested transaction among the operations. */
-  readonly nested: ReadonlyMap<number, Chosen>;
+  /** For each operation; undefined unless it is a transaction. */
+  readonly nested: readonly (Chosen | undefined)[];
 }
 
 /**
@@ -20,19 +20,16 @@ interface Chosen {
 export function* applyTxn(context: ApplyContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
   const chosen = yield* choose(context, request);
   check(context, chosen);
-  const response = yield* respond(chosen, context, context);
-  return { ...response, header: revisionHeader(context.txn.revision) };
+  const { succeeded, responses } = yield* respond(chosen, context, context);
+  return { header: revisionHeader(context.txn.revision), succeeded, responses };
 }
 
 function* choose(context: ReadContext, request: rpc.TxnRequest): Sliced<Chosen> {
   const succeeded = yield* comparesHold(context, request.compare);
   const operations = succeeded ? request.success : request.failure;
-  const nested = new Map<number, Chosen>();
-  for (const [position, operation] of operations.entries()) {
-    if (operation.request?.$case === 'requestTxn') {
-      nested.set(position, yield* choose(context, operation.request.value));
-    }
-  }
+  const nested: (Chosen | undefined)[] = [];
+  for (const { request } of operations)
+    nested.push(request?.$case === 'requestTxn' ? yield* choose(context, request.value) : undefined);
   return { succeeded, operations, nested };
 }
 
@@ -40,29 +37,22 @@ function* choose(context: ReadContext, request: rpc.TxnRequest): Sliced<Chosen> 
  * Checks in order, as etcd 3.6 does, so that the client gets the first error. (etcd 3.4 checks all puts before the
  * ranges.)
  */
-function check(context: ApplyContext, chosen: Chosen): void {
-  for (const request of operationsOf(chosen)) {
+function check(context: ApplyContext, { operations, nested }: Chosen): void {
+  for (const [position, { request }] of operations.entries()) {
+    const inner = nested[position];
+    if (inner !== undefined) check(context, inner);
     if (request?.$case === 'requestPut') checkPut(context, request.value);
     // Ranges check their revision when they run, but a put may have taken effect by then.
     if (request?.$case === 'requestRange') context.store.checkRevision(request.value.revision);
   }
 }
 
-/** The operations of the chosen branches in order, with those of nested transactions in their place. */
-function* operationsOf({ operations, nested }: Chosen): Generator<rpc.RequestOp['request']> {
-  for (const [position, { request }] of operations.entries()) {
-    const inner = nested.get(position);
-    if (inner === undefined) yield request;
-    else yield* operationsOf(inner);
-  }
-}
-
 /** Runs the chosen branches and returns their responses, in order. A read-only transaction has no `writes`. */
 function* respond(chosen: Chosen, reads: ReadContext, writes?: ApplyContext): Sliced<rpc.TxnResponse> {
   const responses: rpc.ResponseOp[] = [];
-  for (const [position, operation] of chosen.operations.entries()) {
+  for (const operation of chosen.operations) {
     const { request } = operation;
-    const nested = chosen.nested.get(position);
+    const nested = chosen.nested[responses.length];
     let response: rpc.ResponseOp['response'];
     if (nested !== undefined) {
       response = { $case: 'responseTxn', value: yield* respond(nested, reads, writes) };
@@ -86,8 +76,8 @@ function* respond(chosen: Chosen, reads: ReadContext, writes?: ApplyContext): Sl
 
 /** Runs a read-only transaction, without an entry in the log. Throws like its ranges. */
 export function* readTxn(context: ReadContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
-  const response = yield* respond(yield* choose(context, request), context);
-  return { ...response, header: revisionHeader(context.txn.revision) };
+  const { succeeded, responses } = yield* respond(yield* choose(context, request), context);
+  return { header: revisionHeader(context.txn.revision), succeeded, responses };
 }
 
 /** Whether any part of a transaction concerns more than single keys, so that it may take long. */

@@ -14,5 +14,5 @@ export function orderedMap<V>(): OrderedMap<V> {
 }
 
 function compareBytes(a: ByteString, b: ByteString): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  return a < b ? -1 : a === b ? 0 : 1;
 }

@@ -1,6 +1,6 @@
 import http2, { type ClientHttp2Session } from 'node:http2';
-import net, { type Socket } from 'node:net';
-import tls from 'node:tls';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { ConfetdError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import { KeepAlive } from '../../io/keep-alive.js';
@@ -127,7 +127,7 @@ export async function connectSocket(
   const files = address.tls ? await latest?.() : undefined;
   return await new Promise((resolve, reject) => {
     const socket = address.tls
-      ? tls.connect({
+      ? connectTls({
           host,
           port,
           servername: serverName(host),
@@ -135,7 +135,7 @@ export async function connectSocket(
           minVersion: 'TLSv1.2',
           ...files,
         })
-      : net.connect(port, host);
+      : connect(port, host);
     socket.setNoDelay(true);
     const stop = (): void => {
       timer.cancel();
