@@ -15,11 +15,15 @@ export const selectedKey = computed(() => (route.value.view === 'keys' ? route.v
 function routeAt(hash: string): Route {
   const [, view = '', rest] = /^#(\w+)(?:=(.*))?$/s.exec(hash) ?? [];
   if (view === 'keys') return { view, key: rest === undefined ? undefined : fromAddress(rest) };
-  if (view === 'host' && rest !== undefined) return { view, host: decodeURIComponent(rest) };
+  if (view === 'host' && rest !== undefined) return { view, host: textOf(rest) };
   const [, host = '', dest] = /^([^/]*)(\/.*)$/s.exec(view === 'file' ? (rest ?? '') : '') ?? [];
-  if (dest !== undefined)
-    return { view: 'file', host: decodeURIComponent(host), dest: decoded(fromAddress(dest)) ?? '' };
+  if (dest !== undefined) return { view: 'file', host: textOf(host), dest: textOf(dest) };
   return { view: 'hosts' };
+}
+
+/** Unlike decodeURIComponent, this doesn't throw for an address that was mistyped or cut off. */
+function textOf(part: string): string {
+  return decoded(fromAddress(part)) ?? '';
 }
 
 addEventListener('hashchange', () => {
