@@ -12,7 +12,9 @@ function licences(path) {
   const compiled = join(path, 'dependencies');
   const nested = existsSync(compiled) ? readdirSync(compiled, { recursive: true }) : [];
   const files = [...readdirSync(path), ...nested.map((file) => join('dependencies', file))];
-  const found = files.filter((file) => /^(?:licen[cs]e|copying|notice)/i.test(basename(file))).sort();
+  const found = files
+    .filter((file) => /^(?:licen[cs]e|copying|notice)/i.test(basename(file)))
+    .sort((a, b) => (a < b ? -1 : 1));
   if (found.length > 0) return found.map((file) => readFileSync(join(path, file), 'utf8').trim());
   const { license, author } = manifestOf(path);
   return [`${license}, as its package.json says${author ? `. Author: ${author.name ?? author}` : ''}`];
