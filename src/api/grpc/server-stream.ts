@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
+import { unlessAborted, within } from '../../io/clock.js';
 import type { StreamMethod } from '../methods/method.js';
 import type { Messages } from '../methods/service-methods.js';
 import type { OpenStream, StreamCall, StreamHandler } from './call.js';
@@ -86,29 +86,20 @@ class ServerStream<Request, Response> implements StreamHandler<Request> {
         judge();
         signal.throwIfAborted();
         this.#call.send(message);
-        if (this.#call.unsentBytes > 0) await this.#allReceived(this.#context.clock);
+        if (this.#call.unsentBytes > 0) await this.#allReceived();
       }
     } finally {
       admitted.close();
     }
   }
 
-  #allReceived(clock: Clock): Promise<void> {
+  async #allReceived(): Promise<void> {
     const { signal } = this.#ending;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(signal.reason);
-      const timer =
-        this.#stallMs === undefined
-          ? undefined
-          : clock.schedule(this.#stallMs, () =>
-              this.#ending.abort(new ConfetdError('cancelled', 'confetd: the client has stopped reading')),
-            );
-      signal.addEventListener('abort', giveUp, { once: true });
-      this.#received = () => {
-        timer?.cancel();
-        signal.removeEventListener('abort', giveUp);
-        resolve();
-      };
-    });
+    const stallMs = this.#stallMs;
+    const received = unlessAborted(new Promise((resolve) => (this.#received = () => resolve(true))), signal);
+    if (await (stallMs === undefined ? received : within(this.#context.clock, stallMs, received))) return;
+    // If it has been aborted already, the first reason remains.
+    this.#ending.abort(new ConfetdError('cancelled', 'confetd: the client has stopped reading'));
+    signal.throwIfAborted();
   }
 }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { serverStream } from '../../../../src/api/grpc/server-stream.js';
 import { type GrpcStatus, Status } from '../../../../src/api/grpc/status.js';
 import type { StreamMethod } from '../../../../src/api/methods/method.js';
@@ -35,4 +35,32 @@ test('a message is not sent if the permission for it was revoked while it was ma
   });
   expect(status).toMatchObject({ code: Status.PERMISSION_DENIED });
   expect(sent).toEqual(['public']);
+});
+
+test('a client that leaves before it has received a message leaves no timer behind', async () => {
+  const open = () => ({
+    admit: () =>
+      async function* () {
+        yield 'part';
+      },
+    refusal: () => undefined,
+    close: () => {},
+  });
+  const clock = new VirtualClock();
+  const cancel = vi.fn();
+  const schedule = vi.spyOn(clock, 'schedule').mockReturnValue({ cancel });
+  const method = Object.assign(open, { permission: 'user' as const });
+  const handler = serverStream(
+    method,
+    { clock, log: silentLog },
+    60_000,
+  )({
+    ...{ caller: NOBODY, unsentBytes: 4, mustWait: () => false, pause: () => {}, resume: () => {} },
+    send: () => {},
+    end: () => {},
+  });
+  handler.request({});
+  await vi.waitUntil(() => schedule.mock.calls.length > 0);
+  await handler.left();
+  expect(cancel).toHaveBeenCalled();
 });
