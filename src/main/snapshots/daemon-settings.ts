@@ -7,15 +7,17 @@ const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
 
 /**
  * Who the member of a daemon is, from the file that its systemd unit names as EnvironmentFile, and the configuration
- * file that is named there.
+ * file that is named there; or from a configuration file alone.
  */
 export function daemonSettings(path: string): MemberIdentity {
   const fail = (where: string, message: string): never => {
     throw new ConfetdError('config', `--settings ${path}${where}: ${message}`);
   };
   if (!existsSync(path)) fail('', 'no such file');
-  const env: Record<string, string> = {};
-  for (const [at, line] of readFileSync(path, 'utf8').split('\n').entries()) {
+  const isYaml = /\.ya?ml$/.test(path);
+  const env: Record<string, string> = isYaml ? { CONFETD_CONFIG_FILE: path } : {};
+  const lines = isYaml ? [] : readFileSync(path, 'utf8').split('\n');
+  for (const [at, line] of lines.entries()) {
     if (/^\s*(?:[#;]|$)/.test(line)) continue;
     const [, name, ...values] = VARIABLE.exec(line) ?? [];
     if (name === undefined) return fail(`:${at + 1}`, 'expected a variable, such as ETCD_NAME=a');

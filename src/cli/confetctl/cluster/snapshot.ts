@@ -68,7 +68,7 @@ export const snapshotRestore = command({
     'Creates a member of a new cluster that starts with the keys of the snapshot. Each member is restored from the same file, with its own --name and --initial-advertise-peer-urls and the same --initial-cluster, and started with these flags. --settings reads them from the settings of the daemon.',
   flags: {
     settings: flag.string(
-      'file with the daemon’s variables, such as /etc/default/confetd, instead of the next four flags',
+      'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags',
     ),
     ...IDENTITY_FLAGS,
     'data-dir': flag.string('data directory to create; NAME.etcd if empty'),

@@ -32,6 +32,11 @@ ETCD_INITIAL_CLUSTER_TOKEN=t
   });
 });
 
+test('a configuration file, such as that of `certs init`, can be given instead', () => {
+  writeFileSync(join(directory, 'confetd.yml'), 'name: c\n');
+  expect(daemonSettings(join(directory, 'confetd.yml')).name).toBe('c');
+});
+
 test('the configuration file that they name is read too', () => {
   const yaml = 'name: c\ninitial-cluster: c=https://c:2380\ninitial-advertise-peer-urls: https://c:2380\n';
   writeFileSync(join(directory, 'confetd.yml'), yaml);
