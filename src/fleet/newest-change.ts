@@ -45,7 +45,7 @@ export class NewestChanges {
       const [change] = response.changes;
       if (change !== undefined) return change.revision;
       next = response.next;
-    } while (next !== undefined);
+    } while (next !== undefined && next.revision >= this.#since);
     return 0;
   }
 }

@@ -1,11 +1,21 @@
 import { plain } from '../../../base/plain.js';
 import type { Host } from '../../../fleet/hosts.js';
+import { NewestChanges } from '../../../fleet/newest-change.js';
+import { within } from '../../../io/clock.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/go-json.js';
-import { badArguments, command } from '../command.js';
+import { badArguments, command, type Invocation } from '../command.js';
 import { ASCII, isUnicode, type Marks, SIGNS, withText, wrapped } from '../render/status-text.js';
 import { textOrJson } from '../render/words.js';
 import { NO_HOSTS, readHosts } from './hosts.js';
+
+/** How long the history is searched for changes that a host lacks. */
+const SEARCH_MS = 3_000;
+
+interface Shown extends Host {
+  /** The revision of a change that the host hasn't dealt with yet; undefined if none is known. */
+  readonly wanted?: number;
+}
 
 export const fleetStatus = command({
   description:
@@ -18,25 +28,40 @@ export const fleetStatus = command({
     const marks = isTerminal && isUnicode(env) ? SIGNS : ASCII;
     const format = textOrJson(
       invocation.globals['write-out'],
-      (hosts: readonly Host[]) => text(hosts, marks),
+      (hosts: readonly Shown[]) => text(hosts, marks),
       json,
     );
     const hosts = await readHosts(await invocation.client());
     if (hosts.length === 0) throw failure(NO_HOSTS);
-    await invocation.print(format(hosts));
+    await invocation.print(format(await withWanted(hosts, invocation)));
   },
 });
 
-type State = 'well' | 'failed' | 'held' | 'silent';
-const ORDER: readonly State[] = ['failed', 'held', 'silent', 'well'];
-
-function stateOf({ isAlive, report }: Host): State {
-  if (!isAlive || report === undefined) return 'silent';
-  if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
-  return report.troubled > 0 ? 'held' : 'well';
+async function withWanted(hosts: readonly Host[], invocation: Invocation): Promise<readonly Shown[]> {
+  const since = Math.min(...hosts.flatMap(({ report }) => report?.revision ?? [])) + 1;
+  const changes = new NewestChanges(await invocation.client(), 0, since);
+  return Promise.all(
+    hosts.map(async (host) => {
+      if (host.report === undefined) return host;
+      // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
+      const search = changes.in(host.report.subtrees).catch(() => 0);
+      const wanted = (await within(invocation.ports.clock, SEARCH_MS, search)) ?? 0;
+      return wanted > host.report.revision ? { ...host, wanted } : host;
+    }),
+  );
 }
 
-function text(hosts: readonly Host[], marks: Marks): string {
+type State = 'well' | 'failed' | 'held' | 'silent' | 'pending';
+const ORDER: readonly State[] = ['failed', 'held', 'silent', 'pending', 'well'];
+
+function stateOf({ isAlive, report, wanted }: Shown): State {
+  if (!isAlive || report === undefined) return 'silent';
+  if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
+  if (report.troubled > 0) return 'held';
+  return wanted === undefined ? 'well' : 'pending';
+}
+
+function text(hosts: readonly Shown[], marks: Marks): string {
   const width = Math.max(...hosts.map(({ name }) => name.length));
   const signs = { ...marks, silent: marks.pending === ASCII.pending ? 'SILENT ' : '?' };
   const sorted = hosts
@@ -49,12 +74,13 @@ function text(hosts: readonly Host[], marks: Marks): string {
   return lines.map((line) => `${plain(line)}\n`).join('');
 }
 
-function summary({ isAlive, report }: Host): string {
+function summary({ isAlive, report, wanted }: Shown): string {
   if (report === undefined) return 'reports in the format of a newer version';
   const { total, troubled, revision } = report;
   const files = `${total} ${total === 1 ? 'file' : 'files'}`;
   const state = troubled === 0 ? files : `${troubled} of ${files} not in sync`;
-  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}, rev ${revision}`;
+  const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
+  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}, rev ${revision}${lag}`;
 }
 
 function details({ report }: Host): string[] {
@@ -70,11 +96,12 @@ function details({ report }: Host): string[] {
 
 const INDENT = '    ';
 
-function json(hosts: readonly Host[]): string {
+function json(hosts: readonly Shown[]): string {
   return jsonLine({
-    hosts: hosts.map(({ name, isAlive, report }) => ({
+    hosts: hosts.map(({ name, isAlive, report, wanted }) => ({
       name,
       alive: isAlive,
+      wanted_revision: wanted,
       report:
         report === undefined
           ? null
