@@ -9,6 +9,8 @@ const NOTE = 'pauses';
 const MAX_PAUSES = 10_000;
 /** The wall clock may jump, so expired pauses are looked for at least this often. */
 const MAX_LOOK_MS = 3_600_000;
+/** No pause ends later, so that its end can be shown as a date. */
+const LATEST_END_MS = Date.UTC(9999, 11, 31);
 /** Stands for all destinations. */
 const ALL = '';
 
@@ -56,7 +58,7 @@ export class Pauses {
 
   /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. */
   async pause(dest: string, forMs: number): Promise<void> {
-    this.#until.set(dest, forMs === 0 ? 0 : this.#options.clock.wallMs() + forMs);
+    this.#until.set(dest, forMs === 0 ? 0 : Math.min(this.#options.clock.wallMs() + forMs, LATEST_END_MS));
     await this.#save();
   }
 
