@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { ConfetdError } from '../base/errors.js';
 import type { Clock } from '../io/clock.js';
 import type { Random } from '../io/random.js';
-import { type Bcrypt, MAX_BCRYPT_COST } from './bcrypt.js';
+import { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
 import { type Client, Turns } from './turns.js';
 
 /** Bcrypt ignores the rest of a longer password. */
@@ -133,8 +133,8 @@ function checkName(digest: Buffer, { address }: Client): string {
   return digest.toString('latin1') + address;
 }
 
-/** Undefined if it isn't a bcrypt hash. */
+/** Undefined if it isn't a hash that bcrypt can check. */
 function costOf(hash: Buffer | undefined): number | undefined {
-  const [, cost] = /^\$2[abxy]?\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash?.toString() ?? '') ?? [];
-  return cost === undefined ? undefined : Number(cost);
+  const [, cost] = /^\$2[aby]?\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash?.toString() ?? '') ?? [];
+  return cost === undefined || Number(cost) < MIN_BCRYPT_COST ? undefined : Number(cost);
 }
