@@ -31,8 +31,12 @@ export class BcryptWorker implements Bcrypt {
   #start(): Worker {
     const worker = new Worker(new URL('./bcrypt-thread.cjs', import.meta.url));
     worker.on('message', (result: BcryptResult) => this.#waiting.shift()?.done(result));
-    worker.on('error', (error) => this.#fail(`the thread that hashes passwords failed: ${messageOf(error)}`));
-    worker.on('exit', () => this.#fail('the thread that hashes passwords exited'));
+    // An error is followed by the exit. Failing at both would also hit the tasks of the next thread.
+    let ending = 'exited';
+    worker.on('error', (error) => {
+      ending = `failed: ${messageOf(error)}`;
+    });
+    worker.on('exit', () => this.#fail(`the thread that hashes passwords ${ending}`));
     // It has nothing to finish when the daemon ends. Adding a listener would undo this.
     worker.unref();
     return worker;
