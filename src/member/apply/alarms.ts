@@ -13,9 +13,11 @@ const MAX_ALARMS = 2_000;
 const RAISED = Buffer.from([1]);
 
 function rowKey({ memberID, alarm }: AlarmMember): ByteString {
-  const key = Buffer.alloc(9);
+  // Clients can raise alarms of any 32-bit number.
+  const typeBytes = Math.abs(alarm) < 0x80 ? 1 : 4;
+  const key = Buffer.alloc(8 + typeBytes);
   key.writeBigUInt64BE(memberID);
-  key[8] = alarm;
+  key.writeIntBE(alarm, 8, typeBytes);
   return key.toString('latin1');
 }
 
@@ -34,7 +36,7 @@ export class Alarms {
   load(rows: Pick<RowAccess, 'range'>): void {
     this.#raised = rows.range({ start: '', end: undefined, limit: MAX_ALARMS }).map(({ key }) => {
       const bytes = Buffer.from(key, 'latin1');
-      return { memberID: bytes.readBigUInt64BE(0), alarm: bytes[8] as AlarmType };
+      return { memberID: bytes.readBigUInt64BE(0), alarm: bytes.readIntBE(8, bytes.length - 8) as AlarmType };
     });
   }
 

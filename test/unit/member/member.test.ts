@@ -263,3 +263,15 @@ test('an alarm of an unknown type does not break the status', async () => {
   );
   expect(member.status().errors).toEqual(['memberID:1 alarm:7 ']);
 });
+
+test('an alarm of an unknown type does not become NOSPACE or CORRUPT after a restart', async () => {
+  const { clock, host, member } = await started();
+  const unknown: number[] = [257, 258, -255];
+  for (const alarm of unknown)
+    await clock.until(member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm }));
+  const { errors } = member.status();
+  await clock.until(member.stop());
+  const again = await clock.until(host.start());
+  await clock.until(again.put(put('/a', '1')));
+  expect(again.status().errors).toEqual(errors);
+});
