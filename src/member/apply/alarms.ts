@@ -1,4 +1,5 @@
 import type { ByteString } from '../../base/bytes.js';
+import { ConfetdError } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import {
   type AlarmMember,
@@ -75,8 +76,12 @@ export class Alarms {
 
   #activate(rows: RowAccess, wanted: AlarmMember): AlarmMember[] {
     if (wanted.alarm === AlarmType.None) return [];
-    const known = this.#raised.find((raised) => rowKey(raised) === rowKey(wanted));
-    if (known === undefined) {
+    if (rows.get(rowKey(wanted)) === undefined) {
+      if (this.#raised.length >= MAX_ALARMS)
+        throw new ConfetdError(
+          'resource_exhausted',
+          'confetd: too many alarms: run `confetctl alarm disarm`',
+        );
       rows.put(rowKey(wanted), RAISED);
       this.#raised = [...this.#raised, wanted];
     }

@@ -4,6 +4,7 @@ import type { RequestKind } from '../../../src/member/log/request-codec.js';
 import { Proposer } from '../../../src/member/proposals/proposer.js';
 import {
   AlarmRequest_AlarmAction,
+  AlarmType,
   CompactionRequest,
   LeaseGrantRequest,
   LeaseTimeToLiveRequest,
@@ -274,4 +275,18 @@ test('an alarm of an unknown type does not become NOSPACE or CORRUPT after a res
   const again = await clock.until(host.start());
   await clock.until(again.put(put('/a', '1')));
   expect(again.status().errors).toEqual(errors);
+});
+
+test('no alarm is forgotten in a restart, however many there are', async () => {
+  const { clock, host, member } = await started();
+  const raise = (id: number) =>
+    member.alarm({
+      action: AlarmRequest_AlarmAction.Activate,
+      memberID: BigInt(id),
+      alarm: AlarmType.Nospace,
+    });
+  await clock.until(Promise.allSettled(Array.from({ length: 2_001 }, (_, id) => raise(id))));
+  const { errors } = member.status();
+  await clock.until(member.stop());
+  expect((await clock.until(host.start())).status().errors).toHaveLength(errors.length);
 });
