@@ -1,3 +1,4 @@
+import { noPasswordError } from '../../auth/passwords.js';
 import { ConfetdError } from '../../base/errors.js';
 import { etcdMessage } from '../../base/etcd-errors.js';
 import { V2Error } from '../../v2/errors.js';
@@ -31,7 +32,7 @@ export class KeyRequestFault extends ConfetdError {
 }
 
 const NO_ACCESS = 'Insufficient credentials';
-const LOGIN_ERRORS = [etcdMessage('userEmpty'), etcdMessage('authFailed')];
+const LOGIN_ERRORS = [etcdMessage('userEmpty'), etcdMessage('authFailed'), noPasswordError().message];
 
 /** Whether other credentials are needed. */
 export function isUnauthorized({ code, message }: ConfetdError): boolean {
