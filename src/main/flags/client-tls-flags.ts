@@ -6,7 +6,7 @@ import { tlsProtocol } from './tls-protocol.js';
 /**
  * Fails with `config` if a client URL can't be served over TLS, or if a setting asks for TLS in a way that etcd has
  * removed. Returns warnings about settings that have no effect, as etcd does: with http:// URLs only, the port is open
- * however the certificates are configured.
+ * however the certificates are configured. Unlike etcd, it fails if such a port is meant to require certificates.
  */
 export function checkClientTls(
   flags: DaemonFlags,
@@ -49,6 +49,12 @@ export function checkClientTls(
   );
   if (idle === undefined) return [];
   const where = placeOf(idle, origins[idle]);
+  if (idle === 'client-cert-auth') {
+    throw new ConfetdError(
+      'config',
+      `${where} can't protect ${urls.join(', ')}: use https:// in --listen-client-urls, or remove this setting to let everyone in`,
+    );
+  }
   return [`${where} has no effect on ${urls.join(', ')}: for TLS, use https:// in --listen-client-urls`];
 }
 

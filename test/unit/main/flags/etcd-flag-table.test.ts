@@ -69,7 +69,7 @@ const TABLE: readonly (readonly [flag: string, given: string, read: unknown, fat
   ['proxy-writer-timeout', '1', 1, 'works', { as: 'proxy-write-timeout' }],
   ['cert-file', '/x', '/x', /cert.file.* needs --key-file/i],
   ['key-file', '/x', '/x', /key.file.* needs --cert-file/i],
-  ['client-cert-auth', 'true', true, 'plain'],
+  ['client-cert-auth', 'true', true, /client.cert.auth.* can't protect http:/i],
   ['client-crl-file', '/x', '/x'],
   ['trusted-ca-file', '/x', '/x', 'plain'],
   ['auto-tls', 'true', true, 'plain'],

@@ -70,8 +70,11 @@ test('certificates don’t secure http:// URLs, which a warning says; a proxy us
   expect(readConfig([], CERTIFICATE)?.warnings).toEqual([
     'ETCD_CERT_FILE in the environment has no effect on http://localhost:2379: for TLS, use https:// in --listen-client-urls',
   ]);
-  expect(readConfig(['--client-cert-auth'], {})?.warnings).toEqual([
-    expect.stringMatching(/^--client-cert-auth has no effect on http:/),
-  ]);
   expect(readConfig(['--proxy=on'], CERTIFICATE)?.warnings).toEqual([]);
+});
+
+test('a store that should require client certificates doesn’t start open to everyone', () => {
+  expect(() => readConfig([], { ...CERTIFICATE, ETCD_CLIENT_CERT_AUTH: 'true' })).toThrow(
+    "ETCD_CLIENT_CERT_AUTH in the environment can't protect http://localhost:2379: use https://",
+  );
 });
