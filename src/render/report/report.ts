@@ -20,9 +20,9 @@ import { missedChange } from '../target/missed-change.js';
 import type { Target } from '../target/target.js';
 import type { RenderEvent } from './events.js';
 import { Milestones } from './milestones.js';
-import { Outcomes } from './outcomes.js';
+import { Outcomes, type RevisionOutcome } from './outcomes.js';
 import type { Reporter } from './reporter.js';
-import { statusOf } from './status.js';
+import { serviceWarning, statusOf } from './status.js';
 import { why } from './why.js';
 
 /** Maximum number of files listed in a response; the rest are only counted. */
@@ -250,12 +250,22 @@ export class Report {
     const troubles = this.#troubles(response.errors).filter(
       (trouble) => !told.some((known) => trouble.includes(known)),
     );
-    return { ...response, errors, warnings: [...warnings, ...troubles] };
+    return { ...response, errors, warnings: [...warnings, ...troubles, ...this.#unloaded(response)] };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
   close(): void {
     this.#outcomes.close();
+  }
+
+  /** Files that were written, but that their service isn't known to use, one line each. */
+  #unloaded({ files }: RevisionOutcome): string[] {
+    if (this.#parts.context.pass.skipsUnavailable) return [];
+    const written = new Set(files.map(({ dest }) => dest));
+    return [...this.#parts.targets]
+      .filter((target) => written.has(target.resource.dest) && serviceWarning(target) !== '')
+      .slice(0, MAX_TROUBLES)
+      .map((target) => `${target.resource.dest}: ${serviceWarning(target)}`);
   }
 
   /** Files that don't match the keys, one line each, without the lines in `told`. */

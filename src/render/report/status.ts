@@ -113,7 +113,7 @@ function reloadWarning({ state, resource }: Target, { pacing }: ReloadGroup): st
 }
 
 /** What the last change leaves open, although the file is in place. */
-function serviceWarning({ state: { service } }: Target): string {
+export function serviceWarning({ state: { service } }: Target): string {
   if (service === undefined) return '';
   const { status, reason } = service.restored ?? service;
   if (status === 'stopped') return `${service.name}: ${reason}. It reads the file when it starts`;

@@ -60,6 +60,16 @@ describe('a service', () => {
     expect([errors.length, files, timedOut]).toEqual([2, [], false]);
   });
 
+  it('that is stopped is a warning for those who wait for its file', async () => {
+    const rig = await started();
+    rig.service.status = 'is stopped';
+    expect(await rig.renderer.wait(await rig.put({ '/a': '2' }), 1)).toMatchObject({
+      errors: [],
+      warnings: ['/out/x: web: it was stopped. It reads the file when it starts'],
+    });
+    expect((await rig.renderer.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
+  });
+
   it('must answer the probe of the file that has changed', async () => {
     const probeOf = (http: string): Partial<Resource> => ({
       service: { ...SPEC, probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 } },
