@@ -4,6 +4,7 @@ import type { Resource } from '../confdir/types.js';
 import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
 import type { PassContext } from './pass/context.js';
+import { scopeOf } from './pass/hold.js';
 import { adoptBackups } from './pass/replace/backup.js';
 import { repairGroup } from './pass/replace/restore.js';
 import { removeStale } from './pass/replace/stage.js';
@@ -75,7 +76,9 @@ export class TargetSetup {
       await removeStale(resource, this.#context);
       await adoptBackups(resource, this.#context);
     }
-    target.isRenewed = this.#templates.isRenewed(resource.srcPath);
+    const { scope } = target.state;
+    const hasOtherScope = scope !== '' && scope !== scopeOf(resource);
+    target.isRenewed = hasOtherScope || this.#templates.isRenewed(resource.srcPath);
     this.#targets.add(target);
     return target;
   }

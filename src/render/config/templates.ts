@@ -80,8 +80,7 @@ export class Templates {
           `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
         );
       }
-      const copy = kept === undefined ? this.#copies.get(path)?.texts.get(path) : undefined;
-      if (copy !== undefined && copy !== content?.toString('utf8')) this.#renewed.add(path);
+      if (kept === undefined && (await this.#differsFromCopy(path))) this.#renewed.add(path);
       const versions = template.files.map((file) => before.get(file));
       const now = await this.#versions(template.files);
       const known = versions.map((version, at) => version ?? now[at] ?? '');
@@ -129,6 +128,12 @@ export class Templates {
   keepOnly(paths: ReadonlySet<string>): void {
     for (const known of [this.#kept, this.#copies])
       for (const path of known.keys()) if (!paths.has(path)) known.delete(path);
+  }
+
+  async #differsFromCopy(path: string): Promise<boolean> {
+    const saved = this.#copies.get(path)?.texts;
+    if (saved === undefined) return false;
+    return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#ports.files, new Map()));
   }
 
   async #fromCopy(path: string): Promise<Template | undefined> {

@@ -101,6 +101,11 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
   );
 }
 
+/** The settings that decide which keys a resource finds, to notice that they were changed while confetd was stopped. */
+export function scopeOf({ src, prefix, subtrees }: Resource): string {
+  return JSON.stringify([src, prefix, subtrees]);
+}
+
 /** Whether a render failed in a store without any key for it, which may be the wrong store. */
 export function failedWithoutKeys(target: Target, context: PassContext): boolean {
   return isSuspect(target, context) && countEntries(context.mirror, target.resource, 1) === 0;

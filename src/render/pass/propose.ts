@@ -12,7 +12,7 @@ import { countLines } from './count-lines.js';
 import type { Draft } from './draft.js';
 import { countDrift, forgetOtherWriter, isDrift } from './drift.js';
 import { examine } from './examine.js';
-import { failedWithoutKeys, Hold, refuseWithoutKeys, warnWithoutKeys } from './hold.js';
+import { failedWithoutKeys, Hold, refuseWithoutKeys, scopeOf, warnWithoutKeys } from './hold.js';
 import { checkBackups } from './replace/backup.js';
 import { type Result, resultOf } from './result.js';
 
@@ -156,12 +156,14 @@ async function settleInSync(
     return;
   }
   const asked = askedAttributes(resource);
+  const scope = scopeOf(resource);
   if (
     !state.lostKeys &&
     state.madeFromKeys === draft.madeFromKeys &&
     state.applied?.sha256 === draft.stamp.sha256 &&
     state.origin === draft.origin &&
     state.asked === asked &&
+    state.scope === scope &&
     state.item?.key === resource.item?.key &&
     state.item?.of === resource.item?.of
   ) {
@@ -179,6 +181,7 @@ async function settleInSync(
   state.applied = draft.stamp;
   state.origin = draft.origin;
   state.asked = asked;
+  state.scope = scope;
   state.item = resource.item;
   await states.save(state);
 }

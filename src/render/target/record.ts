@@ -102,6 +102,8 @@ const STATE = {
   lostKeys: flag,
   /** The text of `applied` was rendered from at least one key. */
   madeFromKeys: flag,
+  /** Where the resource looked for the keys of `applied`; '' if that isn't known. */
+  scope: text,
   applied: object(STAMP),
   /** The mode and owner that the resource requested when the file was written. */
   asked: text,

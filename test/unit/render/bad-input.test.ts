@@ -117,3 +117,25 @@ describe('a file that a template reads', () => {
     expect(await contents(join(directory, 'secret'))).toBe('a secret');
   });
 });
+
+describe('a partial or include that was edited while confetd was stopped', () => {
+  it.each([
+    ['tmpl', '{{include "part.tmpl"}}'],
+    ['hbs', '{{> part}}'],
+  ])('makes a new version of its template: %s', async (extension, text) => {
+    const clock = new NodeClock();
+    const path = join(directory, 'templates', `t.${extension}`);
+    const start = async (previous?: Templates): Promise<Templates> => {
+      const templates = new Templates(join(directory, 'templates'), renderPorts(clock, silentLog));
+      if (previous !== undefined) templates.restore(await previous.copies(clock));
+      await templates.compile(path);
+      return templates;
+    };
+    put(`t.${extension}`, text);
+    put(`part.${extension}`, 'old');
+    const first = await start();
+    expect((await start(first)).isRenewed(path)).toBe(false);
+    put(`part.${extension}`, 'edited');
+    expect((await start(first)).isRenewed(path)).toBe(true);
+  });
+});

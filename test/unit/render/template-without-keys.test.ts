@@ -81,6 +81,20 @@ describe('a new template that finds none of its keys, although the previous one 
     expect(next.status('x').state).toBe('held');
   });
 
+  it.each([{ subtrees: ['/typo'] }, { prefix: '/typo' }])(
+    'leaves the file as it is if the resource got %j while confetd was stopped',
+    async (change) => {
+      const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
+        .template('x', '*/s/*')
+        .start(resource('x'));
+      await rig.renderer.shutdown();
+      const next = new Rig({ source: rig.source, files: rig.files.reboot('all') });
+      await next.start(resource('x', change));
+      expect(next.out('x')).toBe('1');
+      expect(next.status('x').state).toBe('held');
+    },
+  );
+
   it('leaves the file as it is if keys change at the same time', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')

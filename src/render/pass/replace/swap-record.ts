@@ -6,6 +6,7 @@ import type { Target } from '../../target/target.js';
 import { askedAttributes, type Look } from '../compare.js';
 import type { PassContext } from '../context.js';
 import { type Draft, sha256 } from '../draft.js';
+import { scopeOf } from '../hold.js';
 import type { Result } from '../result.js';
 import { fileToRestore } from './taken.js';
 
@@ -74,19 +75,23 @@ export async function recordSwap(
 
 /** What the states of swapped targets contained before their swaps became final. */
 export type Before = ReadonlyMap<Target, Adopted>;
-type Adopted = Pick<DestinationState, 'swap' | 'applied' | 'origin' | 'madeFromKeys' | 'asked' | 'made'>;
+type Adopted = Pick<
+  DestinationState,
+  'swap' | 'applied' | 'origin' | 'madeFromKeys' | 'scope' | 'asked' | 'made'
+>;
 
 /** Makes the recorded swaps final. Returns what the states contained before, so that they can still be undone. */
 export function adopt(targets: readonly Target[]): Before {
   const before = new Map<Target, Adopted>();
   for (const target of targets) {
     const { state, resource } = target;
-    const { swap, applied, origin, madeFromKeys, asked, made } = state;
+    const { swap, applied, origin, madeFromKeys, scope, asked, made } = state;
     if (swap === undefined) continue;
-    before.set(target, { swap, applied, origin, madeFromKeys, asked, made });
+    before.set(target, { swap, applied, origin, madeFromKeys, scope, asked, made });
     state.applied = { revision: swap.revision, nowMs: swap.nowMs, sha256: swap.sha256 };
     state.origin = swap.origin;
     state.madeFromKeys = swap.madeFromKeys;
+    state.scope = scopeOf(resource);
     state.asked = askedAttributes(resource);
     state.made ||= swap.former === 'none';
     state.swap = undefined;
