@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { eventually } from '../../daemon.js';
 import { canEnterMachine } from '../../new-machine.js';
 import { Lan, PATIENCE_MS, Page } from './lan.js';
 
@@ -15,7 +16,10 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: PA
 
   /** What `member add` printed goes into the settings of the new member. */
   async function replace(host: string, script: string): Promise<void> {
-    const printed = await lan.type('a', script);
+    const at = script.indexOf('confetctl member add');
+    await lan.type('a', script.slice(0, at));
+    // It is refused until the other members have been connected for five seconds, and this cluster is new.
+    const printed = await eventually(() => lan.type('a', script.slice(at)));
     await lan.append(host, printed.replace(/^(?!ETCD_).*\n/gm, ''));
   }
   const replacing = page.section('### Replace one member');
