@@ -66,12 +66,14 @@ export class Adoption {
 
   /** Updates the targets to match a generation. */
   async adopt(generation: Generation): Promise<readonly Target[]> {
-    const { templates } = this.#parts;
+    const { templates, context } = this.#parts;
+    context.ownKeys.clear();
+    for (const { key } of generation.registers) context.ownKeys.add(key);
     this.#expansion.declare(generation.resources);
     const changed = await this.#apply([]);
     this.#hasGeneration = true;
     // Not in sync until a pass has ended with the new version.
-    const { revision } = this.#parts.context.mirror;
+    const { revision } = context.mirror;
     for (const target of changed) target.settle({ from: revision, to: revision });
     // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
     templates.keepOnly(new Set(generation.resources.map(({ srcPath }) => srcPath)));

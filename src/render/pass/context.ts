@@ -65,6 +65,8 @@ export interface PassContext {
   readonly pauses: Pauses;
   /** The current keys. They may change between two turns of the event loop. */
   readonly mirror: Mirror;
+  /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
+  readonly ownKeys: Set<string>;
   /** When aborted, lookups, checks and verify commands end, and nothing is swapped any more. */
   readonly stopping: AbortSignal;
   /** When aborted, running reloads end too. */
@@ -99,5 +101,13 @@ export function createContext(outside: RenderPorts, parts: ContextParts): PassCo
   const slots = new Slots(MAX_COMMANDS);
   const ports: RenderPorts = { ...outside, run: (...command) => slots.run(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });
-  return { ports, pass: { ...DEFAULT_PASS, ...pass }, states, pauses, ended: rest.stopping, ...rest };
+  return {
+    ports,
+    pass: { ...DEFAULT_PASS, ...pass },
+    states,
+    pauses,
+    ownKeys: new Set(),
+    ended: rest.stopping,
+    ...rest,
+  };
 }

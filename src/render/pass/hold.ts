@@ -84,8 +84,15 @@ export function countEntries(
  * ever had them: the data directory may have been lost, or this may be another store.
  */
 export function refuseWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
-  if (now === undefined || !protectsFromNone(target, context)) return;
+  if (now === undefined || !mayHold(target, context)) return;
   const { state, resource } = target;
+  if (!foundNone(target)) {
+    if (!isUnknown(target) || !foundOnlyOwn(target, context)) return;
+    target.heldByKeys = 'none';
+    throw new Hold(
+      `its template finds only keys that this host registers, and this daemon has no record of writing the file: it is kept until there is another key, or until confetctl render accept ${resource.dest}`,
+    );
+  }
   state.lostKeys ||= target.isRenewed && isMadeFromKeys(target);
   if (state.lostKeys) {
     target.heldByKeys = 'none';
@@ -93,7 +100,7 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
       `the new version of its template or resource finds none of the keys that it reads: check the names of the keys, or run confetctl render accept ${resource.dest} to write the file without them`,
     );
   }
-  if (!isSuspect(target, context)) return;
+  if (!isUnknown(target)) return;
   // Callers that wait for a key that the template may read are then notified of the hold.
   target.heldByKeys = 'none';
   throw new Hold(
@@ -108,20 +115,26 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
 
 /** Whether a render failed in a store without any key for it, which may be the wrong store. */
 export function failedWithoutKeys(target: Target, context: PassContext): boolean {
-  return isSuspect(target, context) && countEntries(context.mirror, target.resource, 1) === 0;
+  const isSuspect = isUnknown(target) && mayHold(target, context) && foundNone(target);
+  return isSuspect && countEntries(context.mirror, target.resource, 1) === 0;
 }
 
-function isSuspect(target: Target, context: PassContext): boolean {
-  const { state } = target;
-  const isRecorded = state.applied !== undefined || state.swap !== undefined;
-  return !isRecorded && !state.accepted && protectsFromNone(target, context);
+/** Whether this daemon has neither written the file nor been told to replace it. */
+function isUnknown({ state }: Target): boolean {
+  return state.applied === undefined && state.swap === undefined && !state.accepted;
 }
 
-/** Whether the last render found no keys, and that may hold the file. */
-function protectsFromNone(target: Target, { mirror, pass }: PassContext): boolean {
+/** Whether missing keys may hold the file. */
+function mayHold(target: Target, { mirror, pass }: PassContext): boolean {
   if (!pass.holdsWithoutKeys || pass.acceptSource || target.resource.absent) return false;
   // The environment isn't a store that could be lost.
-  return mirror.origin !== 'env' && foundNone(target);
+  return mirror.origin !== 'env';
+}
+
+/** Whether the last render found keys, but only those that this host registers. */
+function foundOnlyOwn({ dependencies }: Target, { mirror, ownKeys }: PassContext): boolean {
+  if (!dependencies?.found || ![...ownKeys].some((key) => dependencies.touchedBy(key))) return false;
+  return mirror.withPrefix('').every(({ key }) => ownKeys.has(key) || !dependencies.touchedBy(key));
 }
 
 /** Whether the template reads keys and its last render found none of them. */
