@@ -2,6 +2,8 @@ import { closedLoop, type Load, type LoadResult } from './closed-loop.js';
 import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
 import type { Kind } from './servers.js';
 
+const WARM_UP = { calls: 12_000, stepMs: 1_000, mostSteps: 10 };
+
 export interface BenchResults {
   readonly quick: boolean;
   readonly medians: readonly Row[];
@@ -95,7 +97,8 @@ export class Bench {
 
   /** Adds the requests per second that are answered under this load, and the 99th percentile of their times. */
   async rate(figure: Figure, kind: string, load: Requests): Promise<LoadResult> {
-    const measureMs = this.quick ? 120 : 1000;
+    // With 1,000 clients, a single request may take 200 ms.
+    const measureMs = this.quick ? Math.max(120, 0.4 * load.clients) : 1000;
     const result = await closedLoop({ ...load, warmUpMs: measureMs / 5, measureMs }).finally(() =>
       load.client.close(),
     );
@@ -104,9 +107,14 @@ export class Bench {
     return result;
   }
 
-  /** Lets V8 compile what matters, which takes it a second of load. */
+  /** Lets V8 compile what matters. That takes a number of requests, for which a slower machine needs more time. */
   async warmUp(load: Requests): Promise<void> {
-    await closedLoop({ ...load, warmUpMs: 0, measureMs: 1000 }).finally(() => load.client.close());
+    try {
+      for (let calls = 0, step = 0; calls < WARM_UP.calls && step < WARM_UP.mostSteps; step++)
+        calls += (await closedLoop({ ...load, warmUpMs: 0, measureMs: WARM_UP.stepMs })).calls;
+    } finally {
+      load.client.close();
+    }
   }
 
   results(): BenchResults {

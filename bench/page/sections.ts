@@ -37,7 +37,7 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
   users: {
     title: 'Users',
     about:
-      'Puts by a user who has logged in, compared with the same puts while authentication is off, and while somebody tries 200 wrong passwords a second from the same host.',
+      'Puts by a user who has logged in, compared with the same puts while authentication is off, and while somebody tries 200 wrong passwords a second from the same host. etcd has no figure for that, because its puts time out.',
   },
   watch: {
     title: 'Watches',

@@ -1,15 +1,16 @@
+import { randomUUID } from 'node:crypto';
 import { AuthService } from '../../src/proto/generated/etcd_rpc.js';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
 import type { Bench } from '../plan.js';
-import { atLeast, atMost } from '../report.js';
+import { atLeast, atMost, median } from '../report.js';
 import { Server } from '../servers.js';
 
 const VALUE = Buffer.alloc(256, 'v');
 const KEYS = 10_000;
-/** Open and authorized puts alternate in this many pairs, because a server that has just started becomes faster. */
-const PAIRS = 4;
+/** Measurements alternate in this many pairs, because a server that has just started becomes faster. */
+const PAIRS = 11;
 /** Time between two log-ins with a wrong password, in milliseconds. */
 const ATTACK_EVERY_MS = 5;
 
@@ -30,42 +31,51 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
   const windowMs = bench.quick ? 200 : 1000;
   const count = `${clients} client${clients === 1 ? '' : 's'}`;
   const cpu = { open: 0, authorized: 0 };
+  const ratios: number[] = [];
   for (let pair = 0; pair <= PAIRS; pair++) {
     const turns = pair % 2 === 0 ? (['open', 'authorized'] as const) : (['authorized', 'open'] as const);
     for (const turn of turns) {
       const token = turn === 'open' ? undefined : await enable(server);
       const before = server.cpuMs();
       const { calls } = await puts(server, clients, windowMs, token);
-      // The first pair warms the server up.
-      if (pair > 0) cpu[turn] += (server.cpuMs() - before) / calls;
+      cpu[turn] = (server.cpuMs() - before) / calls;
       if (turn === 'authorized') await disable(server);
     }
+    // The first pair warms the server up.
+    if (pair > 0) ratios.push(cpu.authorized / cpu.open);
   }
   const cost = {
     name: `an authorized put, ${count}: processor time`,
     unit: '× open',
     better: 'lower',
   } as const;
-  bench.report.add({ ...cost, mark: atMost(1.05, '×') }, server.kind, cpu.authorized / cpu.open);
+  bench.report.add({ ...cost, mark: atMost(1.05, '×') }, server.kind, median(ratios));
+  // etcd's puts time out during the attack, and so does whatever follows it.
+  if (server.kind === 'etcd') return;
 
   const token = await enable(server);
-  const calm = await puts(server, clients, 2 * windowMs, token);
+  const shares: number[] = [];
+  for (let pair = 0; pair < PAIRS; pair++) {
+    const calm = await puts(server, clients, windowMs, token);
+    const attacked = await duringAttack(server, () => puts(server, clients, windowMs, token));
+    shares.push(attacked.perSecond / calm.perSecond);
+    // Passwords that still wait for their check would slow down the next calm measurement.
+    await puts(server, clients, windowMs, token);
+  }
+  const left = { name: `puts during wrong log-ins, ${count}`, unit: '× without', better: 'higher' } as const;
+  bench.report.add({ ...left, mark: atLeast(0.9) }, server.kind, median(shares));
+  await disable(server);
+}
+
+async function duringAttack<Result>(server: Server, run: () => Promise<Result>): Promise<Result> {
   const attacker = await LoadClient.connect(server.endpoint);
-  let guesses = 0;
-  const attack = setInterval(() => tryPassword(attacker, `wrong${guesses++}`), ATTACK_EVERY_MS);
+  const attack = setInterval(() => tryPassword(attacker, randomUUID()), ATTACK_EVERY_MS);
   try {
-    const attacked = await puts(server, clients, 2 * windowMs, token);
-    const left = {
-      name: `puts during wrong log-ins, ${count}`,
-      unit: '× without',
-      better: 'higher',
-    } as const;
-    bench.report.add({ ...left, mark: atLeast(0.9) }, server.kind, attacked.perSecond / calm.perSecond);
+    return await run();
   } finally {
     clearInterval(attack);
     attacker.close();
   }
-  await disable(server);
 }
 
 async function puts(server: Server, clients: number, measureMs: number, token: string | undefined) {
