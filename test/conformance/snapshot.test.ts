@@ -74,7 +74,8 @@ async function visible(endpoint: string): Promise<unknown> {
 async function history(endpoint: string, revision: number): Promise<string> {
   const args = ['--endpoints', endpoint, 'watch', '', '--prefix', `--rev=${revision}`];
   const watch = new Child(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });
-  await watch.printed('DELETE\nb\n');
+  // The empty value is a line too, which etcdctl writes separately.
+  await watch.printed('DELETE\nb\n\n');
   await watch.end('SIGINT');
   return watch.stdout;
 }
