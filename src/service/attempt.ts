@@ -29,6 +29,8 @@ const BASELINE_ATTEMPTS = 5;
 export interface ServiceState {
   /** The main process when it was last seen. */
   last: ProcessInfo | undefined;
+  /** PID of the main process before the last change. */
+  changedPid?: number;
   /** Whether it has ended because of a change, although it looks as if somebody had stopped it. */
   hasEnded: boolean;
   /** Whether the last change needed a restart. Going back from it needs one as well. */
@@ -139,7 +141,8 @@ export class Attempt {
     const { spec, host, evidence, change, state, signal } = this.#options;
     state.last = main;
     state.hasEnded = false;
-    if (change.purpose === 'restore') return this.#reload(main);
+    if (change.purpose === 'restore') return this.#restore(main);
+    state.changedPid = main.pid;
     state.ports = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
     if (spec.probe !== undefined && change.isResumed !== true) {
       const { ok, text } = await probe(spec.probe, host, signal, BASELINE_ATTEMPTS);
@@ -152,6 +155,18 @@ export class Attempt {
     });
     if (update?.ok !== true) return this.#reload(main);
     return this.#probe({ status: 'taken', reason: update.text, output: '', disturbed: true });
+  }
+
+  /**
+   * After a change that has ended a service, systemd may just be starting it again. The signal of a reload then kills
+   * it, and the unit looks as if somebody had stopped it.
+   */
+  async #restore(main: ProcessInfo): Promise<Outcome> {
+    const outcome = await this.#reload(main);
+    if (outcome.status !== 'stopped' || main.pid === this.#options.state.changedPid) return outcome;
+    const now = await this.#find();
+    if (now.state !== 'stopped' || now.unit === undefined) return outcome;
+    return this.#startAgain(now, 'it was reloaded during its start');
   }
 
   async #reload(main: ProcessInfo): Promise<Outcome> {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -128,6 +128,23 @@ test('a unit that has failed is started again with the new file', async () => {
   manager.kill('SIGKILL');
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
   await answers(2);
+});
+
+test('a unit that systemd is starting again, and that the reload of a restore kills, is started', async () => {
+  const slow = join(directory, 'slow');
+  const daemon = `${process.execPath} ${directory}/daemon.mjs ${file}`;
+  // Until it has started, it has no handler for SIGHUP. For systemd, an end by this signal is no failure.
+  const service = await start({ execStart: `sh -c 'rm ${slow} && exec sleep 60; exec ${daemon}'` });
+  await change(service, config({ answer: 2 }));
+  writeFileSync(slow, '');
+  manager.kill('SIGKILL');
+  await eventually(() => expect(existsSync(slow)).toBe(false));
+  const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(config()) }];
+  writeFileSync(file, config());
+  expect(await service.apply({ files, purpose: 'restore', checkMs: 0 }, signal)).toMatchObject({
+    status: 'taken',
+  });
+  await answers(1);
 });
 
 test('a unit that was stopped is left alone', async () => {
