@@ -48,7 +48,7 @@ export function trial(service: RealService, when: 'always' | 'nightly' = 'nightl
       writeResource();
       confetd = await Daemon.start({ cwd: home, args: ['--confdir', home] });
       // The service isn't running yet, so confetd leaves it alone.
-      expect((await put(next())).stderr).toBe('');
+      expect((await put(next())).stderr).toMatch(/^warning: .* It reads the file when it starts\n$/);
       await run();
     });
     afterAll(async () => {
