@@ -375,8 +375,9 @@ function probeFailed(outcome: Outcome, { text, output }: Omit<ProbeResult, 'ok'>
   return { ...outcome, status: 'refused', reason, output: outcome.output + output };
 }
 
+/** In the past tense, because the status shows this until the next change, also if the service has started since. */
 function notRunning({ reason }: NotRunning): string {
-  return `it isn't running: ${reason}`;
+  return `it wasn't running when the file changed: ${reason}`;
 }
 
 function unproven(why: string): Judge {

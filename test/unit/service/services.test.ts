@@ -254,7 +254,7 @@ describe('a service that isn’t running', () => {
     web.main?.onSignal('SIGTERM');
     expect(await apply('second')).toEqual({
       status: 'stopped',
-      reason: "it isn't running: no process has written the PID file /run/web.pid",
+      reason: "it wasn't running when the file changed: no process has written the PID file /run/web.pid",
       output: '',
       disturbed: false,
       steps: [],
@@ -320,7 +320,10 @@ describe('a service that isn’t running', () => {
       state = 'inactive';
       web.main?.onSignal('SIGTERM');
     });
-    const expected = { status: 'stopped', reason: "it isn't running: web.service is inactive" };
+    const expected = {
+      status: 'stopped',
+      reason: "it wasn't running when the file changed: web.service is inactive",
+    };
     expect(await apply('broken')).toMatchObject(expected);
     expect(await apply('first', { purpose: 'restore' })).toMatchObject(expected);
   });
@@ -441,12 +444,12 @@ describe('a unit without a process', () => {
     state = 'inactive';
     expect(await apply('second')).toMatchObject({
       status: 'stopped',
-      reason: "it isn't running: rules.service is inactive",
+      reason: "it wasn't running when the file changed: rules.service is inactive",
     });
     host.commands.set(show, () => ({ output: 'LoadState=not-found\n' }));
     expect(await apply('third')).toMatchObject({
       status: 'stopped',
-      reason: "it isn't running: systemd has no unit rules.service",
+      reason: "it wasn't running when the file changed: systemd has no unit rules.service",
     });
   });
 });
