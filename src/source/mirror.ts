@@ -17,7 +17,7 @@ export interface Children {
 /**
  * The pairs of a source at one revision, ordered by key (UTF-16 code units). Names are clean: a key such as `/a//b` or
  * `/a/` appears under its clean name, unless a key with exactly that name exists. Of several such keys the first in
- * order is visible. confetd's own keys are left out.
+ * order is visible. confetd's own keys are left out, and so are keys with a segment `..`.
  */
 export class Mirror {
   #pairs = inserted([]);
@@ -164,7 +164,7 @@ export class Mirror {
         unclean.push(pair);
         continue;
       }
-      if (pair.key.startsWith(RESERVED_DIRECTORY)) continue;
+      if (isLeftOut(pair.key)) continue;
       sorted &&= last < pair.key;
       last = pair.key;
       names.push(pair.key);
@@ -177,7 +177,7 @@ export class Mirror {
 
   #put(tree: Tree, pair: Pair): string | undefined {
     const name = cleanKey(pair.key);
-    if (name.startsWith(RESERVED_DIRECTORY)) return undefined;
+    if (isLeftOut(name)) return undefined;
     if (name === pair.key) {
       tree.set(name, pair);
       this.#aliases.hide(name);
@@ -220,6 +220,11 @@ type Tree = ReturnType<typeof bulkLoad<string, Pair>>;
 const NODE_SIZE = 64;
 /** The character after the slash: `/a0` is the first name after everything under `/a/`. */
 const AFTER_SLASH = '0';
+
+/** A template that joins the name `..` to a path would leave the directory in which the key was written. */
+function isLeftOut(name: string): boolean {
+  return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
+}
 
 function compare(a: string, b: string): number {
   if (a === b) return 0;

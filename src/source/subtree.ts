@@ -1,14 +1,13 @@
-import { posix } from 'node:path';
 import type { Change, Subtree } from './types.js';
 
 /**
- * Returns the name under which a template sees a key: with a leading slash, without empty, `.` or `..` segments, and
- * without a trailing slash (Go's `path.Join("/", key)`).
+ * Returns the name under which a template sees a key: with a leading slash, without empty or `.` segments, and without
+ * a trailing slash. Unlike in confd, `..` stays: otherwise whoever may write below `/web/` could set `/web/../db/host`.
  */
 export function cleanKey(key: string): string {
   if (isClean(key)) return key;
-  const cleaned = posix.normalize(`/${key}`);
-  return cleaned.length > 1 && cleaned.endsWith('/') ? cleaned.slice(0, -1) : cleaned;
+  const segments = key.split('/').filter((segment) => segment !== '' && segment !== '.');
+  return `/${segments.join('/')}`;
 }
 
 /**

@@ -64,6 +64,14 @@ describe('Mirror', () => {
     expect(mirror.get('/a/b')?.key).toBe('/a/b');
   });
 
+  it('hides keys with `..`, which would let whoever may write one directory write into all others', () => {
+    const mirror = mirrorOf('/web/../db/a', '/web/..', '/web/..a');
+    expect([...mirror.apply(batch(2, put('/web//../db/b', 'x'), remove('/web/../db/a')))]).toEqual([]);
+    expect(all(mirror)).toEqual([['/web/..a', '/web/..a']]);
+    // Hooks select their keys like this.
+    expect(inSubtree('/db', '/web/../db/a')).toBe(false);
+  });
+
   it('prefers the key of that very name, and falls back when it goes', () => {
     const mirror = mirrorOf('/a', '/a/');
     expect(mirror.get('/a')?.value).toBe('/a');
@@ -136,6 +144,7 @@ describe('Mirror', () => {
           for (const [key, value] of [...model].sort(([a], [b]) => (a < b ? 1 : -1)))
             expected.set(cleanKey(key), value);
           for (const [key, value] of model) if (cleanKey(key) === key) expected.set(key, value);
+          for (const name of expected.keys()) if (name.split('/').includes('..')) expected.delete(name);
           const sorted = [...expected].sort(([a], [b]) => (a < b ? -1 : 1));
           expect(all(mirror)).toEqual(sorted);
           for (const [key, value] of sorted) expect(mirror.get(key)?.value).toBe(value);
