@@ -61,5 +61,6 @@ export const LOCAL_RENDER_GATE: RenderGate = {
       'confetd: this daemon has no users, so only its own host may change what it does: run the command there',
     );
   },
-  knows: (author) => author === LOCAL,
+  // Any account on this host can connect, also one that may not read the files.
+  knows: () => false,
 };

@@ -193,7 +193,14 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
   };
   expect(await explain(false, '10.0.0.1')).toBe(diff);
   expect(await explain(true, '10.0.0.1')).toBe('');
-  expect(await explain(true, '127.0.0.1')).toBe(diff);
+  // Any account on the host can connect from there, also one that may not read the file.
+  expect(await explain(true, '127.0.0.1')).toBe('');
+});
+
+test('without a member, nobody can read files through a preview', async () => {
+  const { preview } = renderMethods(render, LOCAL_RENDER_GATE);
+  const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
+  await expect(preview(request, { ...NOBODY, address: '127.0.0.1' })).rejects.toThrow('it requires users');
 });
 
 test('only members ask other hosts', async () => {
