@@ -13,7 +13,7 @@ import { Http2Server } from './http2/server.js';
 import { renderPaths } from './methods/paths.js';
 import { renderMethods } from './methods/render/render.js';
 import type { RenderControl } from './methods/render/render-control.js';
-import { LOCAL_RENDER_GATE } from './methods/render/render-gates.js';
+import { localRenderGate } from './methods/render/render-gates.js';
 import { registerRenderMetrics } from './metrics/render-metrics.js';
 import { ClientListener } from './port/listener.js';
 import type { ListenerTls } from './port/tls.js';
@@ -26,6 +26,8 @@ export interface RenderApiOptions {
   readonly stores?: readonly string[];
   /** See {@link onlyForHosts}; by default, all. */
   readonly hosts?: readonly string[];
+  /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
+  readonly logsIn?: boolean;
   readonly clock: Clock;
   readonly log: Log;
   /** For https:// URLs. */
@@ -34,13 +36,14 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends ClientListener {
-  constructor({ render, stores = [], hosts = [], clock, log, tls }: RenderApiOptions) {
-    const service = { definition: RenderService, handlers: { ...renderMethods(render, LOCAL_RENDER_GATE) } };
+  constructor({ render, stores = [], hosts = [], logsIn = false, clock, log, tls }: RenderApiOptions) {
+    const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
+    const service = { definition: RenderService, handlers };
     const serve = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
-    const paths = renderPaths(render, registry, clock);
+    const paths = renderPaths(render, registry, clock, logsIn);
     const routes = [...pathRoutes(paths, PATH_WORDS), ...noPageRoutes(() => hintFor(stores))];
     super({
       grpc: new Http2Server({ serve, limits: DEFAULT_HTTP2_LIMITS, clock, log }),

@@ -14,7 +14,7 @@ import type { ServeStream } from '../api/http2/stream.js';
 import { livez, metrics, renderReadiness } from '../api/methods/paths.js';
 import { renderMethods } from '../api/methods/render/render.js';
 import type { RenderControl } from '../api/methods/render/render-control.js';
-import { LOCAL_RENDER_GATE } from '../api/methods/render/render-gates.js';
+import { localRenderGate } from '../api/methods/render/render-gates.js';
 import { ClientListener } from '../api/port/listener.js';
 import type { ListenerTls } from '../api/port/tls.js';
 import type { Clock } from '../io/clock.js';
@@ -33,6 +33,8 @@ export interface ProxyApiOptions {
   readonly http: RequestListener;
   /** See {@link onlyForHosts}. */
   readonly hosts: readonly string[];
+  /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
+  readonly logsIn: boolean;
   /** Client URLs of members, if this proxy can't serve their web page: its requests look like writes. */
   readonly pagesAt: (() => readonly string[]) | undefined;
   /** The response of {@link SELF_PATH}. */
@@ -48,10 +50,11 @@ export const SELF_PATH = '/v2/config/local/proxy';
 
 /** The client ports of a proxy. Requests that concern this host are handled here, all others are passed on. */
 export class ProxyApi extends ClientListener {
-  constructor({ render, registry, grpc, http, hosts, pagesAt, self, clock, log, tls }: ProxyApiOptions) {
+  constructor(options: ProxyApiOptions) {
+    const { render, registry, grpc, http, hosts, logsIn, pagesAt, self, clock, log, tls } = options;
     let serve: ServeStream = (stream) => grpc.take(stream);
     if (render !== undefined) {
-      const handlers = { ...renderMethods(render, LOCAL_RENDER_GATE) };
+      const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
       const ports = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
       const own = grpcServer([{ definition: RenderService, handlers }], ports);
       serve = (stream) => (stream.headers.path.startsWith(RENDER_SERVICE) ? own(stream) : grpc.take(stream));
@@ -59,7 +62,7 @@ export class ProxyApi extends ClientListener {
     const paths = {
       '/livez': livez,
       '/metrics': metrics(registry),
-      ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
+      ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock, () => logsIn) }),
     };
     const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
     const page =

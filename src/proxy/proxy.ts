@@ -24,6 +24,8 @@ export interface ProxyOptions {
   readonly readOnly: boolean;
   /** Host names to which HTTP clients may send requests without TLS; by default, all. */
   readonly hosts?: readonly string[];
+  /** Whether the renderer needs credentials for its keys. */
+  readonly logsIn?: boolean;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
   /** How often the members are asked for changes of the membership. */
@@ -108,6 +110,7 @@ export class ClusterProxy {
       grpc: this.#grpc,
       http: this.#http.serve,
       hosts: this.#options.hosts ?? [],
+      logsIn: this.#options.logsIn ?? false,
       pagesAt: this.#options.readOnly ? () => this.#endpoints.available : undefined,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
       clock,

@@ -67,7 +67,12 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService): P
 }
 
 /** The paths of a daemon without a member. It is healthy while it can watch its source. */
-export function renderPaths(render: RenderControl, registry: Registry, clock: Clock): PathMethods {
+export function renderPaths(
+  render: RenderControl,
+  registry: Registry,
+  clock: Clock,
+  hidesReasons: boolean,
+): PathMethods {
   return {
     '/health': method({
       permission: 'none',
@@ -77,7 +82,7 @@ export function renderPaths(render: RenderControl, registry: Registry, clock: Cl
       },
     }),
     '/livez': livez,
-    '/readyz/render': renderReadiness(render, clock),
+    '/readyz/render': renderReadiness(render, clock, () => hidesReasons),
     '/metrics': metrics(registry),
   };
 }

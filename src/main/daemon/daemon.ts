@@ -19,7 +19,7 @@ import { FleetTurns, nameOfHost } from '../registering/fleet-turns.js';
 import { OwnStore } from '../registering/own-store.js';
 import { Registrations } from '../registering/registrations.js';
 import { Rendering } from '../rendering/rendering.js';
-import { announceSource, sourceSpec } from '../wiring/source-spec.js';
+import { announceSource, logsIn, sourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { daemonTextLog } from '../wiring/text-log.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
@@ -231,7 +231,7 @@ async function openMetrics(
   const urls = flags['listen-metrics-urls'].filter((url) => url !== '');
   if (address === '' && urls.length === 0) return [];
   const { MetricsListener } = await import('./metrics-listener.js');
-  return await MetricsListener.openAll(address, urls, subjects, tls);
+  return await MetricsListener.openAll(address, urls, { ...subjects, logsIn: logsIn(flags) }, tls);
 }
 
 /** Closes the parts in order: a reload that is still running, or the supervised command, may still query the member. */
@@ -259,7 +259,15 @@ async function serveRenderState(
     source.type === 'etcdv3'
       ? source.endpoints.map((node) => (node.includes('://') ? node : `http://${node}`))
       : [];
-  const api = new RenderApi({ render: rendering, stores, hosts: flags['host-whitelist'], clock, log, tls });
+  const api = new RenderApi({
+    render: rendering,
+    stores,
+    hosts: flags['host-whitelist'],
+    logsIn: logsIn(flags),
+    clock,
+    log,
+    tls,
+  });
   const instead = commandWithOtherPorts(process.argv.slice(2), flags);
   for (const url of flags['listen-client-urls']) exposure.add('render', url, await api.listen(url, instead));
   return api;

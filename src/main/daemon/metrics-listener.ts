@@ -34,6 +34,8 @@ export interface MetricsSubjects {
   /** The member's metrics; undefined if there is no member. */
   readonly registry: Registry | undefined;
   readonly member?: MemberService | undefined;
+  /** Whether a daemon without a member needs credentials for its keys. */
+  readonly logsIn?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -201,7 +203,13 @@ function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
   return [...routes.filter(({ path }) => path !== '/health'), ...health];
 }
 
-function methodsOf({ render, registry, clock, member }: MetricsSubjects): PathMethods<Answers> {
+function methodsOf({
+  render,
+  registry,
+  clock,
+  member,
+  logsIn = false,
+}: MetricsSubjects): PathMethods<Answers> {
   const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
@@ -210,7 +218,7 @@ function methodsOf({ render, registry, clock, member }: MetricsSubjects): PathMe
     ...always,
     '/ready': health,
     '/ready/detailed': health,
-    '/readyz/render': renderReadiness(render, clock, () => member?.rules.isEnabled === true),
+    '/readyz/render': renderReadiness(render, clock, () => member?.rules.isEnabled ?? logsIn),
   };
 }
 

@@ -15,6 +15,7 @@ import { ClusterProxy } from '../../proxy/proxy.js';
 import { SavedPeers } from '../../proxy/saved-peers.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { logsIn } from '../wiring/source-spec.js';
 import { type DiscoveryNetwork, discoveryProxy, refuseConflictingFlags } from './discovery.js';
 import type { Exposure } from './exposure.js';
 import type { MemberHost } from './member-host.js';
@@ -111,6 +112,7 @@ export async function startProxyHost(
         peers: { peerUrls: configured, ...saved, initial: configured },
         readOnly: flags.proxy === 'readonly',
         hosts: flags['host-whitelist'],
+        logsIn: logsIn(flags),
         failureWaitMs: flags['proxy-failure-wait'],
         refreshMs: flags['proxy-refresh-interval'],
         timeouts: {

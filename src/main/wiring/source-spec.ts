@@ -29,6 +29,11 @@ export function sourceSpec(flags: DaemonFlags, env: Environment = process.env): 
   return polled ? { ...timed, pollMs: flags.interval } : timed;
 }
 
+/** Whether a daemon without a member has credentials for its store, whose keys therefore aren't for everyone. */
+export function logsIn(flags: DaemonFlags): boolean {
+  return flags.username !== '' || flags['client-cert'] !== '';
+}
+
 /** `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. */
 function timingOf(flags: DaemonFlags): SourceTiming {
   const { 'dial-timeout': dialTimeoutMs, 'read-timeout': readTimeoutMs } = flags;

@@ -51,16 +51,22 @@ function rangesOf(subtree: string, access: KeyAccess['access']): readonly KeyAcc
 /** Stands for whoever is logged in on this host. */
 const LOCAL: Author = { ...ANONYMOUS };
 
-/** A daemon without a member has no users: anyone who can connect sees its files, but only this host changes them. */
-export const LOCAL_RENDER_GATE: RenderGate = {
-  method: (row) => method(row, ({ address }) => (isLoopback(address) ? LOCAL : ANONYMOUS)),
-  async allows(author, _subtrees, access) {
-    if (access === 'read' || author === LOCAL) return true;
-    throw new ConfetdError(
-      'permission_denied',
-      'confetd: this daemon has no users, so only its own host may change what it does: run the command there',
-    );
-  },
-  // Any account on this host can connect, also one that may not read the files.
-  knows: () => false,
-};
+/**
+ * A daemon without a member has no users, so only its own host changes what it does. Anyone who can connect sees its
+ * files, unless it `logsIn` to its store: errors and differences would then show keys that aren't for everyone.
+ */
+export function localRenderGate(logsIn: boolean): RenderGate {
+  return {
+    method: (row) => method(row, ({ address }) => (isLoopback(address) ? LOCAL : ANONYMOUS)),
+    async allows(author, _subtrees, access) {
+      if (author === LOCAL) return true;
+      if (access === 'read') return !logsIn;
+      throw new ConfetdError(
+        'permission_denied',
+        'confetd: this daemon has no users, so only its own host may change what it does: run the command there',
+      );
+    },
+    // Any account on this host can connect, also one that may not read the files.
+    knows: () => false,
+  };
+}

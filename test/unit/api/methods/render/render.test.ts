@@ -3,7 +3,7 @@ import { MemberGate } from '../../../../../src/api/methods/method.js';
 import { renderReadiness } from '../../../../../src/api/methods/paths.js';
 import { type RenderMethods, renderMethods } from '../../../../../src/api/methods/render/render.js';
 import type { RenderControl } from '../../../../../src/api/methods/render/render-control.js';
-import { LOCAL_RENDER_GATE, memberRenderGate } from '../../../../../src/api/methods/render/render-gates.js';
+import { localRenderGate, memberRenderGate } from '../../../../../src/api/methods/render/render-gates.js';
 import { type Caller, NOBODY } from '../../../../../src/auth/types.js';
 import { ConfetdError } from '../../../../../src/base/errors.js';
 import { NodeClock } from '../../../../../src/io/node/clock.js';
@@ -175,7 +175,7 @@ describe('in a cluster with users', () => {
 });
 
 test('without a member, only the host itself changes what is rendered', async () => {
-  const methods = renderMethods(render, LOCAL_RENDER_GATE);
+  const methods = renderMethods(render, localRenderGate(false));
   expect((await methods.status({}, NOBODY)).resources).toHaveLength(4);
   await expect(methods.pause({ dest: '/etc/web', forMs: 0, host: '' }, NOBODY)).rejects.toThrow(
     'run the command there',
@@ -184,12 +184,22 @@ test('without a member, only the host itself changes what is rendered', async ()
   expect(paused).toEqual(['/etc/web']);
 });
 
+test('a daemon that logs in to its store shows its files only to its own host', async () => {
+  const { status, why, wait } = renderMethods(render, localRenderGate(true));
+  const remote = { ...NOBODY, address: '10.0.0.1' };
+  expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
+  await expect(why({ dest: '/etc/db', resource: '', limit: 1, host: '' }, remote)).rejects.toThrow(DENIED);
+  const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0) }, remote);
+  expect(errors.join()).not.toContain('exit 1');
+  expect((await status({}, { ...NOBODY, address: '127.0.0.1' })).resources).toHaveLength(4);
+});
+
 test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
     const request = { dest: '/etc/web', resource: '', limit: 1, host: '' };
-    return (await renderMethods(control, LOCAL_RENDER_GATE).why(request, { ...NOBODY, address })).diff;
+    return (await renderMethods(control, localRenderGate(false)).why(request, { ...NOBODY, address })).diff;
   };
   expect(await explain(false, '10.0.0.1')).toBe(diff);
   expect(await explain(true, '10.0.0.1')).toBe('');
@@ -198,13 +208,13 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
 });
 
 test('without a member, nobody can read files through a preview', async () => {
-  const { preview } = renderMethods(render, LOCAL_RENDER_GATE);
+  const { preview } = renderMethods(render, localRenderGate(false));
   const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
   await expect(preview(request, { ...NOBODY, address: '127.0.0.1' })).rejects.toThrow('it requires users');
 });
 
 test('only members ask other hosts', async () => {
-  const { why } = renderMethods(render, LOCAL_RENDER_GATE);
+  const { why } = renderMethods(render, localRenderGate(false));
   await expect(why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2' }, NOBODY)).rejects.toThrow(
     'only members of the cluster can ask other hosts',
   );
