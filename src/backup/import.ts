@@ -31,7 +31,7 @@ export interface Imported {
 /**
  * Writes the keys, leases and, unless `dropAuth`, users and roles of an etcd database into the tables of an empty
  * store, as if all changes since the last compaction had been made there. Fails with `data_loss` if the file isn't an
- * etcd database, and with `invalid_argument` for a key that is too long for confetd.
+ * etcd database, and with `invalid_argument` if its format is too new or a key is too long for confetd.
  */
 export async function importState(
   database: BoltReader,
@@ -44,6 +44,7 @@ export async function importState(
       'it is a bbolt database, but not an etcd database: it has no bucket "key"',
     );
   }
+  await checkFormat(database);
   const compacted = await compactionOf(database);
   let revision = Math.max(compacted, 1);
   for await (const pairs of database.pairs('key')) {
@@ -75,6 +76,17 @@ export async function importState(
     for (const [bucket, table] of Object.entries(AUTH_BUCKETS))
       await importTable(database, bucket, tables, table);
   return { revision, compacted };
+}
+
+/** A newer format may contain what would be lost without notice. etcd records its format since version 3.6. */
+async function checkFormat(database: BoltReader): Promise<void> {
+  const version = (await rowOf(database, 'meta', 'storageVersion'))?.toString() ?? '';
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major < 3 || (major === 3 && minor <= 6)) return;
+  throw new ConfetdError(
+    'invalid_argument',
+    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.6; downgrade that etcd and save another snapshot, or copy its keys with confetctl make-mirror`,
+  );
 }
 
 async function importTable(

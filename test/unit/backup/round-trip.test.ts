@@ -230,6 +230,20 @@ test('what isn’t etcd’s, and a key that is too long here, is refused with a 
   });
 });
 
+test('a snapshot of an etcd with a newer format is refused', async () => {
+  const ofVersion = async (version: string) => {
+    const file = new MemoryFile();
+    const writer = new BoltWriter(file);
+    await writer.bucket('key');
+    await writer.bucket('meta');
+    await writer.put(Buffer.from('storageVersion'), Buffer.from(version));
+    return await imported(await BoltReader.open(file, await writer.end()));
+  };
+  await ofVersion('3.6.0');
+  for (const version of ['3.7.0', '3.10.0', '4.0.0'])
+    await expect(ofVersion(version)).rejects.toThrow(`version "${version}" is not supported`);
+});
+
 test('users and roles survive the way through etcd’s format, unless they are dropped', async () => {
   const backend = new MemoryBackend();
   const store = openStore(backend);
