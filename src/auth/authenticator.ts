@@ -1,4 +1,5 @@
 import { etcdError } from '../base/etcd-errors.js';
+import { type Log, silentLog } from '../io/log.js';
 import { noPasswordError } from './passwords.js';
 import type { AuthState } from './state.js';
 import type { Logins, TokenHolder, TokenLog } from './tokens.js';
@@ -17,16 +18,20 @@ export interface MemberAuthenticatorParts {
   readonly state: AuthState;
   readonly logins: Logins;
   readonly log: TokenLog;
+  /** Is told of wrong passwords and tokens, which anyone can send at any rate. */
+  readonly refusals?: Log;
 }
 
 /** Recognizes callers by their token, their password or their certificate, in this order. */
 export class MemberAuthenticator implements Authenticator {
   readonly #parts: MemberAuthenticatorParts;
+  readonly #refusals: Log;
   /** Authors by user, at the current revision of users and roles. */
   readonly #authors = new Map<string, Author>();
 
   constructor(parts: MemberAuthenticatorParts) {
     this.#parts = parts;
+    this.#refusals = parts.refusals ?? silentLog;
     parts.state.onChange(() => this.#authors.clear());
   }
 
@@ -43,7 +48,7 @@ export class MemberAuthenticator implements Authenticator {
       const right = this.#check({ user, address }, password);
       if (right === true) return this.#author(user, certificate);
       return Promise.resolve(right).then((matches) => {
-        if (!matches) throw etcdError('authFailed');
+        if (!matches) throw this.#refuse({ user, address });
         return this.#author(user, certificate);
       });
     }
@@ -66,7 +71,7 @@ export class MemberAuthenticator implements Authenticator {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       if (!state.isEnabled) throw etcdError('authNotEnabled');
       const { revision } = state;
-      if (!(await this.#check(client, password))) throw etcdError('authFailed');
+      if (!(await this.#check(client, password))) throw this.#refuse(client);
       const token = await logins.tokens.issue(client.user, revision, log);
       // Otherwise the password may have been changed since it was checked, and the token isn't valid.
       if (state.revision === revision) return token;
@@ -80,8 +85,22 @@ export class MemberAuthenticator implements Authenticator {
     return this.#parts.logins.passwords.check(client, user?.password, password);
   }
 
+  #refuse({ user, address }: Client): Error {
+    // An unknown name may be a password that was typed in the wrong place.
+    if (this.#parts.state.user(user) === undefined)
+      this.#refusals.warn({ address }, 'refused a log-in: there is no such user');
+    else this.#refusals.warn({ user, address }, 'refused a log-in: wrong password');
+    return etcdError('authFailed');
+  }
+
   #holder(holder: TokenHolder | undefined, certificate: string): Author {
-    if (holder === undefined) throw etcdError('invalidAuthToken');
+    if (holder === undefined) {
+      this.#refusals.info(
+        {},
+        'refused a token that has ended, is of another cluster, or is from before a restart: its client must log in again',
+      );
+      throw etcdError('invalidAuthToken');
+    }
     const { user, revision } = holder;
     if (revision !== undefined && revision < this.#parts.state.revision) throw etcdError('authOldRevision');
     return this.#author(user, certificate);

@@ -167,7 +167,8 @@ async function run(opened: Opened): Promise<Member> {
   const leader = () => raft.status.leader;
   const leaderCalls = new LeaderCalls({ hello, clock, transport, timeoutMs: requestTimeoutMs, leader });
   const leases = new Leases({ ...serving, ids: new LeaseIds(self, clock.wallMs()), leaderCalls });
-  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving) });
+  const refusals = sparingLog(log, clock);
+  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), refusals });
   const users = new Users({ ...serving, state: auth, passwords: logins.passwords, authenticator });
   const v2 = new MemberV2Keys({ ...serving, counts: v2Counts });
   const membership = new Membership({

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { MemberAuthenticator } from '../../../src/auth/authenticator.js';
 import type { TokenLog } from '../../../src/auth/tokens.js';
 import { ANONYMOUS, type Credentials, NO_CREDENTIALS } from '../../../src/auth/types.js';
+import { logTo } from '../../../src/io/log.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../src/io/node/random.js';
 import { quickLogins } from '../../logins.js';
@@ -19,13 +20,20 @@ function setUp() {
     grant: async (value) => cluster.apply({ $case: 'tokenGrant', value }),
     linearizable: async () => {},
   } satisfies TokenLog;
-  const authenticator = new MemberAuthenticator({ state: cluster.state, logins: cluster.logins, log });
+  const lines: string[] = [];
+  const refusals = logTo((_level, fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`));
+  const authenticator = new MemberAuthenticator({
+    state: cluster.state,
+    logins: cluster.logins,
+    log,
+    refusals,
+  });
   const identify = (credentials: Partial<Credentials>) =>
     authenticator.identify({ ...NO_CREDENTIALS, ...credentials });
   const pass = (ms: number) => {
     nowMs += ms;
   };
-  return { cluster, authenticator, identify, log, pass };
+  return { cluster, authenticator, identify, log, pass, lines };
 }
 
 test('a token names its user immediately, at the revision that permits him something', async () => {
@@ -63,6 +71,18 @@ test('tokens end when they are not used, when the user changes, and when authent
   expect(identify({ token: 'whatever' })).toBe(ANONYMOUS);
   cluster.apply({ $case: 'enable', value: {} });
   expect(() => identify({ token: ofRoot })).toThrow(invalid);
+});
+
+test('refusals are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
+  const { authenticator, identify, lines } = setUp();
+  expect(() => identify({ token: 'abcdefghijklmnop.1' })).toThrow('invalid auth token');
+  await expect(authenticator.logIn({ user: 'u', address: '10.0.0.1' }, 'guess')).rejects.toThrow();
+  await expect(identify({ login: { user: 'secret', password: 'u', address: '10.0.0.2' } })).rejects.toThrow();
+  expect(lines).toEqual([
+    expect.stringMatching(/^refused a token .* must log in again \{\}$/),
+    'refused a log-in: wrong password {"user":"u","address":"10.0.0.1"}',
+    'refused a log-in: there is no such user {"address":"10.0.0.2"}',
+  ]);
 });
 
 test('a member that has not applied a grant yet waits for it', async () => {
