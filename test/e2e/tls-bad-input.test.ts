@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import type { Child } from '../child.js';
 import { confetctl, eventually, scratch, spawnConfetd } from '../daemon.js';
@@ -84,6 +86,15 @@ test.each([2379, 2380])(
   },
   60_000,
 );
+
+test('a client that has no cipher suite in common with the server is explained in the log', async () => {
+  await eventually(async () => {
+    // The server's key isn't an RSA key.
+    const options = { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-RSA-AES128-GCM-SHA256' } as const;
+    await once(connectTls({ host, port: 2379, ...options }), 'error');
+    expect(daemon.output).toContain('see --tls-min-version and --cipher-suites');
+  });
+});
 
 test('a damaged certificate or key is not used; the log names it, and contains no key', async () => {
   const [cert, key] = ['server.crt', 'server.key'].map((name) => join(directory, 'certs/a', name));

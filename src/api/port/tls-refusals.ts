@@ -66,6 +66,10 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
     /alert[ _](unknown[ _]ca|bad[ _]certificate|certificate[ _](unknown|expired))/i,
     "the client does not trust this server's certificate",
   ],
+  [
+    /UNSUPPORTED_PROTOCOL|NO_SHARED_CIPHER/,
+    'the client offers no TLS version or cipher suite that is accepted here: see --tls-min-version and --cipher-suites',
+  ],
   [/ERR_TLS_HANDSHAKE_TIMEOUT/, 'the handshake took too long'],
   [
     /ECONNRESET/,
