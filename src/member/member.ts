@@ -12,8 +12,9 @@ import { AlarmRequest_AlarmAction } from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
 import type { RawNode } from '../raft/rawnode.js';
 import type { BackendCopy } from '../store/backend/backend.js';
+import { hasHistory } from '../store/changes.js';
 import type { Store } from '../store/store.js';
-import type { RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from '../store/types.js';
+import type { KeyRange, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
 import { type Alarms, alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
@@ -214,6 +215,10 @@ export class Member implements MemberService {
     confirmPermission(this.rules, author, this.#accesses.range, request);
     this.#parts.alarms.refuseIfCorrupt();
     return this.#parts.headers.complete(await keyHistory(this.#parts.store, request));
+  }
+
+  hasHistory(range: KeyRange): boolean {
+    return hasHistory(this.#parts.store.tables, range);
   }
 
   watch(spec: WatchSpec, sink: WatchSink): Watcher {

@@ -5,7 +5,7 @@ import type { Eventual } from '../base/eventual.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
 import type { Role } from '../raft/types.js';
-import type { Watcher, WatchSink, WatchSpec } from '../store/types.js';
+import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
 
 /** Who this member is. */
@@ -114,6 +114,8 @@ export interface MemberService {
 
   /** One page of the changes of a key or a range, with their authors. */
   changes(request: ChangesRequest, author?: Author): Promise<ChangesResponse>;
+  /** Whether the range has keys, or has had some since the last compaction. */
+  hasHistory(range: KeyRange): boolean;
 
   /** Never throws `out_of_range`: a start revision that was compacted is reported through the sink. */
   watch(spec: WatchSpec, sink: WatchSink): Watcher;

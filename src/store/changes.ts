@@ -2,7 +2,15 @@ import type { ByteString } from '../base/bytes.js';
 import type { Pace, Sliced } from '../base/sliced.js';
 import { originOf } from './authors.js';
 import { decodeEvent } from './events.js';
-import { eventKey, latestBounds, pastKey, revisionOfEvent, subOfEvent } from './keys.js';
+import {
+  type Bounds,
+  eventKey,
+  latestBounds,
+  pastBounds,
+  pastKey,
+  revisionOfEvent,
+  subOfEvent,
+} from './keys.js';
 import { decodeRecord, modRevisionOf, untilOf } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
@@ -90,6 +98,14 @@ export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace)
     if (pace.spent(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };
+}
+
+/** Whether a range has a key now, or had one that compaction hasn't deleted yet. Reads two rows at most. */
+export function hasHistory(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
+  const latest = latestBounds(key, end === '' ? `${key}\0` : end);
+  const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
+    rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).cut !== undefined;
+  return has('latest', latest) || has('past', pastBounds(latest));
 }
 
 /** A single key is found through its versions, so the cost doesn't depend on how often other keys changed. */

@@ -1,5 +1,5 @@
 import { ANONYMOUS, type Authenticator, type Author } from '../../../src/auth/types.js';
-import { type ByteString, toBytes } from '../../../src/base/bytes.js';
+import { type ByteString, type KeyRange, toBytes } from '../../../src/base/bytes.js';
 import { ConfetdError } from '../../../src/base/errors.js';
 import { etcdError } from '../../../src/base/etcd-errors.js';
 import type { Identity, MemberService, MemberStatistics, MemberStatus } from '../../../src/member/types.js';
@@ -229,6 +229,11 @@ export class FakeMember implements MemberService {
   async changes({ key, revision }: ChangesRequest): Promise<ChangesResponse> {
     this.#maybeFail('changes');
     return ChangesResponse.fromPartial({ header: this.#header(), changes: [{ key, revision }] });
+  }
+
+  hasHistory({ key, end }: KeyRange): boolean {
+    const isInRange = ({ kv }: StoreEvent) => (end === '' ? kv.key === key : kv.key >= key && kv.key < end);
+    return this.history.some(({ events }) => events.some(isInRange));
   }
 
   async memberList(_request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {

@@ -2,7 +2,13 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { assert } from '../../../src/base/assert.js';
 import { atOnce, Pace } from '../../../src/base/sliced.js';
-import { type Change, type ChangesQuery, type Place, readChanges } from '../../../src/store/changes.js';
+import {
+  type Change,
+  type ChangesQuery,
+  hasHistory,
+  type Place,
+  readChanges,
+} from '../../../src/store/changes.js';
 import type { Store } from '../../../src/store/store.js';
 import type { Origin, StoreEvent } from '../../../src/store/types.js';
 import { entry, openStore, put, Recorder, remove } from './harness.js';
@@ -139,4 +145,23 @@ it('ends a page before it is too large, and before it has read too many events o
     next: { revision: 10 },
   });
   expect(changes(store, 'large', 'm')).toHaveLength(3);
+});
+
+it('knows of deleted keys until they are compacted', async () => {
+  const store = openStore();
+  const found = () =>
+    [
+      { key: '/a', end: '' },
+      { key: '/a/', end: '/a0' },
+    ].map((range) => hasHistory(store.tables, range));
+  put(store, '/ab');
+  expect(found()).toEqual([false, false]);
+  put(store, '/a/1');
+  expect(found()).toEqual([false, true]);
+  put(store, '/a');
+  remove(store, '/a', '/b');
+  expect(found()).toEqual([true, true]);
+  await entry(store, (txn) => txn.compact(store.revision));
+  await store.flush();
+  expect(found()).toEqual([false, false]);
 });

@@ -1,8 +1,7 @@
-import { ANONYMOUS, type Author, BY_MEMBER, type KeyAccess } from '../../../auth/types.js';
-import { FROM_KEY_END, toBytes, utf8ToByteString } from '../../../base/bytes.js';
+import { ANONYMOUS, type Author, type KeyAccess } from '../../../auth/types.js';
+import { FROM_KEY_END, utf8ToByteString } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { MemberService } from '../../../member/types.js';
-import { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import { isLoopback } from '../../port/listen-url.js';
 import { type MemberGate, method } from '../method.js';
 import type { RenderGate } from './render.js';
@@ -10,34 +9,29 @@ import type { RenderGate } from './render.js';
 /** The users of the cluster, in a daemon with a member. */
 export function memberRenderGate(
   gate: MemberGate,
-  member: Pick<MemberService, 'rules' | 'range'>,
+  member: Pick<MemberService, 'rules' | 'hasHistory'>,
 ): RenderGate {
   const { rules } = member;
-  const allowsSubtree = async (user: string, subtree: string, access: KeyAccess['access']) => {
+  const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
     const ranges = rangesOf(subtree, access);
     const others = ranges.filter((range) => !rules.allows(user, [range]));
-    if (others.length === ranges.length) return false;
-    for (const range of others) if (await hasKeys(member, range)) return false;
-    return true;
+    return others.length < ranges.length && !others.some((range) => member.hasHistory(range));
   };
   return {
     method: (row) => gate.method({ ...row, learner: () => true }),
-    async allows({ user }, subtrees, access) {
+    allows({ user }, subtrees, access) {
       if (!rules.isEnabled || rules.isRoot(user)) return true;
-      for (const subtree of subtrees) if (!(await allowsSubtree(user, subtree, access))) return false;
       // A file without keys belongs to root.
-      return subtrees.length > 0;
+      return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
     knows: () => rules.isEnabled,
   };
 }
 
-async function hasKeys(member: Pick<MemberService, 'range'>, { key, end }: KeyAccess): Promise<boolean> {
-  const request = { key: toBytes(key), rangeEnd: toBytes(end), limit: 1, keysOnly: true, serializable: true };
-  return (await member.range(RangeRequest.fromPartial(request), BY_MEMBER)).kvs.length > 0;
-}
-
-/** A subtree is a key and what is below it. A user with rights for only one of them needs no more if the other is empty. */
+/**
+ * A subtree is a key and what is below it. A user with rights for only one of them needs no more if the other is empty.
+ * That includes its history, which the differences of earlier changes would show.
+ */
 function rangesOf(subtree: string, access: KeyAccess['access']): readonly KeyAccess[] {
   if (subtree === '') return [{ key: '\0', end: FROM_KEY_END, access }];
   const key = utf8ToByteString(subtree);
@@ -58,7 +52,7 @@ const LOCAL: Author = { ...ANONYMOUS };
 export function localRenderGate(logsIn: boolean): RenderGate {
   return {
     method: (row) => method(row, ({ address }) => (isLoopback(address) ? LOCAL : ANONYMOUS)),
-    async allows(author, _subtrees, access) {
+    allows(author, _subtrees, access) {
       if (author === LOCAL) return true;
       if (access === 'read') return !logsIn;
       throw new ConfetdError(

@@ -20,7 +20,7 @@ export interface RenderGate {
   /** The methods are available in any state of the cluster. */
   method<Request, Response>(row: UnaryRow<Request, Response>): Method<Request, Response>;
   /** Whether the author may access everything that a template with these subtrees may see. */
-  allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): Promise<boolean>;
+  allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): boolean;
   /** False if the caller may be anyone who reaches the port. */
   knows(author: Author): boolean;
 }
@@ -46,12 +46,17 @@ export function renderMethods(
   others: OtherHosts = NO_OTHERS,
 ): RenderMethods {
   const on = (host: string): FileControl => (host === '' ? render : others(host));
-  const sees = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): Promise<boolean> =>
+  const sees = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
     gate.allows(author, subtrees, 'read');
-  const seesAll = (author: Author): Promise<boolean> => gate.allows(author, [''], 'read');
-  const seen = async (author: Author, resources: readonly ResourceStatus[]): Promise<ResourceStatus[]> => {
-    const isSeen = await Promise.all(resources.map((resource) => sees(author, resource)));
-    return resources.filter((_, index) => isSeen[index]);
+  const seesAll = (author: Author): boolean => gate.allows(author, [''], 'read');
+  const seen = <File extends Pick<ResourceStatus, 'subtrees'>>(author: Author, files: readonly File[]) => {
+    // The thousands of files of a for_each have the same subtrees, and each decision reads the store.
+    const decided = new Map<string, boolean>();
+    return files.filter((file) => {
+      const name = JSON.stringify(file.subtrees);
+      if (!decided.has(name)) decided.set(name, sees(author, file));
+      return decided.get(name);
+    });
   };
 
   /** Returns the renderer of the host if the author may change what it does. `dest` is empty for all files. */
@@ -60,9 +65,9 @@ export function renderMethods(
     { host, dest }: { readonly host: string; readonly dest: string },
   ): Promise<FileControl> => {
     const control = on(host);
-    if (await gate.allows(author, [''], 'write')) return control;
+    if (gate.allows(author, [''], 'write')) return control;
     const subtrees = dest === '' ? [] : await subtreesOf(control, dest);
-    if (!(await gate.allows(author, subtrees, 'write'))) throw etcdError('permissionDenied');
+    if (!gate.allows(author, subtrees, 'write')) throw etcdError('permissionDenied');
     return control;
   };
 
@@ -71,8 +76,8 @@ export function renderMethods(
       permission: 'user',
       run: async (_request, author) => {
         const status = await render.status();
-        if (await seesAll(author)) return status;
-        const resources = await seen(author, status.resources);
+        if (seesAll(author)) return status;
+        const resources = seen(author, status.resources);
         const hidden = status.resources.length - resources.length;
         return { ...status, resources, hidden, configErrors: [] };
       },
@@ -83,9 +88,9 @@ export function renderMethods(
       run: async ({ revision, timeoutMs, key }, author) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
         const waited = await render.wait(revision, limitMs, byteText(key));
-        if (await seesAll(author)) return waited;
+        if (seesAll(author)) return waited;
         const { resources } = await render.status();
-        const dests = (await seen(author, resources)).map(({ dest }) => dest);
+        const dests = seen(author, resources).map(({ dest }) => dest);
         const isSeen = (line: string) => dests.some((dest) => line.startsWith(`${dest}: `));
         const errors = waited.errors.map((line) => (isSeen(line) ? line : withoutReason(line, resources)));
         return { ...waited, errors: [...new Set(errors)], warnings: waited.warnings.filter(isSeen) };
@@ -97,11 +102,11 @@ export function renderMethods(
       run: async ({ dest, resource, limit, host }, author) => {
         const explained = await on(host)
           .why(dest, resource, limit)
-          .catch(async (error: unknown) => {
+          .catch((error: unknown) => {
             // Whoever doesn't see all files isn't told which ones there are.
-            throw (await seesAll(author)) ? error : etcdError('permissionDenied');
+            throw seesAll(author) ? error : etcdError('permissionDenied');
           });
-        if (!(await sees(author, explained))) throw etcdError('permissionDenied');
+        if (!sees(author, explained)) throw etcdError('permissionDenied');
         return explained.diffIsPrivate && !gate.knows(author) ? { ...explained, diff: '' } : explained;
       },
     }),
@@ -140,8 +145,7 @@ export function renderMethods(
       run: async (request, author) => {
         const names = request.keys.map(({ key }) => byteText(key));
         const isPast = request.revision > 0;
-        if (!(await gate.allows(author, names, isPast ? 'read' : 'write')))
-          throw etcdError('permissionDenied');
+        if (!gate.allows(author, names, isPast ? 'read' : 'write')) throw etcdError('permissionDenied');
         // Templates may also read files and variables of this host, and proposed keys may choose them.
         if (!isPast && !gate.knows(author))
           throw new ConfetdError(
@@ -152,9 +156,8 @@ export function renderMethods(
         if (!gate.knows(author))
           for (const file of preview.files)
             if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '' });
-        if (await seesAll(author)) return preview;
-        const isSeen = await Promise.all(preview.files.map((file) => sees(author, file)));
-        return { ...preview, files: preview.files.filter((_, at) => isSeen[at]), more: 0, errors: [] };
+        if (seesAll(author)) return preview;
+        return { ...preview, files: seen(author, preview.files), more: 0, errors: [] };
       },
     }),
   };

@@ -7,7 +7,7 @@ import { localRenderGate, memberRenderGate } from '../../../../../src/api/method
 import { type Caller, NOBODY } from '../../../../../src/auth/types.js';
 import { ConfetdError } from '../../../../../src/base/errors.js';
 import { NodeClock } from '../../../../../src/io/node/clock.js';
-import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
+import { DeleteRangeRequest, PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
   RenderPreviewResponse,
   RenderStatusResponse,
@@ -152,7 +152,7 @@ describe('in a cluster with users', () => {
     expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
   });
 
-  test('access to one key is enough for a file only while there are no others', async () => {
+  test('access to one key is enough for a file only while the history has no others', async () => {
     for (const user of ['key', 'below']) member.rules.set(user, []);
     member.rules.allows = (user, accesses) =>
       accesses.every(
@@ -165,6 +165,9 @@ describe('in a cluster with users', () => {
     expect([await dests('key'), await dests('below')]).toEqual([['/etc/db'], ['/etc/db']]);
     await put('/db/password');
     expect([await dests('key'), await dests('below')]).toEqual([[], ['/etc/db']]);
+    // The differences of earlier changes would still show the password.
+    await member.deleteRange(DeleteRangeRequest.fromPartial({ key: Buffer.from('/db/password') }));
+    expect(await dests('key')).toEqual([]);
     await put('/db');
     expect([await dests('key'), await dests('below')]).toEqual([[], []]);
   });
