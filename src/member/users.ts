@@ -6,8 +6,10 @@ import type { AuthState } from '../auth/state.js';
 import type { TokenLog } from '../auth/tokens.js';
 import { ANONYMOUS } from '../auth/types.js';
 import { byteStringToUtf8 } from '../base/bytes.js';
+import { ConfetdError } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
 import type { Sliced } from '../base/sliced.js';
+import type { Log } from '../io/log.js';
 import { Permission_Type } from '../proto/generated/etcd_auth.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import type { Store } from '../store/store.js';
@@ -36,6 +38,7 @@ export interface UsersParts {
   readonly local: LocalState;
   readonly loop: RaftLoop;
   readonly proposer: Proposer;
+  readonly log: Log;
 }
 
 /** Handles requests that concern users and roles. */
@@ -59,11 +62,20 @@ export class Users implements UserService {
   }
 
   async change(change: UserChange, author = ANONYMOUS) {
-    const { local, store, proposer } = this.#parts;
+    const { local, store, proposer, log } = this.#parts;
     requireLogVersion(AUTH_LOG_VERSION, local, store);
     const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashed(change) } };
-    const { header } = await proposer.propose<AppliedAuthChange>(kind, author);
-    return { header };
+    try {
+      const { header } = await proposer.propose<AppliedAuthChange>(kind, author);
+      return { header };
+    } catch (error) {
+      // The outcome of a change that has timed out is unknown.
+      if (error instanceof ConfetdError && error.code !== 'unavailable') {
+        const fields = { change: change.$case, by: author.user };
+        log.warn(fields, `users and roles were not changed: ${reasonOf(error, change)}`);
+      }
+      throw error;
+    }
   }
 
   async status(): Promise<rpc.AuthStatusResponse> {
@@ -135,6 +147,14 @@ export class Users implements UserService {
     const { headers, store } = this.#parts;
     return headers.complete({ header: revisionHeader(store.revision), ...fields });
   }
+}
+
+/** Clients get etcd's words, which are the same for two different mistakes and explain neither. */
+function reasonOf({ message }: ConfetdError, { $case }: UserChange): string {
+  if (message !== etcdError('invalidAuthManagement').message) return message;
+  return $case === 'roleGrantPermission'
+    ? 'the end of a range must come after its key'
+    : 'root and its role must stay while authentication is enabled';
 }
 
 /** Passes tokens through the log, so that they are valid on all members. */

@@ -43,7 +43,7 @@ export class SimHost {
     return this.#backend.memory;
   }
 
-  start(options: Partial<MemberOptions> = {}): Promise<Member> {
+  start(options: Partial<MemberOptions> = {}, log = silentLog): Promise<Member> {
     const { disk } = this;
     const process = this.#process;
     const random = { uint32: () => this.#prng.uint32(), float: () => this.#prng.float() };
@@ -79,7 +79,7 @@ export class SimHost {
         clock: process,
         random,
         logins: quickLogins(process, random),
-        log: silentLog,
+        log,
         openBackend: async (path) => {
           this.#backend = await this.#backends.open(disk, path);
           return this.#backend;

@@ -1,3 +1,4 @@
+import type { Log } from '../../../src/io/log.js';
 import type { Member } from '../../../src/member/member.js';
 import { PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { VirtualClock } from '../../sim/clock.js';
@@ -8,10 +9,10 @@ export const put = (key: string, value: string, lease = 0n) =>
   PutRequest.fromPartial({ key: bytes(key), value: bytes(value), lease });
 export const get = (key: string) => RangeRequest.fromPartial({ key: bytes(key) });
 
-export async function started(seed = 1, options: Parameters<SimHost['start']>[0] = {}) {
+export async function started(seed = 1, options: Parameters<SimHost['start']>[0] = {}, log?: Log) {
   const clock = new VirtualClock();
   const host = new SimHost(clock, seed);
-  const member = await clock.until(host.start(options));
+  const member = await clock.until(host.start(options, log));
   // What it tells the cluster about itself is through the log.
   await clock.advance(100);
   return { clock, host, member };

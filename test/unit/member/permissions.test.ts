@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { type Methods, methodsOf } from '../../../src/api/methods/methods.js';
 import { BY_MEMBER, type Caller, NOBODY } from '../../../src/auth/types.js';
 import { ConfetdError } from '../../../src/base/errors.js';
+import { silentLog } from '../../../src/io/log.js';
 import { Permission_Type } from '../../../src/proto/generated/etcd_auth.js';
 import {
   AuthUserAddRequest,
@@ -20,8 +21,8 @@ const KEYS = ['/a', '/b', '/c'] as const;
 const LEASE = 7n;
 
 /** A cluster of one with the users `root` and `web`, who log in with certificates. */
-async function cluster() {
-  const { clock, member } = await started();
+async function cluster(log = silentLog) {
+  const { clock, member } = await started(1, {}, log);
   const methods = methodsOf({
     member,
     clock,
@@ -173,4 +174,26 @@ test('no interleaving with changes of permissions lets a user change a key that 
   );
   // Otherwise the test would show nothing.
   expect(Math.min(refused, changed)).toBeGreaterThan(100);
+});
+
+test('a refused change of users or roles is logged with its author, but without a password', async () => {
+  const lines: unknown[] = [];
+  const { clock, methods } = await cluster({ ...silentLog, warn: (...line) => lines.push(line) });
+  const { Auth } = methods;
+  const backwards = { permType: Permission_Type.Read, key: bytes('/b'), rangeEnd: bytes('/a') };
+  for (const change of [
+    () => Auth.userDelete({ name: 'root' }, ROOT),
+    () => Auth.roleGrantPermission({ name: 'web', perm: backwards }, ROOT),
+    () => Auth.userAdd(AuthUserAddRequest.fromPartial({ name: 'web', password: 'secret' }), ROOT),
+  ])
+    await expect(clock.until(change())).rejects.toThrow('etcdserver');
+  const line = (change: string, reason: string) => [
+    { change, by: 'root' },
+    expect.stringContaining(`users and roles were not changed: ${reason}`),
+  ];
+  expect(lines).toEqual([
+    line('userDelete', 'root and its role must stay'),
+    line('roleGrantPermission', 'the end of a range must come after its key'),
+    line('userAdd', 'etcdserver: user name already exists'),
+  ]);
 });
