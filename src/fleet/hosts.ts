@@ -1,3 +1,4 @@
+import { withoutVolatile } from '../base/text/volatile.js';
 import { ALIVE, FILES, HOSTS } from './keys.js';
 import { type HostReport, parseFiles, parseReport, type TroubledFile } from './report.js';
 
@@ -81,7 +82,7 @@ export function troublesOf(hosts: readonly Host[]): readonly Trouble[] {
       ...report.files,
     ];
     for (const { dest, state, reason, cause } of own) {
-      const key = JSON.stringify([dest, state, reason]);
+      const key = JSON.stringify([dest, state, withoutVolatile(reason)]);
       const trouble = found.get(key) ?? { dest, state, reason, cause, hosts: [] };
       trouble.hosts.push(name);
       found.set(key, trouble);

@@ -1,4 +1,5 @@
 import { isRecord, parseJson } from '../base/text/json.js';
+import { withoutVolatile } from '../base/text/volatile.js';
 import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/render.js';
 
 /** The part of a host's status that is reported. */
@@ -80,20 +81,12 @@ export function reportOf(status: ReportedStatus, revision: number): HostReport {
   };
 }
 
-/**
- * Dates, times, durations, and the process IDs of nginx (`2026/12/17 07:23:51 [emerg] 4206#4206: `), HAProxy
- * (`[ALERT]    (4206) : `) and syslog (`named[4206]: `). Other numbers in brackets tell one failure from another.
- */
-const VOLATILE =
-  /\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d:\d\d(?:[.,]\d+)?|\d+(?:\.\d+)? m?s\b|\d+#\d+|\((?<=\[[A-Z]+\] +\()\d+\)(?= : )|(?<=[\w.-])\[\d+\](?=: )/g;
-
 /** What two reports have in common that say the same: a failure that repeats has other times in its output. */
 export function gistOf({ files, errors, ...rest }: HostReport): string {
-  const words = (text: string): string => text.replace(VOLATILE, '0');
   return JSON.stringify({
     ...rest,
-    files: files.map((file) => ({ ...file, reason: words(file.reason) })),
-    errors: errors.map(words),
+    files: files.map((file) => ({ ...file, reason: withoutVolatile(file.reason) })),
+    errors: errors.map(withoutVolatile),
   });
 }
 

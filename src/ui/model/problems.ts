@@ -1,3 +1,4 @@
+import { withoutVolatile } from '../../base/text/volatile.js';
 import { type Trouble, troublesOf } from '../../fleet/hosts.js';
 import type { ChangeSummary } from '../../fleet/report.js';
 import type { HostView } from './host.js';
@@ -28,7 +29,7 @@ export function problemsOf(views: readonly HostView[]): readonly Problem[] {
     const like = JSON.stringify([
       dest === undefined,
       state,
-      dest === undefined ? reason : reason.replaceAll(dest, ''),
+      withoutVolatile(dest === undefined ? reason : reason.replaceAll(dest, '')),
     ]);
     const group = groups.get(like) ?? [];
     group.push(trouble);

@@ -125,3 +125,15 @@ test('hosts with the same problem are shown together', () => {
   const progress = hosts.map((host) => progressOf(host, 7, host.report?.files ?? []));
   expect(progress).toEqual(['failed', 'applied', 'failed']);
 });
+
+test('hosts have the same problem although nginx prints its time and process ID', () => {
+  const broken = (reason: string) => reportWith(7, [{ dest: '/a', state: 'failed', revision: 3, reason }]);
+  const first = '2026/12/24 04:36:46 [emerg] 47#47: unknown directive "foo"';
+  const hosts = hostsIn(
+    pairs({
+      '/_confetd/hosts/1': broken(first),
+      '/_confetd/hosts/2': broken('2026/12/24 04:36:47 [emerg] 812#812: unknown directive "foo"'),
+    }),
+  );
+  expect(troublesOf(hosts)).toMatchObject([{ reason: first, hosts: ['1', '2'] }]);
+});

@@ -65,6 +65,14 @@ test('what to do depends on whether other hosts have the problem', () => {
   expect(all && adviceFor(all)).toContain('No host takes this change');
 });
 
+test('files that fail alike are one problem although nginx prints its time and process ID', () => {
+  const files = [
+    failed('/x', '04:36:46 [emerg] 47#47: bad /x'),
+    failed('/y', '04:36:47 [emerg] 48#48: bad /y'),
+  ];
+  expect(problemsOf([host('a', ['/x', '/y'], files)])).toMatchObject([{ dests: ['/x', '/y'] }]);
+});
+
 describe('a rollout that was halted', () => {
   const held = (dest: string) => ({
     ...failed(dest, 'the rollout was halted at c; `confetctl rollout resume web` continues it'),
