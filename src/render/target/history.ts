@@ -1,4 +1,5 @@
 import { TRIGGER_TEXT } from '../../base/text/trigger-text.js';
+import { withoutVolatile } from '../../base/text/volatile.js';
 import type { ChangedKey } from '../keys/changes.js';
 import type { Cause, Due, Trigger } from './due.js';
 
@@ -98,7 +99,7 @@ function isRepetition(last: Pass, next: Omit<Pass, 'times' | 'cause'>): boolean 
     last.trigger === next.trigger &&
     next.outcome !== 'written' &&
     last.outcome === next.outcome &&
-    last.reason === next.reason
+    withoutVolatile(last.reason) === withoutVolatile(next.reason)
   );
 }
 

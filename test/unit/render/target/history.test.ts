@@ -28,3 +28,11 @@ test('the first change that a held file didn’t take is named', () => {
   expect(blamed(['in sync'], ['held'], ['held', 2], ['held', 3])).toBe(2);
   expect(blamed(['held'], ['failed', 2], ['failed', 3])).toBe(2);
 });
+
+test('retries with the same error share one entry although nginx prints its time and process ID', () => {
+  const history = new History();
+  const pass = { at: 0, durationMs: 1, trigger: 'retry', revision: 1, outcome: 'failed' } as const;
+  for (const reason of ['04:36:46 [emerg] 47#47: bad', '04:37:46 [emerg] 52#52: bad'])
+    history.record({ ...pass, reason }, undefined);
+  expect(history.passes).toMatchObject([{ times: 2, reason: '04:37:46 [emerg] 52#52: bad' }]);
+});
