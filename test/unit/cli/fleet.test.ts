@@ -133,3 +133,14 @@ test('put --wait --fleet: a user who may not see other hosts is told what is mis
   expect(stdout).toBe('OK\n');
   expect(stderr).toContain('this user may not see what other hosts have applied');
 });
+
+test('a host that keeps its file because a rollout was halted has not failed, and comes after the one that has', async () => {
+  const file = { dest: '/a', revision: 40 };
+  const reason = 'the rollout was halted at m2; `confetctl rollout resume web` continues it';
+  const hosts = {
+    m1: { files: [{ ...file, state: 'held', reason }], troubled: 1 },
+    m2: { files: [{ ...file, state: 'failed', reason: 'bad' }], troubled: 1 },
+  } as const;
+  expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  held: /a\nm2  failed: /a\n');
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
+});

@@ -93,8 +93,11 @@ function words({ host: { report }, behind, progress }: Found): string {
   switch (progress) {
     case 'applied':
       return 'applied';
-    case 'failed':
-      return `failed: ${report?.errors[0]?.split('\n')[0] ?? behind[0]?.dest ?? ''}`;
+    case 'failed': {
+      const error = report?.errors[0]?.split('\n')[0];
+      const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
+      return error === undefined && file !== undefined ? `${file.state}: ${file.dest}` : `failed: ${error}`;
+    }
     case 'waiting':
       return `still working, at revision ${report?.revision ?? 0}`;
     case 'silent':

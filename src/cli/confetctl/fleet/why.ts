@@ -34,7 +34,9 @@ function text(troubles: readonly Trouble[], silent: readonly Host[], about: stri
     ({ name }) =>
       `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${name}\`\n`,
   );
-  const all = [...troubles.map(describe), ...gone];
+  // Files are often held because of a failure on another host.
+  const failedFirst = troubles.toSorted((a, b) => Number(a.state === 'held') - Number(b.state === 'held'));
+  const all = [...failedFirst.map(describe), ...gone];
   if (all.length > 0) return all.join('\n');
   return about === undefined
     ? 'no host reports a problem\n'
