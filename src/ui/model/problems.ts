@@ -86,7 +86,7 @@ export function adviceFor(problem: Problem): string {
   if (mark === 'held') return `Run confetctl render status on ${where}: it says what releases the file.`;
   const lack = `look for what ${where} ${hosts.length === 1 ? 'lacks' : 'lack'}`;
   if (others.length > 0 && kept.length > 0)
-    return `${few(others)} ${others.length === 1 ? 'has' : 'have'} the new file, ${few([...hosts, ...kept])} the previous one. ${capital(lack)}, or undo the change.`;
+    return `${few(others)} ${others.length === 1 ? 'has' : 'have'} the new file; ${few([...hosts, ...kept])} have the previous one. ${capital(lack)}, or undo the change.`;
   const next = step.startsWith('Config check')
     ? 'The file on disk stays as it is, and confetd tries again every minute. '
     : '';

@@ -92,7 +92,7 @@ describe('a rollout that was halted', () => {
     expect(more).toEqual([]);
     expect(one).toMatchObject({ hosts: ['c'], others: ['a', 'b'], kept: ['d', 'e'] });
     expect(one && adviceFor(one)).toBe(
-      'a and b have the new file, c, d and e the previous one. Look for what c lacks, or undo the change.',
+      'a and b have the new file; c, d and e have the previous one. Look for what c lacks, or undo the change.',
     );
     expect(headingOf(views, problems)).toBe('1 file failed on c and stopped the rollout');
   });
