@@ -7,7 +7,18 @@ import { type KeyEvent, watch } from './api/watch.js';
 import { decoded } from './model/bytes.js';
 import type { Rights } from './model/rights.js';
 import { Laggards, RecentChanges } from './recent.js';
-import { behind, changes, cluster, connection, hosts, local, now, reports, session } from './state.js';
+import {
+  behind,
+  changes,
+  cluster,
+  connection,
+  hosts,
+  local,
+  now,
+  reports,
+  rollouts,
+  session,
+} from './state.js';
 import { followUpgrade } from './upgrade.js';
 
 /** Minimum time between two reads of what the watch doesn't tell, such as the authors of changes. */
@@ -191,7 +202,8 @@ class Connection {
     };
     local.value = rendered;
     changes.value = recent.list;
-    behind.value = await this.#laggards.find(hosts.value, recent.list, performance.now());
+    const takesTurns = rollouts.value.some(({ holders }) => holders.length > 0);
+    behind.value = await this.#laggards.find(hosts.value, recent.list, performance.now(), takesTurns);
     now.value = hostTime();
   }
 }

@@ -91,11 +91,12 @@ interface Lag {
 export class Laggards {
   readonly #lags = new Map<string, Lag>();
 
-  /** `recent` begins with the newest change. */
+  /** `recent` begins with the newest change. While hosts take turns, none is about to catch up. */
   async find(
     hosts: readonly HostView[],
     recent: readonly Change[],
     time: number,
+    takesTurns = false,
   ): Promise<ReadonlySet<string>> {
     const found = new Set<string>();
     const newest = recent[0]?.revision ?? 0;
@@ -112,7 +113,7 @@ export class Laggards {
           ? before
           : { revision: report.revision, since: time, checked: 0 };
       this.#lags.set(name, lag);
-      if (time - lag.since < PATIENCE_MS) continue;
+      if (!takesTurns && time - lag.since < PATIENCE_MS) continue;
       const from = Math.max(lag.checked, report.revision);
       const { subtrees } = report;
       const concerns = ({ key, revision }: Change) =>

@@ -4,7 +4,7 @@ import { rolloutsIn } from '../fleet/rollout-record.js';
 import { hostTime } from './api/gateway.js';
 import type { Change, LocalStatus } from './api/messages.js';
 import type { Session } from './api/session.js';
-import { type HostView, localView, viewOf } from './model/host.js';
+import { type HostView, localView, viewOf, waitingFiles } from './model/host.js';
 import { headingOf, problemsOf } from './model/problems.js';
 
 export interface Cluster {
@@ -37,7 +37,10 @@ export const behind = signal<ReadonlySet<string>>(new Set());
 export const now = signal(hostTime());
 
 export const hosts = computed((): readonly HostView[] => {
-  const reported = hostsIn(reports.value).map((host) => viewOf(host, behind.value.has(host.name)));
+  const waiting = waitingFiles(changes.value ?? [], local.value?.resources ?? []);
+  const reported = hostsIn(reports.value).map((host) =>
+    behind.value.has(host.name) ? viewOf(host, true, waiting(host)) : viewOf(host),
+  );
   if (reported.length > 0) return reported;
   const { value: status } = local;
   return status === undefined ? [] : [localView(cluster.value?.name ?? '', status)];

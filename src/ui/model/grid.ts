@@ -83,7 +83,9 @@ export function rowsOf(
   if (showsAll || views.length <= MAX_ROWS) return rows;
   const alike = new Map<string, Row>();
   for (const row of rows) {
-    const isCalm = row.cells.every((cell) => cell === undefined || cell.mark === 'ok');
+    const isCalm = row.cells.every(
+      (cell) => cell === undefined || cell.mark === 'ok' || cell.mark === 'wait',
+    );
     const look =
       isCalm && row.mark !== 'gone'
         ? JSON.stringify([row.mark, row.cells.map((cell) => cell?.mark)])

@@ -16,14 +16,38 @@ export interface HostView {
   readonly marks: ReadonlyMap<string, Mark>;
 }
 
-export function viewOf(host: Host, isBehind = false): HostView {
+export function viewOf(host: Host, isBehind = false, waiting: readonly string[] = []): HostView {
   const troubled = host.report?.files ?? [];
   return {
     host,
     address: host.name,
     isBehind,
-    marks: new Map(troubled.map((file) => [file.dest, markOf(file)])),
+    marks: new Map([
+      ...waiting.map((dest) => [dest, 'wait'] as const),
+      ...troubled.map((file) => [file.dest, markOf(file)] as const),
+    ]),
   };
+}
+
+/**
+ * Finds the files that may lack a change on a host that is behind. Its report doesn't name them, so these are all of its
+ * files, except those that the serving host has too, and whose keys haven't changed since the report.
+ */
+export function waitingFiles(
+  changes: readonly Change[],
+  resources: readonly Pick<LocalStatus['resources'][number], 'dest' | 'subtrees'>[],
+): (host: Host) => readonly string[] {
+  const keys = changes.map(({ key, revision }) => ({ key: decoded(key) ?? '', revision }));
+  // A change that is no longer in the list is at most as new as the oldest one in it.
+  const oldest = keys.at(-1)?.revision ?? 0;
+  const changedAt = new Map(
+    resources.map(({ dest, subtrees }) => [
+      dest,
+      keys.find(({ key }) => selects(subtrees, key))?.revision ?? oldest,
+    ]),
+  );
+  return ({ files, report }) =>
+    files.filter((dest) => (changedAt.get(dest) ?? Number.POSITIVE_INFINITY) > (report?.revision ?? 0));
 }
 
 /** A single member writes no reports, so the page makes one from the status of its renderer. */

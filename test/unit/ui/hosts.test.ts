@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { HostReport, TroubledFile } from '../../../src/fleet/report.js';
 import { columnsOf, countsOf, rowsOf } from '../../../src/ui/model/grid.js';
-import { revisionOf, viewOf } from '../../../src/ui/model/host.js';
+import { revisionOf, viewOf, waitingFiles } from '../../../src/ui/model/host.js';
 import { adviceFor, few, headingOf, problemsOf, withoutExplained } from '../../../src/ui/model/problems.js';
 import { reachOf } from '../../../src/ui/model/reach.js';
 import { ago, clockTime } from '../../../src/ui/model/time.js';
@@ -194,4 +194,27 @@ test('times are relative to the serving host, and clocks may differ', () => {
   expect(clockTime(before(86_400_000), now)).toBe('Tue 14:36');
   expect(clockTime(new Date(2026, 10, 12, 10, 41).getTime(), now)).toBe('12 Nov 10:41');
   expect(clockTime(new Date(2025, 10, 12, 10, 41).getTime(), now)).toBe('12 Nov 2025');
+});
+
+describe('a host that waits for its turn', () => {
+  const resources = [
+    { dest: '/web.conf', subtrees: ['/web'] },
+    { dest: '/db.conf', subtrees: ['/db'] },
+  ];
+  const { host: late } = host('a', ['/db.conf', '/own.conf', '/web.conf'], [failed('/own.conf')]);
+
+  test('has no tick at the files that may lack the change', () => {
+    const waiting = waitingFiles([change('/web/a', 9), change('/db/a', 5)], resources);
+    expect(waiting(late)).toEqual(['/own.conf', '/web.conf']);
+    expect(countsOf([viewOf(late, true, waiting(late))])).toMatchObject({ ok: 1, wait: 1, bad: 1 });
+  });
+
+  test('has none at all if the changes since its report aren’t all known', () => {
+    expect(waitingFiles([change('/other', 90)], resources)(late)).toEqual(late.files);
+  });
+
+  test('shares a row with the others that do', () => {
+    const views = Array.from({ length: 50 }, (_, at) => viewOf(host(`h${at}`, ['/x']).host, true, ['/x']));
+    expect(rowsOf(views, columnsOf(views), false)).toMatchObject([{ cells: [{ mark: 'wait' }] }]);
+  });
 });

@@ -31,3 +31,8 @@ test('a host is behind if it doesn’t come to apply a change that concerns it',
   // It moves on, so it is only slow.
   expect(await find(6_000, [host('stuck', 8, '/web')])).toEqual([]);
 });
+
+test('in a rollout, a host is behind as soon as it lacks the change', async () => {
+  const found = await new Laggards().find([host('next', 7, '/web')], [change('/web/a', 9)], 0, true);
+  expect([...found]).toEqual(['next']);
+});
