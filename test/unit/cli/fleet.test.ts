@@ -144,3 +144,10 @@ test('a host that keeps its file because a rollout was halted has not failed, an
   expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  held: /a\nm2  failed: /a\n');
   expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
 });
+
+test('fleet wait: a host that can’t get the change says why', async () => {
+  const m2 = { revision: 0, errors: ['permission denied'] };
+  const { stdout, stderr } = await fleet({ m1: {}, m2 }, 'fleet', 'wait', '--timeout', '0s');
+  expect(stdout).toBe('m1  applied\nm2  still at revision 0: permission denied\n');
+  expect(stderr).toContain('see `confetctl fleet why`');
+});

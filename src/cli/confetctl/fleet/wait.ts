@@ -64,11 +64,14 @@ export async function awaitHosts(
   const lines = found.flatMap((one) => withText(one.host.name.padEnd(width), words(one)));
   await invocation.print(lines.map((line) => `${plain(line)}\n`).join(''));
   const behind = found.filter((one) => one.progress !== 'applied');
+  const hasProblem = behind.some(
+    ({ host, progress }) => progress !== 'waiting' || (host.report?.errors.length ?? 0) > 0,
+  );
   if (behind.length > 0)
     throw failure(
       `${behind.length} of ${found.length} hosts ${behind.length === 1 ? "hasn't" : "haven't"} applied revision ${revision}${
         waitingFor.length > 0 ? ` within ${formatDuration(timeoutMs)}` : ''
-      }: see \`confetctl ${waitingFor.length === behind.length ? 'rollout status' : 'fleet why'}\``,
+      }: see \`confetctl ${hasProblem ? 'fleet why' : 'rollout status'}\``,
     );
   return true;
 }
@@ -90,16 +93,18 @@ async function look(host: Host, changes: NewestChanges, revision: number): Promi
 }
 
 function words({ host: { report }, behind, progress }: Found): string {
+  const error = report?.errors[0]?.split('\n')[0];
   switch (progress) {
     case 'applied':
       return 'applied';
     case 'failed': {
-      const error = report?.errors[0]?.split('\n')[0];
       const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
       return error === undefined && file !== undefined ? `${file.state}: ${file.dest}` : `failed: ${error}`;
     }
     case 'waiting':
-      return `still working, at revision ${report?.revision ?? 0}`;
+      return error === undefined
+        ? `still working, at revision ${report?.revision ?? 0}`
+        : `still at revision ${report?.revision}: ${error}`;
     case 'silent':
       return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
   }
