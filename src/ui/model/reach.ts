@@ -42,7 +42,10 @@ export function reachOf(
       ({ dest, subtrees, ...file }) =>
         file.revision < revision && (subtrees === undefined ? files.includes(dest) : uses({ subtrees })),
     );
-  const failed = concerned.filter((view) => lacking(view).some(({ state }) => state === 'failed'));
+  // A file isn't rendered for a key that its template doesn't read, so it seems to lack such a change too.
+  const failed = concerned.filter((view) =>
+    lacking(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
+  );
   const isDone = (view: HostView) =>
     lacking(view).length === 0 && (!view.isBehind || (view.host.report?.revision ?? 0) >= revision);
   return {

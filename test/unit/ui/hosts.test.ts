@@ -218,3 +218,11 @@ describe('a host that waits for its turn', () => {
     expect(rowsOf(views, columnsOf(views), false)).toMatchObject([{ cells: [{ mark: 'wait' }] }]);
   });
 });
+
+test('a change hasn’t failed if the file began to fail with a later one', () => {
+  const cause = { key: '/web/bad', revision: 6, author: '', at: 0 };
+  const views = [host('a', ['/x'], [{ ...failed('/x'), subtrees: ['/web'], cause }])];
+  const failedOn = (key: string, revision: number) =>
+    reachOf({ key, revision }, { resources: [] }, views).failed;
+  expect([failedOn('/web/unused', 5), failedOn('/web/bad', 6)]).toEqual([[], ['a']]);
+});
