@@ -55,6 +55,9 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     await using opened = await openPage(`${daemon.url}/ui#keys=/odd/value`);
     const { page } = opened;
     await page.getByText('and 980,000 more bytes').waitFor();
+    // A long value leaves room for the name of its key.
+    const heightOf = async (name: RegExp) => (await page.getByRole('link', { name }).boundingBox())?.height;
+    expect(await heightOf(/^value y/)).toBe(await heightOf(/^\\xff/));
     await page.getByRole('link', { name: html }).click();
     await page.getByRole('heading', { name: html }).waitFor();
     expect(await page.locator('pre.value').textContent()).toBe(html);
