@@ -24,7 +24,7 @@ export function Host({ name }: { readonly name: string }) {
         <p class="soft">
           {host.report === undefined
             ? 'Its report is in the format of a newer version.'
-            : `${host.report.total} files, revision ${revisionOf(view, changes.value ?? []).toLocaleString('en')}`}
+            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${revisionOf(view, changes.value ?? []).toLocaleString('en')}`}
         </p>
         <Problems problems={own} silent={state === 'gone' ? [view] : []} />
       </section>
