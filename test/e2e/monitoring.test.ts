@@ -158,7 +158,7 @@ pid_file = "${directory}/pid"
       const settings = fencesOf(readFileSync(PAGE, 'utf8')).find(({ info }) => info === 'prometheus.yml');
       const configured = settings?.text.replace(/targets: .*/, `targets: ['${daemon.endpoint}']`) ?? '';
       writeFiles(directory, {
-        'prometheus.yml': `global: { scrape_interval: 1s, evaluation_interval: 1s }\n${configured}`,
+        'prometheus.yml': `global: { evaluation_interval: 1s }\n${configured.replace('scrape_interval: 15s', 'scrape_interval: 1s')}`,
       });
       cpSync(RULES, join(directory, 'alerts.yml'));
       const endpoint = `127.0.0.1:${await claimPort()}`;
