@@ -80,7 +80,9 @@ export function hostMark({ host, isBehind }: HostView): Mark | undefined {
  * don't concern it, or a later one, since reports have revisions too. `changes` begins with the newest.
  */
 export function revisionOf({ host: { report }, isBehind }: HostView, changes: readonly Change[]): number {
-  const { revision = 0, subtrees = [] } = report ?? {};
+  const { revision: reached = 0, subtrees = [], files = [] } = report ?? {};
+  // A file that has failed or is held is older than the rest.
+  const revision = Math.min(reached, ...files.map((file) => file.revision || reached));
   const last = changes.find(({ key }) => selects(subtrees, decoded(key) ?? ''));
   const isCurrent = !isBehind && revision >= (last?.revision ?? 0);
   const seen = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);

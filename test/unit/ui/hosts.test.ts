@@ -123,6 +123,13 @@ test('hosts that are up to date show the same revision', () => {
   expect([at(4), at(5), at(40), at(3, true), at(8, true)]).toEqual([4, 9, 9, 3, 5]);
 });
 
+test('a host shows the revision of its oldest file that has failed or is held', () => {
+  const changes = [change('/web/a', 7), change('/web/a', 2)];
+  const at = (revision: number) => revisionOf(host('a', ['/x'], [{ ...failed('/x'), revision }]), changes);
+  // Revision 0: there is no file yet.
+  expect([at(3), at(1), at(0)]).toEqual([2, 1, 7]);
+});
+
 describe('the table', () => {
   test('has a column for each file, or for each folder if there are many', () => {
     const names = (files: readonly string[]) =>
