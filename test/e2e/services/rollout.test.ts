@@ -119,7 +119,13 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect(seen.size).toBeGreaterThan(3);
       // The last one may still have to stay healthy.
       expect(performance.now() - began).toBeGreaterThan(4 * HEALTHY_FOR_MS);
-      expect((await ask('rollout', 'status')).stdout).toMatch(/^nginx {2}rev \d+ {2}running/);
+      await eventually(
+        async () =>
+          expect((await ask('rollout', 'status')).stdout).toMatch(
+            /^nginx {2}rev \d+ {2}no host is changing\n$/,
+          ),
+        { timeoutMs: 60_000, what: output },
+      );
     },
     PATIENCE_MS,
   );

@@ -38,13 +38,16 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
 function text(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
   const lines = rollouts.flatMap(({ name, revision, state, reason, holders }) => [
-    ...withText(
-      `${name}  rev ${revision}`,
-      `${STATES[state]}${holders.length > 0 ? `, changing now: ${holders.join(', ')}` : ''}`,
-    ),
+    ...withText(`${name}  rev ${revision}`, activity(state, holders)),
     ...wrapped(reason, '    '),
   ]);
   return lines.map((line) => `${plain(line)}\n`).join('');
+}
+
+/** Nothing records the end of a rollout, because a host that was down may still need its turn. */
+function activity(state: RolloutRecord['state'], holders: readonly string[]): string {
+  if (holders.length > 0) return `${STATES[state]}, changing now: ${holders.join(', ')}`;
+  return state === 'running' ? 'no host is changing' : STATES[state];
 }
 
 function json(rollouts: readonly Rollout[]): string {
