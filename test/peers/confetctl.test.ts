@@ -106,6 +106,7 @@ const FAILURES: readonly (readonly [string, string?])[] = [
   ['lease timetolive'],
   ['lease keep-alive'],
   ['compaction'],
+  ['compact'],
   ['compaction x'],
   ['compaction 9999'],
   ['alarm list x'],

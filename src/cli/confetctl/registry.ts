@@ -57,6 +57,8 @@ export const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
     'measures the memory that an endpoint needs for many keys',
   ),
   'check perf': from(check, 'checkPerf', 'checks whether the cluster is fast enough for a workload'),
+  // etcdctl accepts abbreviations, and etcd's documentation uses this one.
+  compact: from(compaction, 'compaction', 'the same as compaction'),
   compaction: from(compaction, 'compaction', 'compacts the history before a revision'),
   completion: from(
     completion,
