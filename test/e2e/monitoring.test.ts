@@ -49,7 +49,7 @@ function dashboardQueries(): readonly DashboardQuery[] {
   const { panels, templating } = JSON.parse(readFileSync(DASHBOARD, 'utf8'));
   const asked = ({ expr, legendFormat = '' }: Target, columns: readonly string[] = []): DashboardQuery => ({
     query: expr
-      .replaceAll('$__rate_interval', '1m')
+      .replaceAll(/\$__(rate_)?interval/g, '1m')
       .replaceAll('$job', 'confetd')
       .replaceAll('$instance', '.*'),
     labels: [...columns, ...[...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label)],
