@@ -2,6 +2,7 @@ import type { Target } from '../target/target.js';
 import { askedAttributes, type Look } from './compare.js';
 import { type PassContext, warnOnce } from './context.js';
 import { type Draft, sha256 } from './draft.js';
+import { Hold, hasHistory } from './hold.js';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;
@@ -14,6 +15,22 @@ export function isDrift({ state, resource }: Target, { stamp, origin }: Draft): 
     state.applied?.sha256 === stamp.sha256 &&
     state.origin === origin &&
     state.asked === askedAttributes(resource)
+  );
+}
+
+/**
+ * Holds a file that has changed while confetd was stopped, until the keys are known to be current. If an old copy of
+ * the data directory was put back, the state is as old as the keys, so the newer file looks like an edit by hand.
+ */
+export function refuseUnconfirmed(target: Target, { now }: Look, context: PassContext): void {
+  const { state, resource, succeededAtMs } = target;
+  const { revision, newest = Number.POSITIVE_INFINITY } = context.mirror;
+  if (revision >= newest || succeededAtMs > 0 || context.pass.acceptSource || !hasHistory(state.origin))
+    return;
+  if (now === undefined || state.swap !== undefined || sha256(now.content) === state.applied?.sha256) return;
+  target.heldByKeys = 'behind';
+  throw new Hold(
+    `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${resource.dest}`,
   );
 }
 

@@ -12,7 +12,7 @@ export class Hold extends Error {
 }
 
 /** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
-function hasHistory(origin: string): boolean {
+export function hasHistory(origin: string): boolean {
   // A cluster's ID has no colon. The revisions of `file:…`, `redis:…` and the like start anew in each process.
   return origin !== '' && origin !== 'env' && !origin.includes(':');
 }

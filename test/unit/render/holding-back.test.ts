@@ -45,6 +45,38 @@ describe('holding back', () => {
     expect(again.out('x')).toBe('newest');
   });
 
+  describe('after an old copy of the whole data directory was put back', () => {
+    /** The keys and the state are those of revision 5, the file is newer. */
+    async function startOldCopy(): Promise<Rig> {
+      const source = sourceOf({ '/a': 'old' }, 5);
+      const rig = await new Rig({ source }).template('x', '$/a').start(resource('x'));
+      await rig.renderer.shutdown();
+      rig.files.put('/out/x', 'new');
+      return new Rig({ source, files: rig.files }).start(resource('x'));
+    }
+
+    it('keeps the file until the member has caught up with its cluster', async () => {
+      const rig = await startOldCopy();
+      expect(rig.out('x')).toBe('new');
+      expect(rig.status('x')).toMatchObject({
+        state: 'held',
+        lastError: expect.stringContaining('old copy'),
+      });
+      await rig.put({ '/a': 'not the newest either' });
+      expect(rig.out('x')).toBe('new');
+      rig.source.confirm();
+      await rig.renderer.idle();
+      expect(rig.out('x')).toBe('not the newest either');
+    });
+
+    it('replaces the file when that is accepted', async () => {
+      const rig = await startOldCopy();
+      expect(await rig.renderer.accept('')).toEqual(['/out/x']);
+      await rig.renderer.idle();
+      expect(rig.out('x')).toBe('old');
+    });
+  });
+
   it('never goes to another cluster, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const other = sourceOf({ '/a': '2' }, 50);

@@ -224,6 +224,7 @@ class RandomHistory {
         this.#files = this.#files.reboot('all');
         this.#rig = this.#newRig();
         await this.#ended(this.#rig.start(...this.#resources()));
+        this.#source.confirm();
         return 'restart';
     }
   }
