@@ -64,7 +64,8 @@ async function realPath(resource: Resource, { ports, pass }: PassContext): Promi
     return await ports.files.resolve(dest);
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw placed(resource, error);
-    const directory = dirname(dest);
+    // If dest is a link, the missing directory is that of the file it points to.
+    const directory = (error as NodeJS.ErrnoException).path ?? dirname(dest);
     if (!resource.createDestDirs) {
       throw new ConfetdError(
         'config',

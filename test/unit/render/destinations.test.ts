@@ -33,6 +33,13 @@ describe('destinations', () => {
     expect(rig.commands).toEqual([]);
   });
 
+  it('names the directory that a link points into if that is the one that is missing', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.files.links.set('/out/x', '/gone/x');
+    await rig.start(resource('x'));
+    expect(rig.status('x').lastError).toContain("the directory /gone of dest /out/x doesn't exist");
+  });
+
   it('names a missing directory and what makes it, and takes it up when it is there', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(

@@ -118,7 +118,7 @@ export class MemoryFiles implements RenderFiles {
 
   async resolve(path: string): Promise<string> {
     const real = this.links.get(path) ?? path;
-    if (!this.#directories.has(dirname(real))) throw systemError('ENOENT', real);
+    if (!this.#directories.has(dirname(real))) throw systemError('ENOENT', dirname(real));
     return real;
   }
 
@@ -216,5 +216,5 @@ function textOf(content: Uint8Array | undefined): string | undefined {
 }
 
 export function systemError(code: string, path: string): Error {
-  return Object.assign(new Error(`${code}: ${path}`), { code });
+  return Object.assign(new Error(`${code}: ${path}`), { code, path });
 }
