@@ -126,6 +126,6 @@ test('files that a user may not see', () => {
 });
 
 test('an empty conf.d, and text that would steer the terminal', () => {
-  expect(text([])).toBe('no resource in conf.d\n');
+  expect(text([])).toBe('no file to render: conf.d has no resource, or no key matches a for_each\n');
   expect(text([{ ...failed, lastError: 'a\u001b[2Jb' }])).toContain('a\u{fffd}[2Jb');
 });

@@ -85,7 +85,10 @@ function stateWords(resource: ResourceStatus): string {
 
 /** What there is to say about files that have no line of their own, if anything. */
 export function withoutStatus({ resources, hidden }: RenderStatusResponse): string {
-  if (hidden === 0) return resources.length === 0 ? 'no resource in conf.d' : '';
+  if (hidden === 0)
+    return resources.length === 0
+      ? 'no file to render: conf.d has no resource, or no key matches a for_each'
+      : '';
   const files = hidden === 1 ? '1 file is' : `${hidden} files are`;
   return `${files} not shown: this user may not read all keys that the templates may see`;
 }
