@@ -71,5 +71,10 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     await holdsAll(again);
     again.close();
     await daemon.stop();
+
+    fill();
+    const refused = await Daemon.spawn({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
+    await refused.process.exited;
+    expect(refused.process.output).toContain(`No space left on device: ${join(mounted, 'data')}`);
   });
 });

@@ -97,8 +97,9 @@ export class LmdbBackend implements Backend {
   }
 
   async write(writes: Iterable<Write>): Promise<void> {
-    const { bavail, bsize } = await statfs(this.#options.directory);
-    if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError('No space left on device');
+    const { directory } = this.#options;
+    const { bavail, bsize } = await statfs(directory);
+    if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError(`No space left on device: ${directory}`);
     const source = writes[Symbol.iterator]();
     const before = this.#lastTransaction();
     const first = take(source, WHOLE_WRITES);
