@@ -48,7 +48,7 @@ export const certsInit = command({
             ]
           : []),
         'On each host, start confetd with the confetd.yml that you copied there:\n',
-        `  confetd --config-file ${ON_HOST}/confetd.yml\n`,
+        `  confetd --config-file ${ON_HOST}/confetd.yml --confdir /etc/confetd\n`,
         ...(joins
           ? []
           : [
