@@ -30,8 +30,14 @@ export function sourceSpec(flags: DaemonFlags, env: Environment = process.env): 
 }
 
 /** Whether a daemon without a member has credentials for its store, whose keys therefore aren't for everyone. */
-export function logsIn(flags: DaemonFlags): boolean {
-  return flags.username !== '' || flags['client-cert'] !== '';
+export function logsIn(flags: DaemonFlags, env: Environment = process.env): boolean {
+  const { backend, username, password } = flags;
+  if (backend === 'vault' || (backend === 'consul' && consulToken(flags, env) !== '')) return true;
+  return username !== '' || password !== '' || flags['client-cert'] !== '';
+}
+
+function consulToken(flags: DaemonFlags, env: Environment): string {
+  return flags['auth-token'] || (env.CONSUL_HTTP_TOKEN ?? '');
 }
 
 /** `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. */
@@ -69,7 +75,7 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
       }
       return { type: 'file', paths: flags.file.map((path) => resolve(path)), filter: flags.filter };
     case 'consul': {
-      const token = flags['auth-token'] || (env.CONSUL_HTTP_TOKEN ?? '');
+      const token = consulToken(flags, env);
       if (flags['basic-auth'] && username === '') throw missing('basic-auth', 'username');
       const basicAuth = username === '' ? {} : { basicAuth: { username, password } };
       return {
