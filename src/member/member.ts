@@ -12,7 +12,7 @@ import { AlarmRequest_AlarmAction } from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
 import type { RawNode } from '../raft/rawnode.js';
 import type { BackendCopy } from '../store/backend/backend.js';
-import { hasHistory } from '../store/changes.js';
+import { hasVersions } from '../store/changes.js';
 import type { Store } from '../store/store.js';
 import type { KeyRange, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
@@ -217,8 +217,8 @@ export class Member implements MemberService {
     return this.#parts.headers.complete(await keyHistory(this.#parts.store, request));
   }
 
-  hasHistory(range: KeyRange): boolean {
-    return hasHistory(this.#parts.store.tables, range);
+  hasVersions(range: KeyRange): boolean {
+    return hasVersions(this.#parts.store.tables, range);
   }
 
   watch(spec: WatchSpec, sink: WatchSink): Watcher {

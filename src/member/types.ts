@@ -115,7 +115,7 @@ export interface MemberService {
   /** One page of the changes of a key or a range, with their authors. */
   changes(request: ChangesRequest, author?: Author): Promise<ChangesResponse>;
   /** Whether the range has keys, or has had some since the last compaction. */
-  hasHistory(range: KeyRange): boolean;
+  hasVersions(range: KeyRange): boolean;
 
   /** Never throws `out_of_range`: a start revision that was compacted is reported through the sink. */
   watch(spec: WatchSpec, sink: WatchSink): Watcher;

@@ -101,7 +101,7 @@ export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace)
 }
 
 /** Whether a range has a key now, or had one that compaction hasn't deleted yet. Reads two rows at most. */
-export function hasHistory(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
+export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
   const latest = latestBounds(key, end === '' ? `${key}\0` : end);
   const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
     rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).cut !== undefined;

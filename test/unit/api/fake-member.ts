@@ -231,7 +231,7 @@ export class FakeMember implements MemberService {
     return ChangesResponse.fromPartial({ header: this.#header(), changes: [{ key, revision }] });
   }
 
-  hasHistory({ key, end }: KeyRange): boolean {
+  hasVersions({ key, end }: KeyRange): boolean {
     const isInRange = ({ kv }: StoreEvent) => (end === '' ? kv.key === key : kv.key >= key && kv.key < end);
     return this.history.some(({ events }) => events.some(isInRange));
   }

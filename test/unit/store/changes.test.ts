@@ -5,7 +5,7 @@ import { atOnce, Pace } from '../../../src/base/sliced.js';
 import {
   type Change,
   type ChangesQuery,
-  hasHistory,
+  hasVersions,
   type Place,
   readChanges,
 } from '../../../src/store/changes.js';
@@ -153,7 +153,7 @@ it('knows of deleted keys until they are compacted', async () => {
     [
       { key: '/a', end: '' },
       { key: '/a/', end: '/a0' },
-    ].map((range) => hasHistory(store.tables, range));
+    ].map((range) => hasVersions(store.tables, range));
   put(store, '/ab');
   expect(found()).toEqual([false, false]);
   put(store, '/a/1');

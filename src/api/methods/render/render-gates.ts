@@ -9,13 +9,13 @@ import type { RenderGate } from './render.js';
 /** The users of the cluster, in a daemon with a member. */
 export function memberRenderGate(
   gate: MemberGate,
-  member: Pick<MemberService, 'rules' | 'hasHistory'>,
+  member: Pick<MemberService, 'rules' | 'hasVersions'>,
 ): RenderGate {
   const { rules } = member;
   const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
     const ranges = rangesOf(subtree, access);
     const others = ranges.filter((range) => !rules.allows(user, [range]));
-    return others.length < ranges.length && !others.some((range) => member.hasHistory(range));
+    return others.length < ranges.length && !others.some((range) => member.hasVersions(range));
   };
   return {
     method: (row) => gate.method({ ...row, learner: () => true }),
@@ -24,7 +24,7 @@ export function memberRenderGate(
       // A file without keys belongs to root.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
-    knows: () => rules.isEnabled,
+    knowsCallers: () => rules.isEnabled,
   };
 }
 
@@ -61,6 +61,6 @@ export function localRenderGate(logsIn: boolean): RenderGate {
       );
     },
     // Any account on this host can connect, also one that may not read the files.
-    knows: () => false,
+    knowsCallers: () => false,
   };
 }

@@ -21,8 +21,8 @@ export interface RenderGate {
   method<Request, Response>(row: UnaryRow<Request, Response>): Method<Request, Response>;
   /** Whether the author may access everything that a template with these subtrees may see. */
   allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): boolean;
-  /** False if the caller may be anyone who reaches the port. */
-  knows(author: Author): boolean;
+  /** False if a caller may be anyone who reaches the port. */
+  knowsCallers(): boolean;
 }
 
 /** Finds the renderer of another host by its name. */
@@ -107,7 +107,7 @@ export function renderMethods(
             throw seesAll(author) ? error : etcdError('permissionDenied');
           });
         if (!sees(author, explained)) throw etcdError('permissionDenied');
-        return explained.diffIsPrivate && !gate.knows(author) ? { ...explained, diff: '' } : explained;
+        return explained.diffIsPrivate && !gate.knowsCallers() ? { ...explained, diff: '' } : explained;
       },
     }),
     pause: gate.method({
@@ -147,13 +147,13 @@ export function renderMethods(
         const isPast = request.revision > 0;
         if (!gate.allows(author, names, isPast ? 'read' : 'write')) throw etcdError('permissionDenied');
         // Templates may also read files and variables of this host, and proposed keys may choose them.
-        if (!isPast && !gate.knows(author))
+        if (!isPast && !gate.knowsCallers())
           throw new ConfetdError(
             'failed_precondition',
             'confetd: a preview shows parts of files, so it requires users: see docs/access.md',
           );
         const preview = await render.preview(request);
-        if (!gate.knows(author))
+        if (!gate.knowsCallers())
           for (const file of preview.files)
             if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '' });
         if (seesAll(author)) return preview;

@@ -98,8 +98,9 @@ function words({ host: { report }, behind, progress }: Found): string {
     case 'applied':
       return 'applied';
     case 'failed': {
+      if (error !== undefined) return `failed: ${error}`;
       const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
-      return error === undefined && file !== undefined ? `${file.state}: ${file.dest}` : `failed: ${error}`;
+      return file === undefined ? 'failed' : `${file.state}: ${file.dest}`;
     }
     case 'waiting':
       return error === undefined
