@@ -97,7 +97,7 @@ interface ContextParts extends Pick<PassContext, 'mirror' | 'stopping' | 'report
 export function createContext(outside: RenderPorts, parts: ContextParts): PassContext {
   const { pass, stateDirectory, ...rest } = parts;
   const { files, clock, log } = outside;
-  const states = new StateDirectory(files, stateDirectory, log);
+  const states = new StateDirectory(files, stateDirectory, log, clock);
   const slots = new Slots(MAX_COMMANDS);
   const ports: RenderPorts = { ...outside, run: (...command) => slots.run(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });

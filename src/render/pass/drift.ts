@@ -2,7 +2,7 @@ import type { Target } from '../target/target.js';
 import { askedAttributes, type Look } from './compare.js';
 import { type PassContext, warnOnce } from './context.js';
 import { type Draft, sha256 } from './draft.js';
-import { Hold, hasHistory } from './hold.js';
+import { Hold, hasHistory, refuseBackwards } from './hold.js';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;
@@ -19,15 +19,17 @@ export function isDrift({ state, resource }: Target, { stamp, origin }: Draft): 
 }
 
 /**
- * Holds a file that has changed while confetd was stopped, until the keys are known to be current. If an old copy of
- * the data directory was put back, the state is as old as the keys, so the newer file looks like an edit by hand.
+ * Holds a file that has changed while confetd was stopped, if the keys may be older than it. If an old copy of the data
+ * directory was put back, the state is as old as the keys, so the newer file looks like an edit by hand.
  */
-export function refuseUnconfirmed(target: Target, { now }: Look, context: PassContext): void {
+export async function refuseOldCopy(target: Target, { now }: Look, context: PassContext): Promise<void> {
   const { state, resource, succeededAtMs } = target;
-  const { revision, newest = Number.POSITIVE_INFINITY } = context.mirror;
-  if (revision >= newest || succeededAtMs > 0 || context.pass.acceptSource || !hasHistory(state.origin))
-    return;
+  if (succeededAtMs > 0 || context.pass.acceptSource || !hasHistory(state.origin)) return;
   if (now === undefined || state.swap !== undefined || sha256(now.content) === state.applied?.sha256) return;
+  state.lostRevision ||= await context.states.isOldCopy(state, now);
+  refuseBackwards(target, context);
+  const { revision, newest = Number.POSITIVE_INFINITY } = context.mirror;
+  if (revision >= newest) return;
   target.heldByKeys = 'behind';
   throw new Hold(
     `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${resource.dest}`,

@@ -45,7 +45,7 @@ export function refuseBackwards(target: Target, { mirror, pass }: PassContext): 
   }
   if (state.lostRevision) {
     throw new Hold(
-      `the store was restored or has lost data: the file was made from its later revision ${revision}; check the keys, then run ${release}`,
+      `the store was restored or has lost data since the file was made; check the keys, then run ${release}`,
     );
   }
   throw new Hold(
@@ -86,18 +86,21 @@ export function countEntries(
 export function refuseWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
   if (now === undefined || !mayHold(target, context)) return;
   const { state, resource } = target;
+  state.lostKeys ||= target.isRenewed && isMadeFromKeys(target) && target.dependencies?.found === false;
+  if (state.lostKeys && !target.dependencies?.found) {
+    target.heldByKeys = 'none';
+    const fault = foundNone(target)
+      ? 'finds none of the keys that it reads: check the names of the keys'
+      : 'reads no keys, although the previous one did: check that it is complete';
+    throw new Hold(
+      `the new version of its template or resource ${fault}, or run confetctl render accept ${resource.dest} to write the file without them`,
+    );
+  }
   if (!foundNone(target)) {
     if (!isUnknown(target) || !foundOnlyOwn(target, context)) return;
     target.heldByKeys = 'none';
     throw new Hold(
       `its template finds only keys that this host registers, and this daemon has no record of writing the file: it is kept until there is another key, or until confetctl render accept ${resource.dest}`,
-    );
-  }
-  state.lostKeys ||= target.isRenewed && isMadeFromKeys(target);
-  if (state.lostKeys) {
-    target.heldByKeys = 'none';
-    throw new Hold(
-      `the new version of its template or resource finds none of the keys that it reads: check the names of the keys, or run confetctl render accept ${resource.dest} to write the file without them`,
     );
   }
   if (!isUnknown(target)) return;

@@ -10,7 +10,7 @@ import { askedAttributes, differences, isHidden, type Look, reasonToKeep } from 
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
 import type { Draft } from './draft.js';
-import { countDrift, forgetOtherWriter, isDrift, refuseUnconfirmed } from './drift.js';
+import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.js';
 import { examine } from './examine.js';
 import { failedWithoutKeys, Hold, refuseWithoutKeys, scopeOf, warnWithoutKeys } from './hold.js';
 import { checkBackups } from './replace/backup.js';
@@ -80,7 +80,7 @@ export async function propose(
       target.fileVersion = found.version;
       return resultOf(target, due, 'in sync', { revision });
     }
-    refuseUnconfirmed(target, found, context);
+    await refuseOldCopy(target, found, context);
     refuseWithoutKeys(target, found.now, context);
     target.state.lostKeys = false;
     const drift = isDrift(target, draft);

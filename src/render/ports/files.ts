@@ -5,6 +5,8 @@ export interface FileNow {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
+  /** Unix milliseconds of its last change (ctime). Unlike the modification time, a copy doesn't keep it. */
+  readonly changedAtMs: number;
 }
 
 /** The mode and owner that a file is to have. An undefined owner is that of the process. */

@@ -76,8 +76,8 @@ export class NodeRenderFiles implements RenderFiles {
       if (stats.size > MAX_FILE_BYTES) {
         throw systemError('EFBIG', `larger than ${MAX_FILE_BYTES} bytes: ${path}`);
       }
-      const { mode, uid, gid } = stats;
-      return { content: readWhole(file, stats.size), mode: mode & 0o7777, uid, gid };
+      const { mode, uid, gid, ctimeMs: changedAtMs } = stats;
+      return { content: readWhole(file, stats.size), mode: mode & 0o7777, uid, gid, changedAtMs };
     } finally {
       closeSync(file);
     }

@@ -86,6 +86,8 @@ const SWAP = {
 export type BegunSwap = Fields<typeof SWAP>;
 
 const STATE = {
+  /** Unix milliseconds. */
+  savedAtMs: number,
   /** The store that the revisions belong to; '' before the first swap, and after `accept`. */
   origin: text,
   /** An operator has allowed the source to replace the file, even if it has no keys for it. */

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
+import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { FileNow, RenderFiles } from '../ports/files.js';
 import { isRecord, text } from './json.js';
@@ -12,15 +13,17 @@ export class StateDirectory {
   /** Undefined if no state outlives the process. */
   readonly directory: string | undefined;
   readonly #log: Log;
+  readonly #clock: Clock;
   /** Previous files left behind by earlier processes. */
   readonly #left = new Set<string>();
   /** Shared by all writes that found the directory missing. */
   #restoring: Promise<void> | undefined;
 
-  constructor(files: RenderFiles, directory: string | undefined, log: Log) {
+  constructor(files: RenderFiles, directory: string | undefined, log: Log, clock: Clock) {
     this.#files = files;
     this.directory = directory;
     this.#log = log;
+    this.#clock = clock;
   }
 
   /** Creates the directory, and removes incomplete files left by a crash. */
@@ -75,10 +78,18 @@ export class StateDirectory {
     return fromJson(dest, parsed);
   }
 
+  /** Whether a copy of the state was put back that had been saved before the last change of the destination. */
+  async isOldCopy({ dest, savedAtMs }: DestinationState, { changedAtMs }: FileNow): Promise<boolean> {
+    const path = this.#path(dest, 'json');
+    const file = path === undefined ? undefined : await this.#files.read(path);
+    return file !== undefined && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
+  }
+
   /** Replaces the state durably. Must not be called concurrently for the same destination. */
   async save(state: DestinationState): Promise<void> {
     const path = this.#path(state.dest, 'json');
     if (path === undefined) return;
+    state.savedAtMs = this.#clock.wallMs();
     await this.#replace(path, Buffer.from(`${JSON.stringify(state)}\n`));
   }
 

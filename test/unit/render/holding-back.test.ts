@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { MemoryFiles } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 describe('holding back', () => {
@@ -27,7 +28,7 @@ describe('holding back', () => {
     await restored.start(resource('x'));
     restored.source.confirm();
     await restored.renderer.idle();
-    const reason = expect.stringMatching(/restored or has lost data: .* revision 12; .*accept \/out\/x/);
+    const reason = expect.stringMatching(/restored or has lost data since .*; .*accept \/out\/x/);
     expect(restored.status('x')).toMatchObject({ state: 'held', lastError: reason });
     // Services go on registering, and the revision passes that of the file.
     while (restored.source.revision < 15) await restored.put({ '/a': `old ${restored.source.revision}` });
@@ -67,6 +68,46 @@ describe('holding back', () => {
       rig.source.confirm();
       await rig.renderer.idle();
       expect(rig.out('x')).toBe('not the newest either');
+    });
+
+    /** A single member is always up to date with itself. */
+    async function restartAlone(change: (files: MemoryFiles) => void): Promise<Rig> {
+      const source = sourceOf({ '/a': 'old' }, 5);
+      const rig = await new Rig({ source }).template('x', '$/a').start(resource('x'));
+      await rig.renderer.shutdown();
+      change(rig.files);
+      const again = await new Rig({ source, files: rig.files }).start(resource('x'));
+      source.confirm();
+      await again.renderer.idle();
+      return again;
+    }
+
+    it('keeps the file on a single host, also after a put and a restart, until that is accepted', async () => {
+      const rig = await restartAlone((files) => {
+        files.put('/out/x', 'new', 0o644, files.wallMs() + 1_000);
+        for (const path of files.paths('/state'))
+          files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 2_000);
+      });
+      expect(rig.status('x')).toMatchObject({
+        state: 'held',
+        lastError: expect.stringContaining('restored'),
+      });
+      await rig.put({ '/a': 'based on the old keys' });
+      await rig.renderer.shutdown();
+      const again = await new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(
+        resource('x'),
+      );
+      expect(again.out('x')).toBe('new');
+      await again.renderer.accept('');
+      await again.renderer.idle();
+      expect(again.out('x')).toBe('based on the old keys');
+    });
+
+    it('still repairs a file that was only edited while confetd was stopped', async () => {
+      const rig = await restartAlone((files) =>
+        files.put('/out/x', 'by hand', 0o644, files.wallMs() + 1_000),
+      );
+      expect(rig.out('x')).toBe('old');
     });
 
     it('replaces the file when that is accepted', async () => {

@@ -6,6 +6,7 @@ interface Inode {
   mode: number;
   uid: number;
   gid: number;
+  changedAtMs: number;
   acl?: string | undefined;
 }
 
@@ -31,6 +32,8 @@ export class MemoryFiles implements RenderFiles {
   readonly mounts = new Set<string>();
   /** Other processes that run. */
   readonly running = new Set<number>();
+  /** The time that changed files get. */
+  wallMs = (): number => 0;
   /** Steps so far. */
   steps = 0;
   /** The step that isn't reached. */
@@ -54,8 +57,8 @@ export class MemoryFiles implements RenderFiles {
     return this.running.has(process);
   }
 
-  put(path: string, content: string, mode = 0o644): void {
-    const inode = { content: Buffer.from(content), mode, uid: 0, gid: 0 };
+  put(path: string, content: string, mode = 0o644, changedAtMs = this.wallMs()): void {
+    const inode = { content: Buffer.from(content), mode, uid: 0, gid: 0, changedAtMs };
     this.#names.set(path, inode);
     this.#durable.set(path, inode);
   }
@@ -95,7 +98,8 @@ export class MemoryFiles implements RenderFiles {
     const next = new MemoryFiles([...this.#directories]);
     const keep = (names: ReadonlyMap<string, Inode>, directory: string): void => {
       for (const [path, inode] of names) {
-        if (dirname(path) === directory) next.put(path, textOf(inode.content) ?? '', inode.mode);
+        if (dirname(path) === directory)
+          next.put(path, textOf(inode.content) ?? '', inode.mode, inode.changedAtMs);
       }
     };
     for (const directory of this.#directories) {
@@ -147,6 +151,7 @@ export class MemoryFiles implements RenderFiles {
       mode: attributes.mode,
       uid: attributes.uid ?? 0,
       gid: attributes.gid ?? 0,
+      changedAtMs: this.wallMs(),
       acl: like === undefined ? undefined : this.#names.get(like)?.acl,
     };
     this.#names.set(path, inode);
@@ -169,6 +174,7 @@ export class MemoryFiles implements RenderFiles {
     if (inode === undefined) throw systemError('ENOENT', path);
     inode.content = content;
     inode.mode = attributes.mode;
+    inode.changedAtMs = this.wallMs();
     this.#saw(path);
   }
 

@@ -290,6 +290,7 @@ export class Rig {
     } & Partial<RendererOptions> = {},
   ) {
     this.files = options.files ?? new MemoryFiles(['/c/templates', '/out', '/state']);
+    this.files.wallMs = () => this.clock.wallMs();
     this.source = options.source ?? new ManualSource();
     this.engine = new WordEngine(this.files);
     this.service = (options.service ?? new SimulatedService()).on(this.files);

@@ -42,6 +42,25 @@ describe('a new template that finds none of its keys, although the previous one 
     expect(again.out('x')).toBe('');
   });
 
+  it('leaves the file as it is if the template was cut off before it reads any key, until that is accepted', async () => {
+    const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
+      .template('x', '*/s/*')
+      .start(resource('x'));
+    await rig.template('x', 'only the header').adopt(resource('x'));
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('1');
+    expect(rig.status('x')).toMatchObject({
+      state: 'held',
+      lastError: expect.stringContaining('reads no keys'),
+    });
+    await rig.renderer.accept('/out/x');
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('only the header');
+    await rig.template('x', 'another header').adopt(resource('x'));
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('another header');
+  });
+
   it('leaves the file as it is after a restart, even if the disk was full when it was held', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')

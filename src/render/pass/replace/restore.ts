@@ -90,7 +90,7 @@ async function previousOf(
   const { former } = target.state.swap ?? {};
   if (former === 'none') return undefined;
   const kept = former && (await context.states.previous(target.resource.dest));
-  const previous = former && kept ? { ...former, content: kept.content } : previousFiles.get(target)?.now;
+  const previous = former && kept ? { ...kept, ...former } : previousFiles.get(target)?.now;
   if (previous !== undefined) return previous;
   throw new Error(former === undefined ? 'its content was not saved' : 'its saved copy is missing');
 }

@@ -32,7 +32,7 @@ afterEach(() => rmSync(parent, { recursive: true, force: true }));
 describe('a state directory that is removed while confetd runs', () => {
   it('is created again, with one warning', async () => {
     const directory = join(parent, 'render');
-    const states = new StateDirectory(files, directory, log);
+    const states = new StateDirectory(files, directory, log, new NodeClock());
     await states.open();
     rmSync(directory, { recursive: true });
     await Promise.all([
@@ -47,7 +47,7 @@ describe('a state directory that is removed while confetd runs', () => {
   });
 
   it('is an error if what it lies in is gone too', async () => {
-    const states = new StateDirectory(files, join(parent, 'data', 'render'), log);
+    const states = new StateDirectory(files, join(parent, 'data', 'render'), log, new NodeClock());
     await states.open();
     rmSync(join(parent, 'data'), { recursive: true });
     await expect(states.save(newState('/a'))).rejects.toThrow('ENOENT');
