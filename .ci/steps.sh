@@ -1,8 +1,9 @@
 # Sourced by .ci/run and .ci/nightly. Every step runs, whatever became of the ones before it.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export CI=1
-failed_steps=0
+failed_steps=()
 rm -rf out/ci
+mkdir -p out/ci
 
 # step NAME COMMAND…
 step() {
@@ -13,7 +14,7 @@ step() {
     echo "::: $name: passed in $((SECONDS - start)) s"
   else
     echo "::: $name: FAILED after $((SECONDS - start)) s"
-    failed_steps=$((failed_steps + 1))
+    failed_steps+=("$name")
   fi
 }
 
@@ -54,18 +55,7 @@ install_peers() {
 # Prints the total of all reports as the last line, and exits.
 finish() {
   echo "::: $SECONDS s in all"
-  node -e '
-    const { readdirSync, readFileSync } = require("node:fs");
-    const steps = Number(process.argv[1]);
-    let [passed, failed] = [0, 0];
-    for (const name of readdirSync("out/ci")) {
-      const report = JSON.parse(readFileSync(`out/ci/${name}`, "utf8"));
-      passed += report.numPassedTests;
-      failed += report.numFailedTests;
-    }
-    // A step can fail without a failed test: a file that does not load, a lint error.
-    console.log(`${passed} passed, ${Math.max(failed, steps)} failed`);
-  ' "$failed_steps"
-  [ "$failed_steps" -eq 0 ]
+  node .ci/report.mjs "${failed_steps[@]}"
+  [ ${#failed_steps[@]} -eq 0 ]
   exit
 }
