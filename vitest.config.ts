@@ -1,10 +1,12 @@
-import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // Node.js 20 reads these certificates at every start, which takes longer than starting without them. Only npm needs them.
 process.env.TEST_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
+
+// The global setup is imported in this process.
+await import(new URL('test/runner/register.mjs', import.meta.url).href);
 
 const UNIT = 'test/unit/**/*.test.ts';
 
@@ -30,11 +32,19 @@ class SlowFirst extends BaseSequencer {
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowFirst },
-    alias: { 'fast-check': fileURLToPath(new URL('test/fast-check.ts', import.meta.url)) },
     // Bounds for what hangs, not for what is slow: the machine may be busy.
     testTimeout: 60_000,
     hookTimeout: 60_000,
     pool: 'forks',
+    // Node.js imports the tests itself. A larger young generation saves a tenth of the time.
+    execArgv: [
+      '--import',
+      './test/runner/register.mjs',
+      '--min-semi-space-size=32',
+      '--max-semi-space-size=32',
+    ],
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['test/runner/before-file.ts'],
     // As many processes as workers for all files, which halves the time of the unit tests. A module that files share must
     // register no hooks when it is imported: that happens once per process.
     isolate: false,
@@ -52,8 +62,8 @@ export default defineConfig({
           exclude: [UNIT],
           testTimeout: 120_000,
           hookTimeout: 120_000,
-          globalSetup: 'test/reference.ts',
-          setupFiles: 'test/after-file.ts',
+          globalSetup: 'test/runner/reference.ts',
+          setupFiles: ['test/runner/after-file.ts'],
         },
       },
     ],

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { repeats, SEED } from './nightly.js';
+import { repeats, SEED } from '../nightly.js';
 
 const { default: fc } = createRequire(import.meta.url)('fast-check') as typeof import('fast-check');
 fc.configureGlobal({ seed: SEED });
@@ -14,7 +14,7 @@ function assert(
 }
 
 /**
- * fast-check with the seed of this run: vitest.config.ts puts this module in its place. The same seed makes the same inputs
+ * fast-check with the seed of this run: typescript.mjs puts this module in its place. The same seed makes the same inputs
  * again, so that only nightly runs, which have new ones, try all that a test asks for.
  */
 export default { ...fc, assert };

@@ -1,23 +1,25 @@
-import { EventEmitter } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { watchConfdir } from '../../../src/confdir/watch.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 
-/** What the system answers when a watch is asked for; '' where it grants it. */
-let refusal = 'ENOSPC: System limit for number of file watchers reached';
-let watchers = 0;
-
-vi.mock('chokidar', () => ({
-  watch: () => {
-    watchers++;
-    const watcher = Object.assign(new EventEmitter(), { close: () => Promise.resolve() });
-    setImmediate(() => (refusal === '' ? watcher.emit('ready') : watcher.emit('error', new Error(refusal))));
-    return watcher;
-  },
-}));
+/** Makes the system refuse all watches, until the returned spy gets its real implementation back. */
+function refuseWatches() {
+  const watch = vi.spyOn(fs, 'watch').mockImplementation(() => {
+    throw Object.assign(new Error('ENOSPC: System limit for number of file watchers reached'), {
+      code: 'ENOSPC',
+    });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    watch.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return watch;
+}
 
 /** Minutes pass in milliseconds. */
 class QuickClock extends NodeClock {
@@ -27,6 +29,7 @@ class QuickClock extends NodeClock {
 }
 
 test('where the system refuses watches, configuration is read from time to time, and watches are asked for again', async () => {
+  const watch = refuseWatches();
   const root = mkdtempSync(join(tmpdir(), 'watch-failure-'));
   for (const name of ['conf.d', 'templates']) mkdirSync(join(root, name));
   const errors: string[] = [];
@@ -49,9 +52,8 @@ test('where the system refuses watches, configuration is read from time to time,
   };
   await changesReach(3);
   expect(errors).toEqual([expect.stringContaining('ENOSPC')]);
-  refusal = '';
-  const before = watchers;
-  await vi.waitFor(() => expect(watchers).toBeGreaterThan(before));
+  watch.mockReset();
+  await vi.waitFor(() => expect(watch).toHaveReturned(), { timeout: 30_000 });
   await watching.close();
   rmSync(root, { recursive: true });
 });

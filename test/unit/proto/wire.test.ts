@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { BinaryReader, BinaryWriter } from '../../../src/proto/wire.js';
+import { anyText } from '../any-text.js';
 
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const unsigned = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -13,7 +14,7 @@ const VALUES = {
   int64: fc.oneof(fc.nat(300).map(BigInt), signed),
   uint64: fc.oneof(fc.nat(300).map(BigInt), unsigned),
   double: fc.double(),
-  string: fc.string({ unit: 'grapheme', maxLength: 200 }),
+  string: anyText(200),
   bytes: fc.uint8Array({ maxLength: 2000 }),
 } as const;
 type Type = keyof typeof VALUES;

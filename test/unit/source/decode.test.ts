@@ -4,9 +4,10 @@ import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../src/base/by
 import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import { decodePage } from '../../../src/source/etcdv3/decode.js';
 import { hullOf, rangesOf, selects } from '../../../src/source/ranges.js';
+import { anyText } from '../any-text.js';
 
 const int64 = fc.nat({ max: Number.MAX_SAFE_INTEGER });
-const text = fc.string({ unit: 'grapheme' });
+const text = anyText();
 const response = fc.record({
   header: fc.record({
     clusterId: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),

@@ -8,6 +8,7 @@ import {
   sortAsBytes,
   wellFormed,
 } from '../../../../src/base/text/byte-text.js';
+import { anyText } from '../../any-text.js';
 
 const bytes = fc.array(fc.nat({ max: 255 }), { maxLength: 24 });
 
@@ -23,7 +24,7 @@ describe('text as bytes', () => {
   });
   test('what is UTF-8 is plain text', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'grapheme' }), (text) => {
+      fc.property(anyText(), (text) => {
         expect(byteText(Buffer.from(text))).toBe(text);
         expect(bytesOf(text).equals(Buffer.from(text))).toBe(true);
       }),
@@ -39,14 +40,14 @@ describe('text as bytes', () => {
   });
   test('the order is that of the bytes, beyond U+FFFF too', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary' }), (a, b) => {
+      fc.property(anyText(), anyText(), (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(bytesOf(a), bytesOf(b)));
       }),
     );
     expect(compareBytes('\uffee', '😀')).toBe(-1);
   });
   test('lists are sorted by bytes, whatever is in them', () => {
-    const text = fc.oneof(fc.string({ unit: 'binary', maxLength: 4 }), fc.string({ maxLength: 4 }));
+    const text = fc.oneof(anyText(4), fc.string({ maxLength: 4 }));
     fc.assert(
       fc.property(fc.array(text), (texts) => {
         const sorted = texts.map(bytesOf).sort((a, b) => Buffer.compare(a, b));

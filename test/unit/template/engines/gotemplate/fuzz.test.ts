@@ -6,6 +6,7 @@ import { GoTemplateEngine } from '../../../../../src/template/engines/gotemplate
 import { goFunctions } from '../../../../../src/template/engines/gotemplate/functions.js';
 import type { GoType } from '../../../../../src/template/engines/gotemplate/go-types.js';
 import { MissingLookups } from '../../../../../src/template/lookups.js';
+import { anyText } from '../../../any-text.js';
 import { contextOf, diskOf } from '../../../render/support.js';
 
 const keys = { '/key': 'v', '/up/a': '1', '/up/b': '{"a":[1,null,{"b":"x"}]}' };
@@ -86,7 +87,7 @@ const token = fc.oneof(
     ),
   },
   { weight: 3, arbitrary: fc.constantFrom(...goFunctions.keys(), 'and', 'or').map((name) => `${name} `) },
-  { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 4 }) },
+  { weight: 1, arbitrary: anyText(4) },
 );
 
 test('any tokens in any order end in text or in an error with its place', async () => {

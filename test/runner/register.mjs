@@ -1,0 +1,5 @@
+// Loaded first in each process that runs tests.
+import { register } from 'node:module';
+
+process.setSourceMapsEnabled(true);
+register('./typescript.mjs', import.meta.url);

@@ -1,0 +1,29 @@
+// Module hooks that let Node.js import TypeScript itself. Vitest's own loader turns each use of an import into a call of
+// a getter, and passes all modules through one process, which makes the unit tests take a third longer.
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { transformSync } from 'rolldown/utils';
+
+const SEEDED_FAST_CHECK = new URL('fast-check.ts', import.meta.url).href;
+
+export function resolve(specifier, context, next) {
+  if (specifier === 'fast-check') return { url: SEEDED_FAST_CHECK, shortCircuit: true };
+  if (specifier.startsWith('.') && context.parentURL?.includes('.ts')) {
+    const source = new URL(specifier.replace(/\.js$/, '.ts'), context.parentURL);
+    if (existsSync(source)) return { url: source.href, shortCircuit: true };
+  }
+  return next(specifier, context);
+}
+
+export function load(url, context, next) {
+  const path = url.startsWith('file:') ? fileURLToPath(url) : '';
+  if (!path.endsWith('.ts')) return next(url, context);
+  const { code, map, errors } = transformSync(path, readFileSync(path, 'utf8'), {
+    target: 'node20',
+    sourcemap: true,
+  });
+  if (errors.length > 0) throw errors[0];
+  const inlineMap = Buffer.from(JSON.stringify({ ...map, sourcesContent: undefined })).toString('base64');
+  const source = `${code}\n//# sourceMappingURL=data:application/json;base64,${inlineMap}`;
+  return { format: 'module', source, shortCircuit: true };
+}
