@@ -35,6 +35,7 @@ export default defineConfig({
     // Bounds for what hangs, not for what is slow: the machine may be busy.
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
     // Node.js imports the tests itself. A larger young generation saves a tenth of the time.
     execArgv: [

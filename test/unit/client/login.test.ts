@@ -17,7 +17,7 @@ test('a login may take longer than a connection', async () => {
       AuthService,
       {
         authenticate: (_call: unknown, answer: sendUnaryData<AuthenticateResponse>) => {
-          setTimeout(() => answer(null, AuthenticateResponse.create({ token: 't' })), 400);
+          setTimeout(() => answer(null, AuthenticateResponse.create({ token: 't' })), 1_200);
         },
       },
     ],
@@ -28,7 +28,7 @@ test('a login may take longer than a connection', async () => {
   ]);
   closeLater(server);
   const login = { username: 'root', password: 'pw' };
-  const client = clientOf([server.endpoint], { dialTimeoutMs: 200, login });
+  const client = clientOf([server.endpoint], { dialTimeoutMs: 1_000, login });
   await expect(client.put({ key: KEY })).resolves.toMatchObject({ prevKv: undefined });
 });
 

@@ -1,4 +1,5 @@
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -25,7 +26,7 @@ const alive = (pid: number): boolean => {
 
 /** Until a process is gone or only waits to be reaped. */
 async function gone(pid: number): Promise<boolean> {
-  for (let tries = 0; tries < 100; tries++) {
+  for (let tries = 0; tries < 3_000; tries++) {
     if (!alive(pid)) return true;
     const state = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
     if (/\) Z /.test(state)) return true;
@@ -144,20 +145,21 @@ describe('a child left in the background', () => {
     });
     expect(result).toMatchObject({ ok: true, output: 'started\n' });
     await writeFile(`${file}.go`, '');
-    for (let tries = 0; tries < 200; tries++) {
-      if ((await stat(file).catch(() => undefined)) !== undefined) break;
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
     // Had its pipe been closed, the first echo would have ended it.
-    expect(await readFile(file, 'utf8')).toBe('done\n');
+    await expect.poll(() => readFile(file, 'utf8')).toBe('done\n');
   });
 });
 
 describe('a cancelled run', () => {
   it('ends the group, and is not begun where it was cancelled before', async () => {
     const controller = new AbortController();
-    const running = run('echo $$; sleep 300', { timeoutMs: 60_000, signal: controller.signal });
-    setTimeout(() => controller.abort(), 100);
+    const began = join(directory, 'began');
+    const running = run(`echo $$; touch ${began}; sleep 300`, {
+      timeoutMs: 60_000,
+      signal: controller.signal,
+    });
+    await expect.poll(() => existsSync(began)).toBe(true);
+    controller.abort();
     const result = await running;
     expect(result.outcome).toBe('cancelled');
     expect(await gone(Number(result.output.trim()))).toBe(true);

@@ -23,16 +23,19 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Stands in for confetd: leaves orphans behind, says who it is, and what signals it gets. */
 const PROGRAM = `#!/usr/bin/env node
-import { spawn } from 'node:child_process';
-import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { appendFileSync, existsSync } from 'node:fs';
 const say = (text) => appendFileSync(process.env.SAID, text + '\\n');
 if (process.argv[2] === 'code') process.exit(7);
 process.on('SIGUSR2', () => say('usr2'));
 process.on('SIGTERM', () => { say('term'); process.exit(3); });
-const zombies = () => readdirSync('/proc').filter((name) => /^\\d+$/.test(name))
-  .filter((id) => { try { return / Z /.test(readFileSync('/proc/' + id + '/stat', 'latin1')); } catch { return false; } }).length;
-for (let at = 0; at < 5; at++) spawn('sh', ['-c', '(sleep 0.05) & exit 0'], { stdio: 'ignore' });
-setTimeout(() => say('pid ' + (process.pid !== 1) + ' zombies ' + zombies()), 600);
+// Each shell leaves a child behind, whose directory in /proc stays until the first process has waited for it.
+const orphans = [1, 2, 3].map(() => execSync('sleep 0.05 >/dev/null 2>&1 & echo $!').toString().trim());
+const looking = setInterval(() => {
+  if (orphans.some((id) => existsSync('/proc/' + id))) return;
+  clearInterval(looking);
+  say('pid ' + (process.pid !== 1) + ' zombies 0');
+}, 10);
 setInterval(() => {}, 1000);
 `;
 

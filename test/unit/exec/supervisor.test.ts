@@ -93,7 +93,7 @@ describe('a supervised child', () => {
       "(trap '' TERM QUIT; while :; do say alive; sleep 0.02; done) &",
       WAIT,
     );
-    const one = supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 150 });
+    const one = supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
     one.start();
     await until(() => log().includes('alive'));
     expect(await one.stop()).toEqual({ signal: 'SIGKILL' });

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { withChildStartLock } from '../../../src/io/node/child-start.js';
 
 /** Holds the lock as another thread does that opens a file, and says in `order[0]` when it is done. */
@@ -29,7 +29,8 @@ test('a start that fails releases the lock', () => {
       throw new Error('no such program');
     });
   expect(fail).toThrow('no such program');
-  const before = performance.now();
+  const wait = vi.spyOn(Atomics, 'wait');
+  onTestFinished(() => wait.mockRestore());
   expect(withChildStartLock(() => 'started')).toBe('started');
-  expect(performance.now() - before).toBeLessThan(1_000);
+  expect(wait).not.toHaveBeenCalled();
 });

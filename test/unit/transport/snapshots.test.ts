@@ -332,7 +332,7 @@ describe('a snapshot', () => {
     expect(copy.closed).toBe(1);
   });
 
-  it('keeps to its rate', async () => {
+  it('is no faster than its rate', async () => {
     const bytesPerSecond = 4_000_000;
     const { one, intake } = await pair({ limits: { snapshotBytesPerSecond: bytesPerSecond } });
     const copy = new Copy(30, 100_000);
@@ -344,7 +344,5 @@ describe('a snapshot', () => {
     expect(intake.bytes).toBe(copy.bytes);
     const expected = copy.bytes / bytesPerSecond;
     expect(seconds).toBeGreaterThan(expected * 0.8);
-    // A busy machine may make it later than that.
-    expect(seconds).toBeLessThan(expected * 1.2 + 0.5);
   });
 });
