@@ -1,7 +1,7 @@
 import { clusterOf } from '../../base/store-history.js';
 import type { Resource } from '../../confdir/types.js';
 import type { Mirror } from '../../source/mirror.js';
-import { beginningOf, outermost } from '../../source/subtree.js';
+import { beginningOf, inSubtrees, outermost } from '../../source/subtree.js';
 import type { FileNow } from '../ports/files.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
@@ -96,6 +96,13 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
       `the new version of its template or resource ${fault}, or run confetctl render accept ${resource.dest} to write the file without them`,
     );
   }
+  const dropped = droppedLookup(target);
+  if (dropped !== undefined) {
+    target.heldByKeys = 'none';
+    throw new Hold(
+      `its template still reads ${dropped}, which is no longer in the resource's keys: check them, or run confetctl render accept ${resource.dest} to write the file without it`,
+    );
+  }
   if (!foundNone(target)) {
     if (!isUnknown(target) || !foundOnlyOwn(target, context)) return;
     target.heldByKeys = 'none';
@@ -114,6 +121,22 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
 /** The settings that decide which keys a resource finds, to notice that they were changed while confetd was stopped. */
 export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
+}
+
+/** A key or directory that the template reads, and that was in the resource's `keys` when the file was made, but isn't now. */
+function droppedLookup({ state, resource, dependencies }: Target): string | undefined {
+  if (dependencies === undefined || state.scope === '' || state.scope === scopeOf(resource)) return undefined;
+  const [, , before] = JSON.parse(state.scope) as [string, string, string[]];
+  const { prefix, subtrees } = resource;
+  const searched = [...dependencies.patterns].map(
+    (pattern) => prefix + pattern.replace(/\/[^/]*[*?[].*/, ''),
+  );
+  return [...dependencies.keys, ...dependencies.directories, ...searched].find(
+    (name) =>
+      inSubtrees(before, name) &&
+      !inSubtrees(subtrees, name) &&
+      !subtrees.some((subtree) => subtree.startsWith(`${name}/`)),
+  );
 }
 
 /** Whether a render failed in a store without any key for it, which may be the wrong store. */

@@ -114,6 +114,32 @@ describe('a new template that finds none of its keys, although the previous one 
     },
   );
 
+  describe('if only one entry of keys is changed', () => {
+    async function withKeys(...subtrees: string[]): Promise<Rig> {
+      const rig = await new Rig({ source: sourceOf({ '/s/a': '1', '/s/b': '2', '/name': 'n' }) })
+        .template('x', '$/name */s/*')
+        .start(resource('x', { subtrees: ['/name', '/s'] }));
+      await rig.renderer.shutdown();
+      return new Rig({ source: rig.source, files: rig.files }).start(resource('x', { subtrees }));
+    }
+
+    it('leaves the file as it is while the template still reads the previous entry, until that is accepted', async () => {
+      const rig = await withKeys('/name', '/typo');
+      expect(rig.out('x')).toBe('n 1,2');
+      expect(rig.status('x')).toMatchObject({
+        state: 'held',
+        lastError: expect.stringContaining('reads /s,'),
+      });
+      await rig.renderer.accept('/out/x');
+      await rig.renderer.idle();
+      expect(rig.out('x')).toBe('n ');
+    });
+
+    it('writes the file if the entry has only become narrower', async () => {
+      expect((await withKeys('/name', '/s/a')).out('x')).toBe('n 1');
+    });
+  });
+
   it('leaves the file as it is if keys change at the same time', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')
