@@ -1,5 +1,4 @@
 import { placeAt } from '../base/text/text-place.js';
-import { isFunction } from '../template/engines/gotemplate/functions.js';
 import { partsOf } from '../template/engines/gotemplate/inclusions.js';
 import type { CommandNode, Node } from '../template/engines/gotemplate/parse/nodes.js';
 import { parseTemplate } from '../template/engines/gotemplate/parse/parser.js';
@@ -15,7 +14,7 @@ export interface GoReferences {
 
 /** Finds the literal names that a `.tmpl` file refers to. Throws if it doesn't parse. */
 export function goReferences(text: string, fileName: string): GoReferences {
-  const trees = parseTemplate({ name: fileName, text }, isFunction);
+  const trees = parseTemplate({ name: fileName, text });
   const keys: KeyReference[] = [];
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   const visit = (node: Node): void => {

@@ -1,7 +1,7 @@
 import { ConfetdError, messageOf } from '../../../base/errors.js';
 import { FunctionError } from '../../function.js';
 import { MissingLookups } from '../../lookups.js';
-import { Complex128, Float64, type Time, type Value } from '../../values.js';
+import type { Time, Value } from '../../values.js';
 import type { GoFunction } from './builtins/go-function.js';
 import type { Evaluate, Frame } from './frame.js';
 import { fits, type GoType, nilOf, showType, showTypeOf, takesNil } from './go-types.js';
@@ -144,15 +144,6 @@ function literal(node: OperandNode, type: GoType): Constant {
 export function constantOf(node: BoolNode | NumberNode | StringNode): Constant {
   if (node.type === 'bool') return { value: node.value };
   if (node.type === 'string') return { value: node.text };
-  const { int, float, complex, kind } = node.number;
-  switch (kind) {
-    case 'int':
-      return { value: int };
-    case 'float':
-      return { value: new Float64(float ?? 0) };
-    case 'complex':
-      return { value: new Complex128(complex?.real ?? 0, complex?.imaginary ?? 0) };
-    case 'overflow':
-      return { refused: `${node.text} overflows int` };
-  }
+  const { value } = node.number;
+  return value === undefined ? { refused: `${node.text} overflows int` } : { value };
 }

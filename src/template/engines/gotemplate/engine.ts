@@ -5,11 +5,9 @@ import { isWithin } from '../../../base/is-within.js';
 import { placeOfBadByte } from '../../../base/text/text-place.js';
 import { readFile } from '../../../io/disk.js';
 import type { Engine, Template, TemplateDisk } from '../../types.js';
-import { isFunction } from './functions.js';
 import { type Inclusion, inclusions } from './inclusions.js';
 import { type Contents, cleanName, Library } from './library.js';
-import { parseTemplate, type Trees } from './parse/parser.js';
-import { lineAt, ParseError, type Source } from './parse/token-stream.js';
+import { lineAt, ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
 import { GoTemplate } from './template.js';
 
@@ -39,7 +37,7 @@ export class GoTemplateEngine implements Engine {
     const files = new Set([path]);
     const library = new Library();
     const self = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
-    const open = inclusions(main.source, main.trees);
+    const open = inclusions(main);
     let computed: Inclusion | undefined;
     for (let asked = open.shift(); asked !== undefined; asked = open.shift()) {
       const { name } = asked;
@@ -54,14 +52,14 @@ export class GoTemplateEngine implements Engine {
         throw refusal(asked, `the template includes more than ${MAX_FILES} files`);
       const file = `${directory}/${below}`;
       const other = await this.#parse(file, asked);
-      library.add(below, new Program(other.source, other.trees));
+      library.add(below, other);
       files.add(file);
-      open.push(...inclusions(other.source, other.trees));
+      open.push(...inclusions(other));
     }
     if (computed !== undefined) {
       for (const file of await this.#readDirectory(library, directory, computed)) files.add(file);
     }
-    return new GoTemplate([...files], new Program(main.source, main.trees), library, self);
+    return new GoTemplate([...files], main, library, self);
   }
 
   /** Reads all files that a computed name could refer to. */
@@ -98,10 +96,10 @@ export class GoTemplateEngine implements Engine {
   }
 
   /** `asked` is the position at which another file includes this one. */
-  async #parse(path: string, asked: Inclusion | undefined): Promise<Parsed> {
+  async #parse(path: string, asked: Inclusion | undefined): Promise<Program> {
     const source = { name: basename(path), text: await this.#read(path, asked) };
     try {
-      return { source, trees: parseTemplate(source, isFunction) };
+      return new Program(source);
     } catch (error) {
       if (error instanceof ParseError) throw unprocessable(path, error.message, error);
       throw error;
@@ -122,11 +120,6 @@ export class GoTemplateEngine implements Engine {
     if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${placeOfBadByte(bytes).line}`);
     return bytes.toString('utf8');
   }
-}
-
-interface Parsed {
-  readonly source: Source;
-  readonly trees: Trees;
 }
 
 /** Wraps Go's error message in confd's. */

@@ -1,6 +1,6 @@
 import type { Node } from './parse/nodes.js';
-import type { Trees } from './parse/parser.js';
 import type { Source } from './parse/token-stream.js';
+import type { Program } from './program.js';
 
 /** A call of `include` and its position. */
 export interface Inclusion {
@@ -11,7 +11,7 @@ export interface Inclusion {
 }
 
 /** Returns the files that a file's templates include. Templates that the file itself defines aren't counted. */
-export function inclusions(source: Source, trees: Trees): Inclusion[] {
+export function inclusions({ source, trees }: Program): Inclusion[] {
   const found: Inclusion[] = [];
   const visit = (node: Node): void => {
     if (node.type === 'command') {

@@ -2,8 +2,6 @@ import { posix } from 'node:path';
 import { messageOf, systemCode } from '../../../base/errors.js';
 import { FunctionError } from '../../function.js';
 import type { TemplateDisk } from '../../types.js';
-import { isFunction } from './functions.js';
-import { parseTemplate } from './parse/parser.js';
 import { ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
 
@@ -42,10 +40,8 @@ export class Library {
     const contents = this.#contents.get(path);
     if (known !== undefined || contents === undefined) return known;
     if ('fault' in contents) throw new FunctionError(`include ${path}: ${contents.fault}`);
-    const source = { name: posix.basename(path), text: contents.text };
     try {
-      const trees = parseTemplate(source, isFunction);
-      const program = new Program(source, trees);
+      const program = new Program({ name: posix.basename(path), text: contents.text });
       this.#programs.set(path, program);
       return program;
     } catch (error) {

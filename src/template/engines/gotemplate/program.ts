@@ -2,6 +2,7 @@ import { goQuote } from '../../../base/text/go-quote.js';
 import type { Value } from '../../values.js';
 import { Frame } from './frame.js';
 import type { Trees } from './parse/parser.js';
+import { parseTemplate } from './parse/parser.js';
 import type { Source } from './parse/token-stream.js';
 import type { Run, Running } from './run.js';
 import { type Body, type CallTemplate, compileBody } from './statements.js';
@@ -12,12 +13,15 @@ const MAX_DEPTH = 500;
 /** The compiled templates of one file. */
 export class Program {
   readonly source: Source;
+  readonly trees: Trees;
   readonly #templates = new Map<string, { readonly running: Running; readonly body: Body }>();
 
-  constructor(source: Source, trees: Trees) {
+  /** Throws a ParseError. */
+  constructor(source: Source) {
     this.source = source;
+    this.trees = parseTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
-    for (const [name, root] of trees) {
+    for (const [name, root] of this.trees) {
       this.#templates.set(name, { running: { name, source }, body: compileBody(root, call) });
     }
   }

@@ -54,16 +54,11 @@ function slice(item: Value, indexes: readonly Value[]): Value {
 }
 
 export const collectionBuiltins = [
-  goFunction(
-    'index',
-    ['value'],
-    (_, [item, ...indexes]) => {
-      if (isAbsent(item)) throw new FunctionError('index of untyped nil');
-      return indexes.reduce<Value>(element, item);
-    },
-    'value',
-  ),
-  goFunction('slice', ['value'], (_, [item, ...indexes]) => slice(item, indexes), 'value'),
+  goFunction('index', ['value', 'value...'], (_, [item, ...indexes]) => {
+    if (isAbsent(item)) throw new FunctionError('index of untyped nil');
+    return indexes.reduce<Value>(element, item);
+  }),
+  goFunction('slice', ['value', 'value...'], (_, [item, ...indexes]) => slice(item, indexes)),
   goFunction('len', ['value'], (_, [item]) => {
     if (typeof item === 'string') return byteLength(item);
     if (item === null) throw new FunctionError('len of nil pointer');
@@ -80,13 +75,8 @@ export const collectionBuiltins = [
     if (type === '[]string' || type === '[]memkv.KVPair') return (list as Value[]).reverse();
     return typedList(type, list.toReversed());
   }),
-  goFunction(
-    'call',
-    ['value'],
-    (_, [item]) => {
-      if (isAbsent(item)) throw new FunctionError('call of nil');
-      throw new FunctionError(`non-function of type ${typeName(item)}`);
-    },
-    'value',
-  ),
+  goFunction('call', ['value', 'value...'], (_, [item]) => {
+    if (isAbsent(item)) throw new FunctionError('call of nil');
+    throw new FunctionError(`non-function of type ${typeName(item)}`);
+  }),
 ];

@@ -102,15 +102,10 @@ function pairwise(name: string, compare: (a: Value, b: Value) => boolean): GoFun
 }
 
 export const compareBuiltins = [
-  goFunction(
-    'eq',
-    ['value'],
-    (_, args) => {
-      if (args.length === 1) throw new FunctionError('missing argument for comparison');
-      return args.some((arg, index) => index > 0 && equal(args[0], arg));
-    },
-    'value',
-  ),
+  goFunction('eq', ['value', 'value...'], (_, args) => {
+    if (args.length === 1) throw new FunctionError('missing argument for comparison');
+    return args.some((arg, index) => index > 0 && equal(args[0], arg));
+  }),
   pairwise('ne', (a, b) => !equal(a, b)),
   pairwise('lt', less),
   pairwise('le', lessOrEqual),

@@ -12,11 +12,13 @@ export interface GoFunction {
   run(run: Run, args: readonly Value[]): Value;
 }
 
+/** Declares a function. As in `define`, a last parameter such as `value...` stands for any number of arguments. */
 export function goFunction(
   name: string,
-  fixed: readonly GoType[],
+  params: readonly (GoType | `${GoType}...`)[],
   run: GoFunction['run'],
-  variadic?: GoType,
 ): GoFunction {
+  const fixed = params.map((param) => param.replace('...', '') as GoType);
+  const variadic = params.at(-1)?.endsWith('...') === true ? fixed.pop() : undefined;
   return { name, fixed, variadic, run };
 }

@@ -16,22 +16,22 @@ function plain(run: Run, args: readonly Value[]): string {
 }
 
 function escaper(name: string, encode: (text: string) => string): GoFunction {
-  const run = (run: Run, args: readonly Value[]): Value => {
+  return goFunction(name, ['interface {}...'], (run, args) => {
     const text = plain(run, args);
     // Reserves only once: the output is at most six times as long.
     run.reserve(text.length);
     return encode(text);
-  };
-  return goFunction(name, [], run, 'interface {}');
+  });
 }
 
-const printf: GoFunction['run'] = (run, [format, ...args]) =>
-  sprintf(format as string, args, undefined, run.maxSize).text;
-
 export const textBuiltins = [
-  goFunction('print', [], (run, args) => sprint(args, run.maxSize), 'interface {}'),
-  goFunction('println', [], (run, args) => sprintln(args, run.maxSize), 'interface {}'),
-  goFunction('printf', ['string'], printf, 'interface {}'),
+  goFunction('print', ['interface {}...'], (run, args) => sprint(args, run.maxSize)),
+  goFunction('println', ['interface {}...'], (run, args) => sprintln(args, run.maxSize)),
+  goFunction(
+    'printf',
+    ['string', 'interface {}...'],
+    (run, [format, ...args]) => sprintf(format as string, args, undefined, run.maxSize).text,
+  ),
   escaper('html', escapeHtml),
   escaper('js', escapeJs),
   escaper('urlquery', escapeQuery),

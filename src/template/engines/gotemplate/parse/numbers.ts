@@ -1,15 +1,13 @@
 import { goQuote } from '../../../../base/text/go-quote.js';
 import { unquoteChar } from '../../../../base/text/go-unquote.js';
-import { asInt, type Int } from '../../../values.js';
+import { asInt, Complex128, Float64, type Int } from '../../../values.js';
 
-/** The values of a number literal by type; undefined if it can't be represented in that type. */
+/** The values of a number literal. */
 export interface NumberLiteral {
+  /** The value if no type is expected, in which case its form determines the type; undefined beyond 63 bits. */
+  readonly value: Int | Float64 | Complex128 | undefined;
+  /** The value if an int is expected; undefined if it can't be represented as one. */
   readonly int: Int | undefined;
-  readonly float: number | undefined;
-  /** The complex value. */
-  readonly complex: { readonly real: number; readonly imaginary: number } | undefined;
-  /** The type if none is expected. `overflow` is an integer beyond 63 bits. */
-  readonly kind: 'int' | 'float' | 'complex' | 'overflow';
 }
 
 /** Parses a number literal, or returns an error message. */
@@ -21,7 +19,7 @@ export function readNumber(
     const code = unquoteChar(text);
     if (code === 'invalid syntax') return code;
     if (code === 'malformed') return `malformed character constant: ${text}`;
-    return { int: code, float: code, complex: undefined, kind: 'int' };
+    return { value: code, int: code };
   }
   if (type === 'complex') return readComplex(text) ?? 'syntax error scanning complex number';
   if (text.endsWith('i')) {
@@ -31,16 +29,14 @@ export function readNumber(
   const whole = parseInteger(text);
   if (whole !== undefined) {
     const fits = whole >= -(2n ** 63n) && whole < 2n ** 63n;
-    if (fits) return { int: asInt(whole), float: Number(whole), complex: undefined, kind: 'int' };
+    if (fits) return { value: asInt(whole), int: asInt(whole) };
     // Go allows 64-bit unsigned literals for unsigned parameters, but no function here has one.
-    if (whole > 0n && whole < 2n ** 64n && !/^[+-]/.test(text)) {
-      return { int: undefined, float: Number(whole), complex: undefined, kind: 'overflow' };
-    }
+    if (whole > 0n && whole < 2n ** 64n && !/^[+-]/.test(text)) return { value: undefined, int: undefined };
   }
   const float = parseFloatText(text);
   if (float === undefined) return `illegal number syntax: ${goQuote(text)}`;
   if (!/[.eEpP]/.test(text)) return `integer overflow: ${goQuote(text)}`;
-  return { int: wholeOf(float), float, complex: undefined, kind: 'float' };
+  return { value: new Float64(float), int: wholeOf(float) };
 }
 
 /** Returns the integer value of a float, if it has one. */
@@ -49,9 +45,7 @@ function wholeOf(float: number): Int | undefined {
 }
 
 function complexOf(real: number, imaginary: number): NumberLiteral {
-  const complex = { real, imaginary };
-  if (imaginary !== 0) return { int: undefined, float: undefined, complex, kind: 'complex' };
-  return { int: wholeOf(real), float: real, complex, kind: 'complex' };
+  return { value: new Complex128(real, imaginary), int: imaginary === 0 ? wholeOf(real) : undefined };
 }
 
 /** Parses a complex number such as `1+2i`. */

@@ -8,14 +8,12 @@ import { MAX_NESTING, type Source, TokenStream } from './token-stream.js';
 export type Trees = ReadonlyMap<string, ListNode>;
 
 /**
- * Parses a file. `isFunction` tells which names may be called. Throws a ParseError with Go's message. Also accepts
- * `{{else with}}` and `{{else range}}`, as newer versions of Go do.
+ * Parses a file. Throws a ParseError with Go's message. Also accepts `{{else with}}` and `{{else range}}`, as newer
+ * versions of Go do.
  */
-export function parseTemplate(source: Source, isFunction: (name: string) => boolean): Trees {
-  const tokens = new TokenStream(source);
+export function parseTemplate(source: Source): Trees {
   const trees = new Map<string, ListNode>();
-  const main = new TreeParser(tokens, trees, isFunction);
-  main.parseFile();
+  new TreeParser(new TokenStream(source), trees).parseFile();
   return trees;
 }
 
@@ -23,22 +21,15 @@ export function parseTemplate(source: Source, isFunction: (name: string) => bool
 class TreeParser {
   readonly #tokens: TokenStream;
   readonly #trees: Map<string, ListNode>;
-  readonly #isFunction: (name: string) => boolean;
   readonly #pipelines: PipelineParser;
   #ranges = 0;
   #depth = 0;
 
-  constructor(
-    tokens: TokenStream,
-    trees: Map<string, ListNode>,
-    isFunction: (name: string) => boolean,
-    depth = 0,
-  ) {
+  constructor(tokens: TokenStream, trees: Map<string, ListNode>, depth = 0) {
     this.#tokens = tokens;
     this.#trees = trees;
-    this.#isFunction = isFunction;
     this.#depth = depth;
-    this.#pipelines = new PipelineParser(tokens, isFunction);
+    this.#pipelines = new PipelineParser(tokens);
   }
 
   parseFile(): void {
@@ -63,7 +54,7 @@ class TreeParser {
 
   #nested(): TreeParser {
     this.#tokens.actionAt = -1;
-    return new TreeParser(this.#tokens, this.#trees, this.#isFunction, this.#depth);
+    return new TreeParser(this.#tokens, this.#trees, this.#depth);
   }
 
   /** Parses `{{define "name"}}…{{end}}` after the keyword. */

@@ -1,5 +1,6 @@
 import { goQuote } from '../../../../base/text/go-quote.js';
 import { unquote } from '../../../../base/text/go-unquote.js';
+import { isFunction } from '../functions.js';
 import { Scope } from '../scope.js';
 import type { CommandNode, OperandNode, PipeNode, VariableNode } from './nodes.js';
 import { showNode } from './nodes.js';
@@ -28,13 +29,11 @@ const OPERANDS: ReadonlySet<TokenType> = new Set([
  */
 export class PipelineParser {
   readonly #tokens: TokenStream;
-  readonly #isFunction: (name: string) => boolean;
   readonly scope = new Scope();
   #parens = 0;
 
-  constructor(tokens: TokenStream, isFunction: (name: string) => boolean) {
+  constructor(tokens: TokenStream) {
     this.#tokens = tokens;
-    this.#isFunction = isFunction;
   }
 
   /** Parses a pipeline such as `$a, $b := command | command`, up to `end`. */
@@ -142,7 +141,7 @@ export class PipelineParser {
     const type: string = token.type;
     switch (type) {
       case 'identifier':
-        if (!this.#isFunction(value)) tokens.fail(`function ${goQuote(value)} not defined`);
+        if (!isFunction(value)) tokens.fail(`function ${goQuote(value)} not defined`);
         return { type: 'identifier', at, name: value };
       case '.':
         return { type: 'dot', at };
