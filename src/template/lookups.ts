@@ -28,16 +28,15 @@ export interface LookupResults {
   file: string;
 }
 
+export type LookupResult = LookupResults[Lookup['type']];
+
 /** Performs lookups on this host's network and disk. Its error messages are shown to users. */
 export interface Resolver {
-  /** Stops when the signal aborts. */
-  resolve<T extends Lookup['type']>(
-    lookup: Lookup & { type: T },
-    signal: AbortSignal,
-  ): Promise<LookupResults[T]>;
+  /** Resolves with the result for the lookup's type. Stops when the signal aborts. */
+  resolve(lookup: Lookup, signal: AbortSignal): Promise<LookupResult>;
 }
 
-type Answer = { readonly value: LookupResults[Lookup['type']] } | { readonly failure: string };
+type Answer = { readonly value: LookupResult } | { readonly failure: string };
 
 /** Results that are kept between renders, so that the same keys produce the same text until the cache is cleared. */
 export class LookupCache {
@@ -83,18 +82,15 @@ export class LookupTracker {
     this.#answers = answers;
   }
 
-  /** Returns the result, or `empty` while it is missing. Throws {@link LookupFailure} if the lookup has failed. */
-  ask<T extends Lookup['type']>(lookup: Lookup & { type: T }, empty: LookupResults[T]): LookupResults[T] {
+  /** Returns undefined while the answer is missing. */
+  ask(lookup: Lookup): Answer | undefined {
     const id = JSON.stringify(lookup);
     this.#used.set(id, lookup);
     const answer = this.#answers?.get(lookup);
-    if (answer === undefined) {
-      this.#missing.set(id, lookup);
-      if (this.#missing.size >= MAX_LOOKUPS) throw new MissingLookups([...this.#missing.values()]);
-      return empty;
-    }
-    if ('failure' in answer) throw new LookupFailure(answer.failure);
-    return answer.value as LookupResults[T];
+    if (answer !== undefined) return answer;
+    this.#missing.set(id, lookup);
+    if (this.#missing.size >= MAX_LOOKUPS) throw new MissingLookups([...this.#missing.values()]);
+    return undefined;
   }
 
   /** All lookups that were requested, whether or not their result was available. */
@@ -106,11 +102,6 @@ export class LookupTracker {
   missing(): MissingLookups | undefined {
     return this.#missing.size > 0 ? new MissingLookups([...this.#missing.values()]) : undefined;
   }
-}
-
-/** Error of a failed lookup. In Go templates the function then returns an empty result; Handlebars templates fail. */
-export class LookupFailure extends Error {
-  override readonly name = 'LookupFailure';
 }
 
 /** Describes a lookup for error messages. */

@@ -4,23 +4,15 @@ import { access, open } from 'node:fs/promises';
 import { hostname, networkInterfaces } from 'node:os';
 import { systemCode } from '../base/errors.js';
 import { byteText } from '../base/text/byte-text.js';
-import type { Lookup, LookupResults, Resolver } from './lookups.js';
+import type { Lookup, LookupResult, Resolver } from './lookups.js';
 
 /** Maximum size of a file that a template reads. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 
 /** Performs lookups on this host's network and disk. */
-export class NodeResolver implements Resolver {
-  async resolve<T extends Lookup['type']>(
-    wanted: Lookup & { type: T },
-    signal: AbortSignal,
-  ): Promise<LookupResults[T]> {
-    // The result matches the lookup's type, but the compiler can't narrow a type parameter in a switch.
-    return (await answer(wanted, signal)) as LookupResults[T];
-  }
-}
+export const nodeResolver: Resolver = { resolve };
 
-async function answer(wanted: Lookup, signal: AbortSignal): Promise<LookupResults[Lookup['type']]> {
+async function resolve(wanted: Lookup, signal: AbortSignal): Promise<LookupResult> {
   switch (wanted.type) {
     case 'address':
       return orNone(async () => (await lookup(wanted.host, { all: true })).map(({ address }) => address));

@@ -9,7 +9,7 @@ import { NodeRenderFiles } from '../../render/ports/node-files.js';
 import type { RenderPorts } from '../../render/ports/ports.js';
 import { linuxHost } from '../../service/linux/host.js';
 import { servicesOf } from '../../service/services.js';
-import { NodeResolver } from '../../template/resolver.js';
+import { nodeResolver } from '../../template/resolver.js';
 
 /** The renderer's real ports on this machine. */
 export function renderPorts(clock: Clock, log: Log): RenderPorts {
@@ -21,7 +21,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     log,
     files,
     accounts: new FileAccounts(),
-    resolver: new NodeResolver(),
+    resolver: nodeResolver,
     run,
     services: servicesOf(linuxHost(clock)),
     env: process.env,

@@ -1,5 +1,5 @@
 import { compareBytes } from '../../base/text/byte-text.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
+import { define, FunctionError } from '../function.js';
 import { describe, Float64, isAbsent, isTrue, type Value } from '../values.js';
 
 /**
@@ -15,15 +15,11 @@ export const logicFunctions = [
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>
     condition ? whenTrue : whenFalse,
   ),
-  define('and', ['any', 'any...'], 'operand', (context, ...values) => {
-    const at = values.findIndex((value) => !truth(context, value));
-    return values.at(at);
-  }),
-  define('or', ['any', 'any...'], 'operand', (context, ...values) => {
-    const at = values.findIndex((value) => truth(context, value));
-    return values.at(at);
-  }),
-  define('not', ['any'], 'boolean', (context, value) => !truth(context, value)),
+  define('and', ['any', 'any...'], 'operand', (_, ...values) =>
+    values.at(values.findIndex((value) => !truth(value))),
+  ),
+  define('or', ['any', 'any...'], 'operand', (_, ...values) => values.at(values.findIndex(truth))),
+  define('not', ['any'], 'boolean', (_, value) => !truth(value)),
   define('eq', ['any', 'any', 'any...'], 'boolean', (_, first, ...others) =>
     others.some((other) => same(first, other)),
   ),
@@ -38,8 +34,8 @@ export const logicFunctions = [
  * Returns whether `if` treats a value as true. Handlebars templates reject the strings `false` and `0`, which would
  * count as true although that is hardly ever intended.
  */
-export function truth(context: Pick<FunctionContext, 'language'>, value: Value): boolean {
-  if (context.language === 'handlebars' && (value === 'false' || value === '0')) {
+export function truth(value: Value): boolean {
+  if (value === 'false' || value === '0') {
     throw new FunctionError(
       `the text "${value}" counts as true: write (parseBool …) for its meaning or (eq … "${value}") to compare it`,
     );

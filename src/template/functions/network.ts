@@ -1,6 +1,6 @@
 import { compareBytes } from '../../base/text/byte-text.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
-import { type Lookup, LookupFailure, type LookupResults } from '../lookups.js';
+import type { Lookup, LookupResults } from '../lookups.js';
 import { ServiceRecord, type Value } from '../values.js';
 
 /**
@@ -56,13 +56,11 @@ export function ask<T extends Lookup['type']>(
   empty: LookupResults[T],
   { isRequired = false } = {},
 ): LookupResults[T] {
-  try {
-    return context.lookups.ask<T>(lookup, empty);
-  } catch (error) {
-    if (!(error instanceof LookupFailure)) throw error;
-    if (context.language === 'go' && !isRequired) return empty;
-    throw new FunctionError(error.message, { cause: error });
-  }
+  const answer = context.lookups.ask(lookup);
+  if (answer === undefined) return empty;
+  if ('value' in answer) return answer.value as LookupResults[T];
+  if (context.language === 'go' && !isRequired) return empty;
+  throw new FunctionError(answer.failure);
 }
 
 /** Go's resolver ends a record's target with a dot, which templates for confd expect. */

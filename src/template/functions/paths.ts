@@ -8,10 +8,7 @@ export const pathFunctions = [
 
 /** Like Go's path.Base: returns `.` for an empty path and `/` for one that consists of slashes. */
 export function base(path: string): string {
-  let end = path.length;
-  while (end > 0 && path.charCodeAt(end - 1) === SLASH) end--;
-  if (end === 0) return path === '' ? '.' : '/';
-  return path.slice(path.lastIndexOf('/', end - 1) + 1, end);
+  return posix.basename(path) || (path === '' ? '.' : '/');
 }
 
 /** Like Go's path.Dir: the part before the last slash, cleaned. */
@@ -19,5 +16,3 @@ function dir(path: string): string {
   const directory = posix.normalize(path.slice(0, path.lastIndexOf('/') + 1));
   return directory.length > 1 && directory.endsWith('/') ? directory.slice(0, -1) : directory;
 }
-
-const SLASH = 47;

@@ -73,15 +73,21 @@ function toValue(parsed: unknown): Value {
 
 /** Writes JSON like Go's json.Marshal: keys are sorted, and `<`, `>`, `&` and line separators are escaped. */
 export function writeJson(context: FunctionContext, value: Value, pad = ''): string {
+  return write(value, pad, '\n', sizeCounter(context));
+}
+
+/**
+ * Returns a function that passes the parts of a text through, and counts them against the limits of the render: small
+ * values that contain one another many times can produce huge output.
+ */
+export function sizeCounter(context: FunctionContext): (text: string) => string {
   let size = 0;
-  // Small values that contain one another many times can produce huge output.
-  const count = (text: string): string => {
+  return (text) => {
     size += text.length;
     context.reserve(size);
     context.tick();
     return text;
   };
-  return write(value, pad, '\n', count);
 }
 
 function write(value: Value, pad: string, newline: string, count: (text: string) => string): string {

@@ -12,6 +12,7 @@ import {
 } from '../values.js';
 import { formatFloat } from './format/float.js';
 import { sortedEntries } from './format/format.js';
+import { sizeCounter } from './json.js';
 
 /** Writes a map as TOML with sorted keys and plain values before tables; absent values are omitted. */
 export function writeToml(context: FunctionContext, value: Value): string {
@@ -19,14 +20,7 @@ export function writeToml(context: FunctionContext, value: Value): string {
   if (!isMap(value))
     throw new FunctionError(`${goPrefix(context, 'toTOML')}a map was expected, not ${describe(value)}`);
   const lines: string[] = [];
-  let size = 0;
-  /** Small values that contain one another many times can produce huge output. */
-  const count = (written: string): string => {
-    context.tick();
-    size += written.length;
-    context.reserve(size);
-    return written;
-  };
+  const count = sizeCounter(context);
   const add = (line: string): void => {
     count(`${line}\n`);
     lines.push(line);

@@ -7,7 +7,7 @@ import { silentLog } from '../../../src/io/log.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { renderPorts } from '../../../src/main/rendering/ports.js';
 import { Templates } from '../../../src/render/config/templates.js';
-import { NodeResolver } from '../../../src/template/resolver.js';
+import { nodeResolver } from '../../../src/template/resolver.js';
 import { contextOf } from './support.js';
 
 const SECRET = 'a secret';
@@ -106,7 +106,7 @@ describe('a variable of 100 MB', () => {
 
 describe('a file that a template reads', () => {
   const contents = (path: string) =>
-    new NodeResolver().resolve<'file'>({ type: 'file', path }, new AbortController().signal);
+    nodeResolver.resolve({ type: 'file', path }, new AbortController().signal);
 
   it('is a regular one of 4 MiB at most', async () => {
     execFileSync('mkfifo', [join(directory, 'pipe')]);

@@ -8,7 +8,7 @@ import type { OutputFormat } from '../../../src/confdir/types.js';
 import { NodeDisk } from '../../../src/io/node/disk.js';
 import { GoTemplateEngine } from '../../../src/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/template/engines/handlebars/engine.js';
-import { NodeResolver } from '../../../src/template/resolver.js';
+import { nodeResolver } from '../../../src/template/resolver.js';
 import { MemoryFiles } from './memory-files.js';
 import { ManualSource, Rig, resource } from './rig.js';
 
@@ -40,7 +40,7 @@ async function fileOf(extension: 'tmpl' | 'hbs', text: string, more: { outputFor
   const engine =
     extension === 'tmpl' ? new GoTemplateEngine(new NodeDisk()) : new HandlebarsEngine(new NodeDisk());
   Object.assign(rig.ports, { engine: async () => engine });
-  const resolver = new NodeResolver();
+  const resolver = nodeResolver;
   rig.resolve = (lookup) => resolver.resolve(lookup, new AbortController().signal);
   rig.files.put(path, text);
   await rig.start(resource('t', { srcPath: path, src: `t.${extension}`, ...more }));

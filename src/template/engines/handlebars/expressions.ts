@@ -363,7 +363,7 @@ const PARAM_TEXT: Record<ParamType, string> = {
   any: 'a value',
 };
 
-const STATIC_TEXT: Record<Static, string> = {
+export const STATIC_TEXT: Record<Static, string> = {
   pair: 'a pair',
   pairs: 'a list',
   text: 'text',

@@ -52,7 +52,7 @@ export function makeHelpers(running: Running, sites: Sites): Record<string, Help
   const helpers: Record<string, Helper> = Object.create(null);
   const block = (
     name: string,
-    body: (run: Run, context: unknown, value: Value, options: BlockOptions) => string,
+    body: (context: unknown, value: Value, options: BlockOptions) => string,
   ): void => {
     helpers[`#${name}`] = function (
       this: unknown,
@@ -61,7 +61,7 @@ export function makeHelpers(running: Running, sites: Sites): Record<string, Help
       options: BlockOptions,
     ): string {
       try {
-        return body(current(), this, value, options);
+        return body(this, value, options);
       } catch (error) {
         throw located(error, sites.at(site), name);
       }
@@ -69,9 +69,9 @@ export function makeHelpers(running: Running, sites: Sites): Record<string, Help
   };
   const when = (isTrue: boolean, context: unknown, options: BlockOptions): string =>
     isTrue ? options.fn(context) : options.inverse(context);
-  block('if', (run, context, value, options) => when(truth(run, value), context, options));
-  block('unless', (run, context, value, options) => when(!truth(run, value), context, options));
-  block('with', (_run, context, value, options) => withValue(context, value, options));
+  block('if', (context, value, options) => when(truth(value), context, options));
+  block('unless', (context, value, options) => when(!truth(value), context, options));
+  block('with', withValue);
 
   helpers['#each'] = function (
     this: unknown,

@@ -2,7 +2,7 @@ import { didYouMean } from '../../../base/text/nearest.js';
 import type { TemplateFunction, Yields } from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { call, mustache, number, path, text } from './ast.js';
-import { type Compiled, Expressions, isScoped } from './expressions.js';
+import { type Compiled, Expressions, isScoped, STATIC_TEXT } from './expressions.js';
 import { partialName } from './partial-name.js';
 import { Scope, type Static } from './scope.js';
 import { failure, type Reference, type Sites } from './sites.js';
@@ -114,9 +114,11 @@ class StrictPass {
         );
       }
       const value = this.#expressions.expression(param, scope, true);
-      const wrong = word === 'each' ? NOT_A_LIST[value.type] : undefined;
-      if (wrong !== undefined)
-        throw this.#fail(param, `each needs a list or a map, and ${value.text} is ${wrong}`);
+      if (word === 'each' && NOT_A_LIST.includes(value.type))
+        throw this.#fail(
+          param,
+          `each needs a list or a map, and ${value.text} is ${STATIC_TEXT[value.type]}`,
+        );
       return { block: word, value };
     }
     const known = this.#function(node, scope);
@@ -227,12 +229,7 @@ const BLOCK_OF: Partial<Record<Yields, Block>> = {
 
 const ITEM: Partial<Record<Static, Static>> = { pairs: 'pair', texts: 'text', numbers: 'number' };
 
-const NOT_A_LIST: Partial<Record<Static, string>> = {
-  pair: 'a pair',
-  text: 'text',
-  number: 'a number',
-  boolean: 'true or false',
-};
+const NOT_A_LIST: readonly Static[] = ['pair', 'text', 'number', 'boolean'];
 
 const UNPRINTABLE: Partial<Record<Static, string>> = {
   pair: 'a pair: print its .key or its .value',

@@ -16,7 +16,7 @@ import { ExtendedAttributes } from '../../../../src/render/ports/extended-attrib
 import { NodeRenderFiles } from '../../../../src/render/ports/node-files.js';
 import type { RenderEvent } from '../../../../src/render/report/events.js';
 import { HandlebarsEngine } from '../../../../src/template/engines/handlebars/engine.js';
-import { NodeResolver } from '../../../../src/template/resolver.js';
+import { nodeResolver } from '../../../../src/template/resolver.js';
 import { FeedStore } from '../../source/feed-store.js';
 
 const clock = new NodeClock();
@@ -53,7 +53,7 @@ function hostOf(): RenderHost {
     random: new NodeRandom(),
     files: new NodeRenderFiles(new ExtendedAttributes(commandRunner(clock), silentLog), clock),
     accounts: new FileAccounts(),
-    resolver: new NodeResolver(),
+    resolver: nodeResolver,
     run: commandRunner(clock),
     services: () => {
       throw new Error('no resource has a service');

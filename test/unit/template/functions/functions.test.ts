@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { goFunctions } from '../../../../src/template/engines/gotemplate/functions.js';
+import type { Run } from '../../../../src/template/engines/gotemplate/run.js';
 import { functions } from '../../../../src/template/functions/registry.js';
 import { Float64, KeyValue, newMap, Time, type Value } from '../../../../src/template/values.js';
 import { callWith, contextFor, go } from './support.js';
@@ -267,7 +269,7 @@ describe('logic', () => {
     expect(() => callWith(strict, 'eq', [1], [1])).toThrow("a list can't be compared");
   });
   test('the texts false and 0 are true in Go, as they are there, and refused in Handlebars', () => {
-    expect(go('not', 'false')).toBe(false);
+    expect(goFunctions.get('not')?.run(contextFor('go') as Run, ['false'])).toBe(false);
     expect(() => callWith(contextFor('handlebars'), 'not', 'false')).toThrow('parseBool');
   });
 });
