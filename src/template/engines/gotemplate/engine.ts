@@ -1,20 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
+import { ConfetdError, messageOf } from '../../../base/errors.js';
 import { isWithin } from '../../../base/is-within.js';
 import { placeOfBadByte } from '../../../base/text/text-place.js';
-import { readFile } from '../../../io/disk.js';
 import type { Engine, Template, TemplateDisk } from '../../types.js';
+import { MAX_FILES, readTemplateFile } from '../files.js';
 import { type Inclusion, inclusions } from './inclusions.js';
 import { type Contents, cleanName, Library } from './library.js';
 import { lineAt, ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
 import { GoTemplate } from './template.js';
-
-/** Maximum number of files per template, including all inclusions. */
-const MAX_FILES = 256;
-/** Maximum size of a file in bytes. */
-const MAX_SIZE = 4 * 1024 * 1024;
 
 export interface GoTemplateOptions {
   /** Resolves symbolic links; without it, links aren't checked. */
@@ -109,14 +104,7 @@ export class GoTemplateEngine implements Engine {
   async #read(path: string, asked: Inclusion | undefined): Promise<string> {
     const refused = (why: string, cause?: unknown): ConfetdError =>
       asked === undefined ? unprocessable(path, why, cause) : refusal(asked, `${path} ${why}`, cause);
-    let bytes: Buffer;
-    try {
-      bytes = await readFile(this.#disk, path);
-    } catch (error) {
-      const why = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
-      throw refused(`can't be read: ${why}`, error);
-    }
-    if (bytes.length > MAX_SIZE) throw refused(`is larger than ${MAX_SIZE} bytes`);
+    const bytes = await readTemplateFile(this.#disk, path, refused);
     if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${placeOfBadByte(bytes).line}`);
     return bytes.toString('utf8');
   }

@@ -1,17 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { messageOf, systemCode } from '../../../base/errors.js';
 import { placeOfBadByte } from '../../../base/text/text-place.js';
-import { readFile } from '../../../io/disk.js';
 import type { Engine, Template, TemplateDisk } from '../../types.js';
+import { MAX_FILES, readTemplateFile } from '../files.js';
 import { parse } from './parse.js';
 import { failure, type Reference, type Site, Sites } from './sites.js';
 import { makeStrict } from './strict.js';
 import { HandlebarsTemplate } from './template.js';
-
-/** Maximum number of files per template, including all inclusions. */
-const MAX_FILES = 256;
-/** Maximum size of a file in bytes. */
-const MAX_SIZE = 4 * 1024 * 1024;
 
 /** `.hbs`: Handlebars in a strict form; see strict.ts. */
 export class HandlebarsEngine implements Engine {
@@ -46,14 +40,9 @@ export class HandlebarsEngine implements Engine {
   /** `asked` is the position at which another file includes this one. */
   async #read(path: string, asked: Site | undefined): Promise<string> {
     const place = asked ?? { file: path, line: 1, column: 1, text: '' };
-    let bytes: Buffer;
-    try {
-      bytes = await readFile(this.#disk, path);
-    } catch (error) {
-      const why = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
-      throw failure(place, `${path} can't be read: ${why}`, error);
-    }
-    if (bytes.length > MAX_SIZE) throw failure(place, `${path} is larger than ${MAX_SIZE} bytes`);
+    const bytes = await readTemplateFile(this.#disk, path, (why, cause) =>
+      failure(place, `${path} ${why}`, cause),
+    );
     if (isUtf8(bytes)) return bytes.toString('utf8');
     const bad = { file: path, ...placeOfBadByte(bytes), text: '' };
     throw failure(bad, 'not UTF-8 text: save the template in that encoding');
