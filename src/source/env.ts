@@ -1,3 +1,4 @@
+import { Followings } from './followings.js';
 import { cleanKey, inSubtrees } from './subtree.js';
 import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from './types.js';
 
@@ -8,6 +9,7 @@ import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from 
 export class EnvSource implements Source {
   readonly name = 'env';
   readonly #pairs: readonly Pair[];
+  readonly #followings = new Followings();
 
   constructor(env: Readonly<Record<string, string | undefined>> = process.env) {
     this.#pairs = Object.entries(env)
@@ -21,22 +23,16 @@ export class EnvSource implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    let closed = false;
-    void this.load(subtrees).then((snapshot) => {
-      if (closed) return;
+    return this.#followings.start(async (signal) => {
+      const snapshot = await this.load(subtrees);
+      if (signal.aborted) return;
       listener.found('the environment');
       listener.snapshot(snapshot);
     });
-    return {
-      close: () => {
-        closed = true;
-        return Promise.resolve();
-      },
-    };
   }
 
   close(): Promise<void> {
-    return Promise.resolve();
+    return this.#followings.close();
   }
 }
 

@@ -47,11 +47,6 @@ export class Mirror {
     return this.#since;
   }
 
-  /** Number of names. */
-  get size(): number {
-    return this.#pairs.size;
-  }
-
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#aliases = new Aliases();

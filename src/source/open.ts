@@ -46,15 +46,13 @@ async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
     }
     case 'etcdv3': {
       const { EtcdV3Source } = await import('./etcdv3/source.js');
-      const { dialTimeoutMs, readTimeoutMs, firstRetryMs, maxRetryMs } = spec.timing ?? {};
+      const { readTimeoutMs, ...timing } = spec.timing ?? {};
       return new EtcdV3Source({
         endpoints: spec.endpoints,
         clock,
         random,
-        ...(dialTimeoutMs === undefined ? {} : { dialTimeoutMs }),
+        ...timing,
         ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
-        ...(firstRetryMs === undefined ? {} : { firstRetryMs }),
-        ...(maxRetryMs === undefined ? {} : { maxRetryMs }),
         ...(spec.login === undefined ? {} : { login: spec.login }),
         ...(tls === undefined ? {} : { tls }),
       });

@@ -1,3 +1,4 @@
+import type { Login } from '../client/authenticate.js';
 import type { RemoteSpec } from './remote/spec.js';
 import type { TlsFiles } from './tls.js';
 import type { SourceTiming } from './types.js';
@@ -18,7 +19,7 @@ export type SourceSpec = { readonly pollMs?: number; readonly timing?: SourceTim
   | {
       readonly type: 'etcdv3';
       readonly endpoints: readonly string[];
-      readonly login?: { readonly username: string; readonly password: string };
+      readonly login?: Login;
       readonly tls?: TlsFiles;
     }
   | RemoteSpec

@@ -10,6 +10,7 @@ import type { WatchEnd, Watching } from '../../client/watch.js';
 import { type Clock, sleep, unlessAborted } from '../../io/clock.js';
 import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.js';
 import { KVService, RangeRequest, type WatchResponse } from '../../proto/generated/etcd_rpc.js';
+import { Followings } from '../followings.js';
 import { hullOf, rangesOf, selects } from '../ranges.js';
 import { keyOf } from '../subtree.js';
 import type {
@@ -40,7 +41,7 @@ export class EtcdV3Source implements Source {
   readonly #options: EtcdV3Options;
   readonly #client: Client;
   readonly #loader: Loader;
-  readonly #followings = new Set<EtcdV3Following>();
+  readonly #followings = new Followings();
 
   constructor(options: EtcdV3Options) {
     this.#options = options;
@@ -62,14 +63,8 @@ export class EtcdV3Source implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    const following = new EtcdV3Following(this.#client, this.#options, this.#loader, subtrees, listener);
-    this.#followings.add(following);
-    return {
-      close: () => {
-        this.#followings.delete(following);
-        return following.close();
-      },
-    };
+    const following = new EtcdV3Following(this.#client, this.#options, subtrees, listener);
+    return this.#followings.start((signal) => following.run(this.#loader, signal));
   }
 
   async #loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot> {
@@ -113,8 +108,7 @@ export class EtcdV3Source implements Source {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#followings].map((following) => following.close()));
-    this.#followings.clear();
+    await this.#followings.close();
     this.#client.close();
   }
 }
@@ -197,13 +191,11 @@ class Loader {
  * One following: it loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
  * can't continue.
  */
-class EtcdV3Following implements Following {
+class EtcdV3Following {
   readonly #client: Client;
   readonly #options: EtcdV3Options;
   readonly #subtrees: readonly Subtree[];
   readonly #listener: SourceListener;
-  readonly #abort = new AbortController();
-  readonly #done: Promise<void>;
   /** Why the connection is lost; undefined if it isn't. */
   #lost: string | undefined;
   /** The newest revision that was delivered to the listener. */
@@ -212,7 +204,6 @@ class EtcdV3Following implements Following {
   constructor(
     client: Client,
     options: EtcdV3Options,
-    loader: Loader,
     subtrees: readonly Subtree[],
     listener: SourceListener,
   ) {
@@ -220,15 +211,9 @@ class EtcdV3Following implements Following {
     this.#options = options;
     this.#subtrees = subtrees;
     this.#listener = listener;
-    this.#done = this.#run(loader, this.#abort.signal);
   }
 
-  close(): Promise<void> {
-    this.#abort.abort();
-    return this.#done;
-  }
-
-  async #run(loader: Loader, signal: AbortSignal): Promise<void> {
+  async run(loader: Loader, signal: AbortSignal): Promise<void> {
     const { clock, random, firstRetryMs = FIRST_BACKOFF_MS, maxRetryMs = MAX_BACKOFF_MS } = this.#options;
     for (let attempt = 0; !signal.aborted; attempt++) {
       try {

@@ -1,10 +1,11 @@
 import { byteText } from '../../base/text/byte-text.js';
+import { fieldsOf, parseJson } from '../../base/text/json.js';
 import type { Clock } from '../../io/clock.js';
 import { withDeadline } from '../polled.js';
 import { beginningOf, cleanKey, inSubtree } from '../subtree.js';
 import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';
-import { encoded, type HttpAnswer, HttpNodes, parsed } from './http.js';
+import { encoded, type HttpAnswer, HttpNodes } from './http.js';
 import type { KeyStore, Reading } from './reread.js';
 import type { RemoteStore } from './spec.js';
 
@@ -102,16 +103,15 @@ export class ConsulStore implements KeyStore {
 
 function pairsOf(answer: HttpAnswer): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
-  const list = parsed(answer);
+  const list = parseJson(answer.text);
   if (!Array.isArray(list)) throw new Error(`${answer.node} did not return a list of keys: is it consul?`);
   for (const item of list as readonly unknown[]) {
-    if (typeof item !== 'object' || item === null || !('Key' in item) || typeof item.Key !== 'string')
-      continue;
-    const value = 'Value' in item && typeof item.Value === 'string' ? item.Value : '';
-    const name = cleanKey(`/${item.Key}`);
+    const { Key: key, Value: value } = fieldsOf(item);
+    if (typeof key !== 'string') continue;
+    const name = cleanKey(`/${key}`);
     // Consul's web interface creates a directory as a key `a/`. If `a` itself exists, it takes precedence.
-    if (item.Key.endsWith('/') && keys.has(name)) continue;
-    keys.set(name, byteText(Buffer.from(value, 'base64')));
+    if (key.endsWith('/') && keys.has(name)) continue;
+    keys.set(name, typeof value === 'string' ? byteText(Buffer.from(value, 'base64')) : '');
   }
   return keys;
 }

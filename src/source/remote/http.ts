@@ -103,15 +103,6 @@ export function encoded(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
 }
 
-/** The JSON of an answer; undefined if it is something else. */
-export function parsed({ text }: HttpAnswer): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 function inWords(error: unknown): string {
   const code = systemCode(error) ?? '';
   return WORDS[code] ?? (messageOf(error) || code);

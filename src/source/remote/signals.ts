@@ -1,9 +1,12 @@
+import { EventEmitter, once } from 'node:events';
 import { unlessAborted } from '../../io/clock.js';
+
 /** Notifies waiters of the next change, and rejects once changes can no longer be reported. */
 export class ChangeSignal {
   #count = 0;
   #failure: Error | undefined;
-  #waiting = new Set<() => void>();
+  /** Any number of followings may wait. */
+  readonly #events = new EventEmitter().setMaxListeners(0);
 
   /** Number of changes signalled so far. Take it before reading. */
   get count(): number {
@@ -16,33 +19,22 @@ export class ChangeSignal {
 
   tell(): void {
     this.#count++;
-    this.#wake();
+    this.#events.emit('wake');
   }
 
   /** Fails permanently; only the first error counts. */
   fail(error: Error): void {
     this.#failure ??= error;
-    this.#wake();
+    this.#events.emit('wake');
   }
 
   /** Resolves when more than `count` changes have been signalled, or with the signal; rejects after a failure. */
   async after(count: number, signal: AbortSignal): Promise<void> {
     while (this.#count === count && !signal.aborted) {
       if (this.#failure !== undefined) throw this.#failure;
-      await new Promise<void>((resolve) => {
-        const wake = (): void => {
-          this.#waiting.delete(wake);
-          signal.removeEventListener('abort', wake);
-          resolve();
-        };
-        this.#waiting.add(wake);
-        signal.addEventListener('abort', wake, { once: true });
-      });
+      // Rejects only if the signal aborts.
+      await once(this.#events, 'wake', { signal }).catch(() => undefined);
     }
-  }
-
-  #wake(): void {
-    for (const wake of [...this.#waiting]) wake();
   }
 }
 

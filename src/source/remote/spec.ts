@@ -1,3 +1,4 @@
+import type { Login } from '../../client/authenticate.js';
 import type { TlsFiles } from '../tls.js';
 import type { SourceTiming } from '../types.js';
 
@@ -11,11 +12,6 @@ export type VaultLogin =
   | { readonly type: 'kubernetes'; readonly path: string; readonly role: string; readonly jwtFile: string }
   | { readonly type: 'cert'; readonly path: string };
 
-export interface BasicAuth {
-  readonly username: string;
-  readonly password: string;
-}
-
 /** How changes in a store without revisions are detected. */
 export interface Rereading {
   /** Interval at which all keys are reread in any case. */
@@ -24,39 +20,34 @@ export interface Rereading {
   readonly watch: boolean;
 }
 
-interface Timed {
-  readonly timing?: SourceTiming;
-}
-
 /** Stores other than etcd and files. Nodes are tried in order. Plain data, because it is sent to a worker. */
 export type RemoteSpec = Rereading & RemoteStore;
 
-export type RemoteStore = Timed &
-  (
-    | {
-        readonly type: 'consul';
-        /** `host:port` or a URL. */
-        readonly nodes: readonly string[];
-        readonly scheme: string;
-        readonly token: string;
-        readonly basicAuth?: BasicAuth;
-        readonly tls?: TlsFiles;
-      }
-    | {
-        readonly type: 'redis';
-        /** `host:port`, `host:port/DB`, the path of a socket, or a URL. */
-        readonly nodes: readonly string[];
-        readonly username: string;
-        readonly password: string;
-        readonly separator: string;
-        readonly tls?: TlsFiles;
-      }
-    | { readonly type: 'zookeeper'; readonly nodes: readonly string[] }
-    | {
-        readonly type: 'vault';
-        /** URLs. */
-        readonly nodes: readonly string[];
-        readonly login: VaultLogin;
-        readonly tls?: TlsFiles;
-      }
-  );
+export type RemoteStore = { readonly timing?: SourceTiming } & (
+  | {
+      readonly type: 'consul';
+      /** `host:port` or a URL. */
+      readonly nodes: readonly string[];
+      readonly scheme: string;
+      readonly token: string;
+      readonly basicAuth?: Login;
+      readonly tls?: TlsFiles;
+    }
+  | {
+      readonly type: 'redis';
+      /** `host:port`, `host:port/DB`, the path of a socket, or a URL. */
+      readonly nodes: readonly string[];
+      readonly username: string;
+      readonly password: string;
+      readonly separator: string;
+      readonly tls?: TlsFiles;
+    }
+  | { readonly type: 'zookeeper'; readonly nodes: readonly string[] }
+  | {
+      readonly type: 'vault';
+      /** URLs. */
+      readonly nodes: readonly string[];
+      readonly login: VaultLogin;
+      readonly tls?: TlsFiles;
+    }
+);

@@ -1,9 +1,10 @@
 import { readFile } from 'node:fs/promises';
+import { fieldsOf, parseJson } from '../../base/text/json.js';
 import { flatten } from '../files/flatten.js';
 import { inSubtree } from '../subtree.js';
 import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';
-import { encoded, type HttpAnswer, HttpNodes, type HttpRequest, parsed } from './http.js';
+import { encoded, type HttpAnswer, HttpNodes, type HttpRequest } from './http.js';
 import type { KeyStore, Reading } from './reread.js';
 import type { RemoteStore, VaultLogin } from './spec.js';
 
@@ -72,13 +73,12 @@ export class VaultStore implements KeyStore {
         `no secrets engine is mounted at ${subtree}, or this login may not see it (${errorText(answer)})`,
       );
     }
-    const data = field(parsed(answer), 'data');
-    const [type, path] = [field(data, 'type'), field(data, 'path')];
+    const { type, path, options } = fieldsOf(bodyOf(answer).data);
     if (type !== 'kv' && type !== 'generic') {
       throw new Error(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
     }
     const mounted = typeof path === 'string' ? path : `${subtree.split('/')[1]}/`;
-    return { path: mounted, version: field(field(data, 'options'), 'version') === '2' ? 2 : 1 };
+    return { path: mounted, version: fieldsOf(options).version === '2' ? 2 : 1 };
   }
 
   async #readTree(mount: Mount, name: string, keys: Map<string, string>, signal: AbortSignal): Promise<void> {
@@ -99,7 +99,7 @@ export class VaultStore implements KeyStore {
     const answer = await this.#ask({ path: `/v1/${encoded(below + directory)}?list=true` }, signal);
     if (answer.status === 404) return;
     if (answer.status !== 200) throw new Error(`can't list ${mount.path}${directory}: ${errorText(answer)}`);
-    const names = field(field(parsed(answer), 'data'), 'keys');
+    const names = fieldsOf(bodyOf(answer).data).keys;
     for (const name of Array.isArray(names) ? (names as readonly unknown[]) : []) {
       if (typeof name !== 'string') continue;
       if (name.endsWith('/')) await this.#readDirectory(mount, directory + name, keys, depth + 1, signal);
@@ -118,14 +118,14 @@ export class VaultStore implements KeyStore {
     const answer = await this.#ask({ path: `/v1/${encoded(below + name)}` }, signal);
     if (answer.status === 404) return;
     if (answer.status !== 200) throw new Error(`can't read ${mount.path}${name}: ${errorText(answer)}`);
-    const data = field(parsed(answer), 'data');
-    const secret = mount.version === 2 && mount.isRaw !== true ? field(data, 'data') : data;
+    const { data } = bodyOf(answer);
+    const secret = mount.version === 2 && mount.isRaw !== true ? fieldsOf(data).data : data;
     // A deleted version has no data.
     if (typeof secret !== 'object' || secret === null) return;
     const key = `/${mount.path}${mount.isRaw === true ? 'data/' : ''}${name}`;
     const fields = new Map<string, string>();
     flatten(secret, fields);
-    const only = Object.keys(secret).length === 1 ? field(secret, 'value') : undefined;
+    const only = Object.keys(secret).length === 1 ? fieldsOf(secret).value : undefined;
     keys.set(key, typeof only === 'string' ? only : JSON.stringify(secret));
     for (const [path, value] of fields) keys.set(key + path, value);
     if (keys.size > MAX_SECRETS) throw new Error(`more than ${MAX_SECRETS} keys: set narrower keys`);
@@ -152,7 +152,7 @@ export class VaultStore implements KeyStore {
     const name = login.type === 'userpass' ? `/${encodeURIComponent(login.username)}` : '';
     const path = `/v1/auth/${encoded(login.path)}/login${name}`;
     const answer = await this.#send({ method: 'POST', path, body: await credentials(login) }, '', signal);
-    const token = field(field(parsed(answer), 'auth'), 'client_token');
+    const token = fieldsOf(bodyOf(answer).auth).client_token;
     if (answer.status !== 200 || typeof token !== 'string') {
       throw new Error(`the login with --auth-type ${login.type} is refused: ${errorText(answer)}`);
     }
@@ -178,14 +178,13 @@ async function credentials(login: Exclude<VaultLogin, { readonly type: 'token' }
   }
 }
 
-function field(value: unknown, name: string): unknown {
-  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
-  return (value as Readonly<Record<string, unknown>>)[name];
+function bodyOf({ text }: HttpAnswer): Readonly<Record<string, unknown>> {
+  return fieldsOf(parseJson(text));
 }
 
 /** Extracts Vault's error messages, which never contain a secret. */
 function errorText(answer: HttpAnswer): string {
-  const errors = field(parsed(answer), 'errors');
+  const { errors } = bodyOf(answer);
   const list = Array.isArray(errors) ? errors.filter((error) => typeof error === 'string') : [];
   return list.length > 0 ? `${answer.status}: ${list.join(', ').trim()}` : String(answer.status);
 }

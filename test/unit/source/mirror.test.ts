@@ -18,9 +18,9 @@ const batch = (revision: number, ...changes: Change[]) => ({ revision, changes, 
 describe('Mirror', () => {
   it('knows whose revision it holds, and starts over from another snapshot', () => {
     const mirror = new Mirror();
-    expect([mirror.origin, mirror.revision, mirror.size]).toEqual(['', 0, 0]);
+    expect([mirror.origin, mirror.revision, mirror.withPrefix('').length]).toEqual(['', 0, 0]);
     mirror.load({ origin: 'a', revision: 7, pairs: [pair('/x')] });
-    expect([mirror.origin, mirror.revision, mirror.size]).toEqual(['a', 7, 1]);
+    expect([mirror.origin, mirror.revision, mirror.withPrefix('').length]).toEqual(['a', 7, 1]);
     mirror.load({ origin: 'b', revision: 3, pairs: [pair('/y')] });
     expect([mirror.origin, mirror.revision, all(mirror)]).toEqual(['b', 3, [['/y', '/y']]]);
   });
@@ -81,7 +81,7 @@ describe('Mirror', () => {
     expect(mirror.get('/a')?.value).toBe('hidden');
     expect([...mirror.apply(batch(4, remove('/a')))]).toEqual([]);
     expect([...mirror.apply(batch(5, remove('/a/')))]).toEqual(['/a']);
-    expect(mirror.size).toBe(0);
+    expect(mirror.withPrefix('').length).toBe(0);
   });
 
   it('lists children by skipping over what lies below them', () => {
@@ -177,7 +177,7 @@ describe('Mirror', () => {
       pair(`/services/u${1000 + (at % 100)}/s${100_000 + at}`),
     );
     pairs.sort((a, b) => (a.key < b.key ? -1 : 1));
-    expect(new Mirror({ origin: 'o', revision: 1, pairs }).size).toBe(50_000);
+    expect(new Mirror({ origin: 'o', revision: 1, pairs }).withPrefix('').length).toBe(50_000);
   });
 });
 
