@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { messageOf, systemCode } from '../base/errors.js';
-import { type Clock, sleep } from '../io/clock.js';
+import { type Clock, sleep, unlessAborted, within } from '../io/clock.js';
 import { withChildStartLock } from '../io/node/child-start.js';
 import { endGroup } from './group.js';
 import { Pipes } from './pipe.js';
@@ -97,25 +97,13 @@ function spawn(execa: Execa, spec: CommandSpec, options: CommandOptions, output:
 /** Resolves with undefined when the child exits, or with the reason for ending it early. */
 async function stopOrExit(
   exit: Promise<Ended>,
-  options: CommandOptions,
+  { timeoutMs, signal }: CommandOptions,
   clock: Clock,
 ): Promise<Stopped | undefined> {
-  let cancel = (): void => {};
-  const early = new Promise<Stopped>((resolve) => {
-    const timer = clock.schedule(options.timeoutMs, () => resolve('timeout'));
-    const onAbort = (): void => resolve('cancelled');
-    options.signal?.addEventListener('abort', onAbort, { once: true });
-    if (options.signal?.aborted === true) onAbort();
-    cancel = () => {
-      timer.cancel();
-      options.signal?.removeEventListener('abort', onAbort);
-    };
-  });
-  try {
-    return await Promise.race([exit.then(() => undefined), early]);
-  } finally {
-    cancel();
-  }
+  const inTime = within(clock, timeoutMs, exit);
+  const ended = await (signal === undefined ? inTime : unlessAborted(inTime, signal));
+  if (ended !== undefined) return undefined;
+  return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
 function endOf(stream: Readable): Promise<void> {

@@ -33,6 +33,7 @@ export function linesOf(input: HookInput): string {
     .join('');
 }
 
-function actionOf(event: HookEvent): string {
-  return event.action ?? (event.type === 'put' ? 'set' : 'delete');
+/** The action's name in the v2 API. */
+function actionOf({ type }: HookEvent): string {
+  return type === 'put' ? 'set' : 'delete';
 }

@@ -1,8 +1,6 @@
 /** One change of one key, as hooks see it. */
 export interface HookEvent {
   readonly type: 'put' | 'delete';
-  /** The action's name in the v2 API, if it is more specific than `set` or `delete`: `create`, `expire`, … */
-  readonly action?: string;
   readonly key: string;
   /** Empty for a delete. */
   readonly value: string;

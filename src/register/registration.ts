@@ -1,7 +1,7 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { bytesOf, byteText, wellFormed } from '../base/text/byte-text.js';
 import { backoffMs } from '../client/backoff.js';
-import { type Clock, sleep } from '../io/clock.js';
+import { type Clock, within } from '../io/clock.js';
 import type { Random } from '../io/random.js';
 import { watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
@@ -87,10 +87,8 @@ export class Registration {
     this.#isWanted = false;
     this.#checks.abort();
     this.#wake();
-    const done = new AbortController();
-    void this.#done.then(() => done.abort());
-    await sleep(this.#ports.clock, withinMs, done.signal);
-    if (done.signal.aborted) return true;
+    const isDone = this.#done.then(() => true);
+    if (await within(this.#ports.clock, withinMs, isDone)) return true;
     // Without a lease there is nothing left to do.
     this.#lease = undefined;
     this.#wake();

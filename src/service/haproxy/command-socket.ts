@@ -2,7 +2,6 @@ import type { Sockets } from '../host.js';
 
 /** What `show proc` says about HAProxy's processes. */
 export interface ProcessList {
-  readonly master: number;
   /** Number of reloads, including those that failed. */
   readonly reloads: number;
   /** Number of failed reloads since the last successful one. */
@@ -30,12 +29,11 @@ export async function processList(
   signal: AbortSignal,
 ): Promise<ProcessList | undefined> {
   const answer = await sockets.ask(path, 'show proc\n', signal);
-  const [, master, reloads, failed = 0] =
-    /^(\d+)\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(answer) ?? [];
-  if (master === undefined) return undefined;
+  const [, reloads, failed = 0] = /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(answer) ?? [];
+  if (reloads === undefined) return undefined;
   const [current = ''] = answer.split('# old workers');
   const workers = [...current.matchAll(/^(\d+)\s+worker\s/gm)].map(([, pid]) => Number(pid));
-  return { master: Number(master), reloads: Number(reloads), failed: Number(failed), workers };
+  return { reloads: Number(reloads), failed: Number(failed), workers };
 }
 
 /** Sends commands to the worker that runs with the current configuration. */

@@ -34,7 +34,7 @@ export const linuxProcesses: Processes = {
     return Promise.resolve(path.startsWith('/') && !path.startsWith('/dev/') && isWritten ? path : undefined);
   },
 
-  hasOpen: async (pid, path) => (await openFilesOf(pid)).includes(realPath(path)),
+  hasOpen: async (pid, path) => (await openFilesOf(pid)).includes(orElse(() => realpathSync(path), path)),
 
   namespacePids(pid) {
     const [, pids] = /^NSpid:\s*(.*)$/m.exec(read(`/proc/${pid}/status`)) ?? [];
@@ -120,25 +120,17 @@ async function inSlices<Item, Result>(
 
 /** Returns '' if the process has ended. */
 function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-function realPath(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return path;
-  }
+  return orElse(() => readFileSync(path, 'utf8'), '');
 }
 
 function readLink(path: string): string {
+  return orElse(() => readlinkSync(path), '');
+}
+
+function orElse(action: () => string, fallback: string): string {
   try {
-    return readlinkSync(path);
+    return action();
   } catch {
-    return '';
+    return fallback;
   }
 }

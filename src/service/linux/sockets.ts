@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Sockets } from '../host.js';
 import { listenersOf } from './listeners.js';
@@ -9,7 +10,7 @@ export const linuxSockets: Sockets = {
   listeners: (pid) => listenersOf(pid ?? 'self'),
   openedBy: socketsOf,
 
-  ask(path, text, signal) {
+  async ask(path, text, signal) {
     // The writing side is closed while the answer is still to come.
     const socket = connect({ path, allowHalfOpen: true });
     const chunks: Buffer[] = [];
@@ -20,29 +21,22 @@ export const linuxSockets: Sockets = {
       if (size > MAX_ANSWER_BYTES) socket.destroy(new Error(`the answer of ${path} is too long`));
     });
     socket.end(text);
-    return settled(socket, 'end', signal, () => Buffer.concat(chunks).toString());
+    await settled(socket, 'end', signal);
+    return Buffer.concat(chunks).toString();
   },
 
-  connect: (host, port, signal) => settled(connect({ host, port }), 'connect', signal, () => undefined),
+  connect: (host, port, signal) => settled(connect({ host, port }), 'connect', signal),
 };
 
 /** Resolves at an event, rejects if the socket fails or the signal aborts, and closes the socket in any case. */
-async function settled<T>(
-  socket: Socket,
-  event: 'connect' | 'end',
-  signal: AbortSignal,
-  result: () => T,
-): Promise<T> {
-  const abort = (): void => void socket.destroy(new Error('no answer in time'));
-  signal.addEventListener('abort', abort, { once: true });
+async function settled(socket: Socket, event: 'connect' | 'end', signal: AbortSignal): Promise<void> {
+  // Nobody waits for a later error, which would otherwise end the process.
+  socket.on('error', () => undefined);
   try {
-    return await new Promise<T>((resolve, reject) => {
-      socket.once(event, () => resolve(result()));
-      socket.on('error', reject);
-      if (signal.aborted) abort();
-    });
+    await once(socket, event, { signal });
+  } catch (error) {
+    throw signal.aborted ? new Error('no answer in time') : error;
   } finally {
-    signal.removeEventListener('abort', abort);
     socket.destroy();
   }
 }

@@ -242,7 +242,7 @@ describe('the environment of a run', () => {
     revision: 1,
     count: 1,
     dropped: 0,
-    events: [{ ...put(key, 1, value), action: 'create', createRevision: 1 }],
+    events: [{ ...put(key, 1, value), createRevision: 1 }],
   });
 
   it('holds the value as it is, up to 64 KiB', () => {
@@ -256,7 +256,7 @@ describe('the environment of a run', () => {
   it('leaves what no variable can hold to standard input', () => {
     expect(JSON.parse(linesOf(input('a\0b')))).toEqual({
       type: 'put',
-      action: 'create',
+      action: 'set',
       key: '/k',
       value: 'a\0b',
       modRevision: 1,
