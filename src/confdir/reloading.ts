@@ -2,28 +2,13 @@ import { namesAFile } from '../command/substitute.js';
 import type { FilledRecipe } from './recipes/fill.js';
 import { readService, type ServiceSurroundings } from './recipes/service.js';
 import type { Fields } from './toml/fields.js';
-import type { Resource, ResourceDefaults, Rollout, Wait } from './types.js';
+import type { ReloadingSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
 
 /** Settings for what happens after the swap of one file, or of all files of a group. */
 export interface Reloading extends ReloadingSettings {
   /** The recipe of its service. */
   readonly recipe: FilledRecipe | undefined;
 }
-
-type ReloadingSettings = Pick<
-  Resource,
-  | 'verifyCmd'
-  | 'verifyTimeoutMs'
-  | 'reloadCmd'
-  | 'service'
-  | 'reloadTimeoutMs'
-  | 'minReloadIntervalMs'
-  | 'wait'
-  | 'rollbackOnReloadFailure'
-  | 'reloadSplayMs'
-  | 'rollout'
-  | 'groupName'
->;
 
 export const RELOADING_KEYS: readonly string[] = [
   'verify_cmd',

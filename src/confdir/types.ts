@@ -28,7 +28,7 @@ export function fileProblem(file: string, message: string, severity: Problem['se
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
  * milliseconds. A resource with `forEach` stands for one file per matching item: see `instanceOf`.
  */
-export interface Resource {
+export interface Resource extends ReloadingSettings {
   /**
    * Unique name: the file's path under conf.d without `.toml`, followed by `#2` and so on if the file has several
    * templates.
@@ -57,23 +57,9 @@ export interface Resource {
   readonly renderTimeoutMs: number;
   readonly maxOutputBytes: number;
   readonly checkCmd: CommandSpec | undefined;
-  readonly verifyCmd: CommandSpec | undefined;
-  readonly reloadCmd: CommandSpec | undefined;
-  /**
-   * The service that reads the file. After each change it must prove that it uses the new file; otherwise the previous
-   * one is restored. If there is a `reloadCmd`, it has replaced the reload of the recipe.
-   */
-  readonly service: ServiceSpec | undefined;
   /** What to do if `checkCmd` says that the file is only a part of another one. */
   readonly partHint?: string | undefined;
   readonly checkTimeoutMs: number;
-  readonly verifyTimeoutMs: number;
-  readonly reloadTimeoutMs: number;
-  /**
-   * Minimum time between the starts of two reloads of the reload group; an earlier one is delayed. 0 means no limit.
-   */
-  readonly minReloadIntervalMs: number;
-  readonly wait: Wait | undefined;
   /**
    * If its subtrees have fewer pairs than this, the destination isn't changed; 0 disables the check. With `forEach`
    * this is the minimum number of items below which no file of a removed item is deleted.
@@ -96,6 +82,29 @@ export interface Resource {
   readonly stageDir: string | undefined;
   /** Whether the existing file is overwritten instead of replaced. */
   readonly inPlace: boolean;
+  readonly forEach: ForEach | undefined;
+  /** The `for_each` item for which this resource was created. */
+  readonly item: Item | undefined;
+  /** Whether the item has been removed, so that its file must be deleted as well. */
+  readonly absent: boolean;
+}
+
+/** What happens after the swap of a file. All files of a `[[group]]` have the same settings. */
+export interface ReloadingSettings {
+  readonly verifyCmd: CommandSpec | undefined;
+  readonly verifyTimeoutMs: number;
+  readonly reloadCmd: CommandSpec | undefined;
+  /**
+   * The service that reads the file. After each change it must prove that it uses the new file; otherwise the previous
+   * one is restored. If there is a `reloadCmd`, it has replaced the reload of the recipe.
+   */
+  readonly service: ServiceSpec | undefined;
+  readonly reloadTimeoutMs: number;
+  /**
+   * Minimum time between the starts of two reloads of the reload group; an earlier one is delayed. 0 means no limit.
+   */
+  readonly minReloadIntervalMs: number;
+  readonly wait: Wait | undefined;
   /** Whether a failed reload command restores the previous file and reloads again. */
   readonly rollbackOnReloadFailure: boolean;
   /** Maximum random delay before a reload, so that hosts don't all reload at the same time. */
@@ -104,11 +113,6 @@ export interface Resource {
   readonly rollout: Rollout | undefined;
   /** Name of its `[[group]]`, whose files are swapped all together or not at all. */
   readonly groupName: string | undefined;
-  readonly forEach: ForEach | undefined;
-  /** The `for_each` item for which this resource was created. */
-  readonly item: Item | undefined;
-  /** Whether the item has been removed, so that its file must be deleted as well. */
-  readonly absent: boolean;
 }
 
 /** How a change reaches the hosts that run the same service. */

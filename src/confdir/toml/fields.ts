@@ -203,7 +203,8 @@ export class Fields {
       if (this.#known.has(key)) continue;
       const near = nearest(key, this.#known);
       const hint =
-        elsewhere?.(key) ?? (near === undefined ? `known keys are ${this.#list()}` : `did you mean ${near}?`);
+        elsewhere?.(key) ??
+        (near === undefined ? `known keys are ${[...this.#known].join(', ')}` : `did you mean ${near}?`);
       const shown = JSON.stringify(key.slice(0, 64)).slice(1, -1);
       this.#tell(
         'error',
@@ -221,10 +222,6 @@ export class Fields {
 
   warning(key: string, message: string): void {
     this.#tell('warning', this.#valuePlace(key), message);
-  }
-
-  #list(): string {
-    return [...this.#known].join(', ');
   }
 
   #take(key: string): unknown {
