@@ -3,7 +3,7 @@ import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { NodeRandom } from '../../io/node/random.js';
-import { FileAccounts } from '../../render/ports/accounts.js';
+import { fileAccounts } from '../../render/ports/accounts.js';
 import { ExtendedAttributes } from '../../render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../render/ports/node-files.js';
 import type { RenderPorts } from '../../render/ports/ports.js';
@@ -20,7 +20,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     random: new NodeRandom(),
     log,
     files,
-    accounts: new FileAccounts(),
+    accounts: fileAccounts,
     resolver: nodeResolver,
     run,
     services: servicesOf(linuxHost(clock)),

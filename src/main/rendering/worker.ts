@@ -5,8 +5,9 @@ import { settle } from '../../confdir/settle.js';
 import type { Generation } from '../../confdir/types.js';
 import { type Watching, watchConfdir, watchPaths } from '../../confdir/watch.js';
 import type { RolloutTurns } from '../../fleet/types.js';
+import { HookSet } from '../../hooks/hook-set.js';
 import type { Timer } from '../../io/clock.js';
-import { type Log, logTo } from '../../io/log.js';
+import { logTo } from '../../io/log.js';
 import type { RenderPorts } from '../../render/ports/ports.js';
 import { Renderer } from '../../render/renderer.js';
 import { EmbeddedSource } from '../../source/embedded/source.js';
@@ -25,16 +26,8 @@ export interface WorkerPort {
   on(event: 'message', listener: (message: ToWorker) => void): unknown;
 }
 
-/** Another component that uses the same source and configuration: the hooks. */
-export interface Companion {
-  setGeneration(generation: Generation): void;
-  close(): Promise<void>;
-}
-
 /** The renderer's ports without the log: the worker sends log lines to the main thread. */
-export interface WorkerPorts extends Omit<RenderPorts, 'log'> {
-  readonly companion?: (source: Source, log: Log) => Companion;
-}
+export type WorkerPorts = Omit<RenderPorts, 'log'>;
 
 /** Serves a renderer over a port: see {@link WorkerCalls}. */
 export function serveRenderer(port: WorkerPort, ports: WorkerPorts): void {
@@ -90,7 +83,7 @@ class Running {
   readonly #source: Source;
   readonly #ports: RenderPorts;
   readonly #renderer: Renderer;
-  readonly #companion: Companion | undefined;
+  readonly #hooks: HookSet;
   readonly #port: WorkerPort;
   #current: Generation = { resources: [], hooks: [], registers: [], problems: [] };
   #watching: Watching | undefined;
@@ -120,7 +113,7 @@ class Running {
     shutdown: (reloadTimeoutMs) => this.#shutdown(reloadTimeoutMs),
   };
 
-  constructor(settings: WorkerSettings, source: Source, ports: RenderPorts & WorkerPorts, port: WorkerPort) {
+  constructor(settings: WorkerSettings, source: Source, ports: RenderPorts, port: WorkerPort) {
     this.#settings = settings;
     this.#source = source;
     this.#ports = ports;
@@ -132,7 +125,7 @@ class Running {
       pass: settings.pass,
       onEvent: (event) => port.postMessage({ type: 'event', event }),
     });
-    this.#companion = ports.companion?.(source, ports.log);
+    this.#hooks = new HookSet({ ...ports, source });
     this.#port = port;
   }
 
@@ -192,7 +185,9 @@ class Running {
     this.#hasStarted = true;
     // --strict ends the daemon for these problems: nothing may be rendered or run before that.
     if (isFirst && this.#settings.pass.strict === true && this.#current.problems.length > 0) return;
-    this.#companion?.setGeneration(this.#current);
+    this.#hooks
+      .setHooks(this.#current.hooks)
+      .catch((error) => this.#ports.log.error({}, `hooks: ${messageOf(error)}`));
     this.#port.postMessage({ type: 'registers', registers: this.#current.registers });
     await this.#renderer.setGeneration(this.#current);
   }
@@ -201,7 +196,7 @@ class Running {
     this.#closing = true;
     this.#retry?.cancel();
     await this.#watching?.close();
-    await Promise.all([this.#renderer.shutdown(reloadTimeoutMs), this.#companion?.close()]);
+    await Promise.all([this.#renderer.shutdown(reloadTimeoutMs), this.#hooks.close()]);
     await this.#source.close();
   }
 }

@@ -7,15 +7,10 @@ export interface Accounts {
 }
 
 /** Reads the host's own files. Accounts from LDAP or another name service must be given by number. */
-export class FileAccounts implements Accounts {
-  user(name: string): Promise<number | undefined> {
-    return lookUp('/etc/passwd', name);
-  }
-
-  group(name: string): Promise<number | undefined> {
-    return lookUp('/etc/group', name);
-  }
-}
+export const fileAccounts: Accounts = {
+  user: (name) => lookUp('/etc/passwd', name),
+  group: (name) => lookUp('/etc/group', name),
+};
 
 /** Both files have lines of the form `name:password:number:…` (passwd(5), group(5)). */
 async function lookUp(path: string, name: string): Promise<number | undefined> {

@@ -2,16 +2,17 @@ import { mkdir, mkdtemp, readFile, realpath, rm, stat, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commandRunner } from '../../../../src/command/run.js';
+import { HookSet } from '../../../../src/hooks/hook-set.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { NodeClock } from '../../../../src/io/node/clock.js';
 import { NodeDisk } from '../../../../src/io/node/disk.js';
 import { NodeRandom } from '../../../../src/io/node/random.js';
 import { RenderHost } from '../../../../src/main/rendering/host.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
-import { type Companion, serveRenderer } from '../../../../src/main/rendering/worker.js';
-import { FileAccounts } from '../../../../src/render/ports/accounts.js';
+import { serveRenderer } from '../../../../src/main/rendering/worker.js';
+import { fileAccounts } from '../../../../src/render/ports/accounts.js';
 import { ExtendedAttributes } from '../../../../src/render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../../../src/render/ports/node-files.js';
 import type { RenderEvent } from '../../../../src/render/report/events.js';
@@ -24,8 +25,6 @@ let directory: string;
 let channel: MessageChannel;
 let store: FeedStore;
 let events: RenderEvent[];
-/** Generations that a companion was given. */
-let companions: number[];
 
 beforeEach(async () => {
   directory = await realpath(await mkdtemp(join(tmpdir(), 'confetd-worker-')));
@@ -34,7 +33,6 @@ beforeEach(async () => {
   channel = new MessageChannel();
   store = new FeedStore();
   events = [];
-  companions = [];
 });
 
 afterEach(async () => {
@@ -44,15 +42,11 @@ afterEach(async () => {
 
 /** Both ends of a real port, in one thread, over the real file system, commands and Handlebars. */
 function hostOf(): RenderHost {
-  const companion = (): Companion => ({
-    setGeneration: ({ resources }) => companions.push(resources.length),
-    close: () => Promise.resolve(),
-  });
   serveRenderer(channel.port2, {
     clock,
     random: new NodeRandom(),
     files: new NodeRenderFiles(new ExtendedAttributes(commandRunner(clock), silentLog), clock),
-    accounts: new FileAccounts(),
+    accounts: fileAccounts,
     resolver: nodeResolver,
     run: commandRunner(clock),
     services: () => {
@@ -61,7 +55,6 @@ function hostOf(): RenderHost {
     env: {},
     engine: (extension, disk) =>
       Promise.resolve(extension === '.hbs' ? new HandlebarsEngine(disk ?? new NodeDisk()) : undefined),
-    companion,
   });
   return new RenderHost(channel.port1, {
     clock,
@@ -159,12 +152,15 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
   });
 
   it('takes up changed configuration when told, reports what is broken, and keeps the last good version', async () => {
+    const setHooks = vi.spyOn(HookSet.prototype, 'setHooks');
+    onTestFinished(() => setHooks.mockRestore());
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const host = hostOf();
     await host.call('start', settings());
     await host.call('wait', 1, 10_000, '');
     await declare('b', 'b {{getv "/app/v"}}');
+    await writeFile(join(directory, 'conf.d/hook.toml'), '[[hook]]\ncommand = "true"');
     await writeFile(join(directory, 'conf.d/a.toml'), 'src = = 1');
     await host.call('reload');
     store.put({ '/app/v': '2' });
@@ -173,7 +169,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     const { configErrors } = await host.call('status');
     expect(configErrors).toHaveLength(1);
     expect(configErrors[0]).toContain('a.toml:1:');
-    expect(companions).toEqual([1, 2]);
+    expect(setHooks.mock.calls.map(([hooks]) => hooks.length)).toEqual([0, 1]);
     await host.shutdown(1000);
   });
 
