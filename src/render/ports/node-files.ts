@@ -12,8 +12,8 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
+  readFileSync,
   readlinkSync,
-  readSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -77,7 +77,9 @@ export class NodeRenderFiles implements RenderFiles {
         throw systemError('EFBIG', `larger than ${MAX_FILE_BYTES} bytes: ${path}`);
       }
       const { mode, uid, gid, ctimeMs: changedAtMs } = stats;
-      return { content: readWhole(file, stats.size), mode: mode & 0o7777, uid, gid, changedAtMs };
+      // Files in /proc have no size, and readFileSync would read them without a limit.
+      const content = stats.size === 0 ? Buffer.alloc(0) : readFileSync(file);
+      return { content, mode: mode & 0o7777, uid, gid, changedAtMs };
     } finally {
       closeSync(file);
     }
@@ -214,17 +216,6 @@ function apply(file: number, { mode, uid, gid }: Attributes): void {
   // After chown, which clears some bits, and to undo the effect of the umask. Only the owner may set the mode, even
   // to the same value.
   if ((fstatSync(file).mode & 0o7777) !== mode) fchmodSync(file, mode);
-}
-
-function readWhole(file: number, size: number): Buffer {
-  const content = Buffer.allocUnsafe(size);
-  let filled = 0;
-  while (filled < size) {
-    const read = readSync(file, content, filled, size - filled, filled);
-    if (read === 0) break;
-    filled += read;
-  }
-  return content.subarray(0, filled);
 }
 
 /** Returns undefined on ENOENT. */

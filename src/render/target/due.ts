@@ -41,7 +41,8 @@ export class Due {
   /** Clock.monotonicMs() of the oldest relevant change, and of the newest. */
   changedFromMs: number | undefined;
   committedAtMs: number | undefined;
-  #cause: Cause | undefined;
+  /** The relevant changes; undefined if there were none. */
+  cause: Cause | undefined;
 
   /** Adds what has accumulated since. */
   join(later: Due): void {
@@ -50,12 +51,7 @@ export class Due {
     this.first = [...this.first, ...later.first].slice(0, MAX_FIRST);
     this.changedFromMs ??= later.changedFromMs;
     this.committedAtMs = later.committedAtMs ?? this.committedAtMs;
-    if (later.cause !== undefined) this.#cause = joined(this.#cause, later.cause);
-  }
-
-  /** The relevant changes; undefined if there were none. */
-  get cause(): Cause | undefined {
-    return this.#cause;
+    if (later.cause !== undefined) this.cause = joined(this.cause, later.cause);
   }
 
   /** Adds revisions that have to be settled, even if nothing changed for the file. */
@@ -74,7 +70,7 @@ export class Due {
       .map((name) => keys.of(name))
       .sort((a, b) => b.revision - a.revision);
     const { range, committedAt: at } = keys;
-    this.#cause = joined(this.#cause, { revision: range.to, at, count: names.length, keys: newest });
+    this.cause = joined(this.cause, { revision: range.to, at, count: names.length, keys: newest });
   }
 }
 

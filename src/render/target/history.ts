@@ -35,33 +35,17 @@ const MAX_PASSES = 5;
 
 /** The recent history of a target: the last relevant changes, and the last passes. */
 export class History {
-  #cause: Cause | undefined;
-  #caused: Pass | undefined;
-  #passes: readonly Pass[] = [];
-  #blamed: Cause | undefined;
-
   /** Undefined if there has been no relevant change since startup. */
-  get cause(): Cause | undefined {
-    return this.#cause;
-  }
-
+  cause: Cause | undefined;
   /** The pass that handled the cause. If it failed, its latest retry. */
-  get caused(): Pass | undefined {
-    return this.#caused;
-  }
-
+  caused: Pass | undefined;
   /** Newest first. */
-  get passes(): readonly Pass[] {
-    return this.#passes;
-  }
-
+  passes: readonly Pass[] = [];
   /**
    * The changes with which the file began to fail, or the first that it didn't take while it is held. Later changes are
    * often harmless, but don't reach the file either. Undefined if something else was the reason, or the file is fine.
    */
-  get blamed(): Cause | undefined {
-    return this.#blamed;
-  }
+  blamed: Cause | undefined;
 
   /**
    * Says in a log line why the file is rendered: which keys were changed, by whom and when, such as
@@ -69,7 +53,7 @@ export class History {
    */
   because({ cause, trigger = 'change' }: Pick<Due, 'cause' | 'trigger'>): string {
     // A retry is about the change that failed before.
-    const changes = cause ?? (trigger === 'retry' ? this.#cause : undefined);
+    const changes = cause ?? (trigger === 'retry' ? this.cause : undefined);
     if (changes === undefined) return TRIGGER_TEXT[trigger];
     const more = changes.count - changes.keys.length;
     return [...changes.keys.map(changeText), ...(more > 0 ? [`${more} more`] : [])].join(', ');
@@ -77,15 +61,15 @@ export class History {
 
   /** `blamed`: the changes that the pass has failed to apply, if that is known from something else than the cause. */
   record(pass: Omit<Pass, 'times' | 'cause'>, cause: Cause | undefined, blamed = cause): void {
-    const [last, ...before] = this.#passes;
-    if (isSettled(pass)) this.#blamed = undefined;
-    else if (last === undefined || !hasFailed(last)) this.#blamed ??= blamed;
+    const [last, ...before] = this.passes;
+    if (isSettled(pass)) this.blamed = undefined;
+    else if (last === undefined || !hasFailed(last)) this.blamed ??= blamed;
     const same = last !== undefined && isRepetition(last, pass);
     const kept = { ...pass, times: same ? last.times + 1 : 1, cause: cause?.keys[0] };
-    this.#passes = [kept, ...(same ? before : this.#passes)].slice(0, MAX_PASSES);
-    if (cause !== undefined) this.#cause = cause;
-    else if (this.#caused === undefined || isSettled(this.#caused)) return;
-    this.#caused = kept;
+    this.passes = [kept, ...(same ? before : this.passes)].slice(0, MAX_PASSES);
+    if (cause !== undefined) this.cause = cause;
+    else if (this.caused === undefined || isSettled(this.caused)) return;
+    this.caused = kept;
   }
 }
 

@@ -1,3 +1,5 @@
+import { isRecord } from '../../base/text/json.js';
+
 /**
  * Readers for saved JSON. Each also declares the type of what it reads. A missing or invalid value becomes a default, so
  * that a version can read what earlier ones have saved.
@@ -10,10 +12,6 @@ export type Json = Readonly<Record<string, unknown>>;
 export type Fields<Readers> = {
   readonly [Name in keyof Readers]: Readers[Name] extends Reader<infer T> ? T : never;
 };
-
-export function isRecord(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 export const number: Reader<number> = (json) =>
   typeof json === 'number' && Number.isFinite(json) ? json : 0;

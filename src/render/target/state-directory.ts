@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
+import { isRecord } from '../../base/text/json.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { FileNow, RenderFiles } from '../ports/files.js';
-import { isRecord, text } from './json.js';
+import { text } from './json.js';
 import { type DestinationState, fromJson, newState } from './record.js';
 
 /** Stores the state of each destination in a JSON file. Without a directory, no state outlives the process. */
