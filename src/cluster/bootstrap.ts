@@ -87,29 +87,10 @@ function refuseTwice(urlsByName: ReadonlyMap<string, readonly string[]>, name: s
  * membership comes from the log alone. They count as committed.
  */
 export function bootstrapEntries(cluster: InitialCluster): Entry[] {
-  return cluster.members.map((member, position) => ({
-    type: EntryType.CONF_CHANGE,
-    term: 1,
-    index: position + 1,
-    data: Buffer.from(
-      ConfChange.encode({
-        id: 0n,
-        type: ConfChangeType.ADD_NODE,
-        nodeId: member.id,
-        context: Buffer.from(
-          MemberChange.encode({
-            id: undefined,
-            kind: MemberChange_Kind.ADD,
-            member: {
-              id: member.id,
-              name: '',
-              peerUrls: [...member.peerUrls],
-              clientUrls: [],
-              isLearner: false,
-            },
-          }).finish(),
-        ),
-      }).finish(),
-    ),
-  }));
+  return cluster.members.map(({ id, peerUrls }, position) => {
+    const member = { id, name: '', peerUrls: [...peerUrls], clientUrls: [], isLearner: false };
+    const context = MemberChange.encode({ id: undefined, kind: MemberChange_Kind.ADD, member }).finish();
+    const data = ConfChange.encode({ id: 0n, type: ConfChangeType.ADD_NODE, nodeId: id, context }).finish();
+    return { type: EntryType.CONF_CHANGE, term: 1, index: position + 1, data };
+  });
 }

@@ -1,7 +1,6 @@
 import { assert } from '../base/assert.js';
-import { type Entry, EntryType, type Snapshot } from '../proto/generated/raft.js';
-import { metadataOf } from './log.js';
-import type { LogStorage, Unavailable } from './types.js';
+import { type Entry, EntryType } from '../proto/generated/raft.js';
+import type { Unavailable } from './types.js';
 
 /**
  * Removed slots stay in the array until there are this many and they are half of it, so that compaction costs O(1) per
@@ -29,14 +28,13 @@ export function sliceWithin(list: readonly Entry[], from: number, end: number, m
 }
 
 /** The part of the durable log that is held in memory, after an entry of which only index and term are known. */
-export class MemoryStorage implements LogStorage {
+export class MemoryStorage {
   #baseIndex: number;
   #baseTerm: number;
   #entries: Entry[] = [];
   /** Entries before this position have been removed. */
   #start = 0;
   #bytes = 0;
-  #snapshot: Snapshot | undefined;
 
   /** Starts after a snapshot's index, or with an empty log. */
   constructor(base: { readonly index: number; readonly term: number } = { index: 0, term: 0 }) {
@@ -67,15 +65,6 @@ export class MemoryStorage implements LogStorage {
     if (low <= this.#baseIndex) return 'cut off';
     const end = Math.min(this.#position(high), this.#entries.length);
     return sliceWithin(this.#entries, this.#position(low), end, maxBytes);
-  }
-
-  snapshot(): Snapshot | undefined {
-    return this.#snapshot;
-  }
-
-  /** Sets the snapshot for followers that are too far behind. */
-  offerSnapshot(snapshot: Snapshot | undefined): void {
-    this.#snapshot = snapshot;
   }
 
   /** Adds entries that have become durable; they replace everything from the first one's index on. */
@@ -120,21 +109,6 @@ export class MemoryStorage implements LogStorage {
       bytes -= heldBytes(this.#at(to) as Entry);
     }
     this.compact(to);
-  }
-
-  /** The log starts again after a received snapshot. */
-  applySnapshot(snapshot: Snapshot): void {
-    const { index, term } = metadataOf(snapshot);
-    assert(
-      index > this.#baseIndex,
-      `a snapshot at ${index} is older than the log, which begins after ${this.#baseIndex}`,
-    );
-    this.#baseIndex = index;
-    this.#baseTerm = term;
-    this.#entries = [];
-    this.#start = 0;
-    this.#bytes = 0;
-    this.#snapshot = snapshot;
   }
 
   /** Position in the array of an entry; the first one is `baseIndex + 1`. */

@@ -45,11 +45,6 @@ export class Unstable {
     return this.#waiting[position - this.#writing.length];
   }
 
-  /** Appends entries [low, high) to `into`; all of them must be in this part of the log. */
-  collect(low: number, high: number, into: Entry[]): void {
-    for (let index = low; index < high; index++) into.push(this.at(index) as Entry);
-  }
-
   push(entry: Entry): void {
     this.#waiting.push(entry);
   }

@@ -22,15 +22,11 @@ const CRC_FIELD_BYTES = 6;
 export class Encoder {
   #buffer = Buffer.allocUnsafe(FIRST_BYTES);
   #length = 0;
+  /** The CRC over all data encoded so far, in this batch and earlier ones. */
   #crc: number;
 
   constructor(crc: number) {
     this.#crc = crc;
-  }
-
-  /** The CRC over all data encoded so far, in this batch and earlier ones. */
-  get crc(): number {
-    return this.#crc;
   }
 
   /** Number of bytes added since {@link reset}. */

@@ -1,6 +1,6 @@
 import type { Entry } from '../../../src/proto/generated/raft.js';
-import type { MemoryStorage } from '../../../src/raft/memory-storage.js';
 import type { RaftStatus } from '../../../src/raft/rawnode.js';
+import type { TestStorage } from './storage.js';
 
 /** What the Raft paper's figure 3 promises, checked while a cluster runs. */
 export class Invariants {
@@ -32,7 +32,7 @@ export class Invariants {
   }
 
   /** After each step of a member. */
-  observe(status: RaftStatus, storage: MemoryStorage): void {
+  observe(status: RaftStatus, storage: TestStorage): void {
     const { id, term, role, commit, applied, lastIndex } = status;
     const before = this.#last.get(id);
     if (before !== undefined) {
@@ -56,7 +56,7 @@ export class Invariants {
   }
 
   /** A new leader's log (durable as far as it isn't its own) holds every committed entry. */
-  #checkCompleteness(id: bigint, storage: MemoryStorage): void {
+  #checkCompleteness(id: bigint, storage: TestStorage): void {
     for (let index = storage.firstIndex(); index <= this.lastCommitted; index++) {
       this.#require(
         storage.term(index) === this.#committed[index]?.term,
@@ -66,7 +66,7 @@ export class Invariants {
   }
 
   /** Log matching: logs that agree at an index agree before it. */
-  checkLogMatching(logs: readonly MemoryStorage[]): void {
+  checkLogMatching(logs: readonly TestStorage[]): void {
     for (const one of logs) {
       for (const other of logs) {
         let agreed = false;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { RaftLog } from '../../../src/raft/log.js';
-import { MemoryStorage } from '../../../src/raft/memory-storage.js';
+import { TestStorage } from './storage.js';
 import { confState, entries, entry } from './support.js';
 
 function logOf(durable: number[], waiting: number[] = [], committed = 0, applied = 0) {
-  const storage = new MemoryStorage();
+  const storage = new TestStorage();
   storage.append(entries(1, ...durable));
   const log = new RaftLog(storage, committed, applied);
   for (const one of entries(durable.length + 1, ...waiting)) log.push(one);

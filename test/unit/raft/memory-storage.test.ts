@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../src/raft/memory-storage.js';
-import { confState, entries, entry } from './support.js';
+import { entries, entry } from './support.js';
 
 describe('MemoryStorage', () => {
   it('knows the entry before the first by its term only', () => {
@@ -62,15 +62,5 @@ describe('MemoryStorage', () => {
     expect([storage.firstIndex(), storage.bytes]).toEqual([4, each]);
     storage.trim(99, 0);
     expect([storage.firstIndex(), storage.term(4), storage.bytes]).toEqual([5, 1, 0]);
-  });
-
-  it('begins anew after a snapshot', () => {
-    const storage = new MemoryStorage();
-    storage.append(entries(1, 1, 1));
-    const snapshot = { data: Buffer.alloc(0), metadata: { index: 8, term: 2, confState: confState(1) } };
-    storage.applySnapshot(snapshot);
-    expect([storage.firstIndex(), storage.lastIndex(), storage.term(8), storage.bytes]).toEqual([9, 8, 2, 0]);
-    expect(storage.snapshot()).toBe(snapshot);
-    expect(() => storage.applySnapshot(snapshot)).toThrow('older than the log');
   });
 });

@@ -1,11 +1,11 @@
 import type { Entry } from '../../../src/proto/generated/raft.js';
-import { MemoryStorage } from '../../../src/raft/memory-storage.js';
 import type { Unavailable } from '../../../src/raft/types.js';
+import { TestStorage } from './storage.js';
 
 const PAGE_ENTRIES = 5;
 
 /** A storage that can say of old entries that they are on disk, until somebody fetches them: one page at a time. */
-export class PagedStorage extends MemoryStorage {
+export class PagedStorage extends TestStorage {
   /** Entries before this one are on disk. */
   #inMemoryFrom = 0;
   #page = { low: 0, high: 0 };

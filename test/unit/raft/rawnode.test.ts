@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { type Entry, type Message, MessageType } from '../../../src/proto/generated/raft.js';
-import { MemoryStorage } from '../../../src/raft/memory-storage.js';
 import { RawNode } from '../../../src/raft/rawnode.js';
 import type { LogAppend } from '../../../src/raft/types.js';
+import { TestStorage } from './storage.js';
 import { bytes, config, confState, entries, entry, message, Solo } from './support.js';
 
 describe('RawNode, a single voter', () => {
   it('leads once its vote is durable, and opens its term with an empty entry', () => {
-    const storage = new MemoryStorage();
+    const storage = new TestStorage();
     const raft = new RawNode(config({ storage }));
     raft.campaign();
     const first = raft.ready();

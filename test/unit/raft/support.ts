@@ -9,10 +9,10 @@ import {
   type Message,
   MessageType,
 } from '../../../src/proto/generated/raft.js';
-import { MemoryStorage } from '../../../src/raft/memory-storage.js';
 import { createMessage } from '../../../src/raft/message.js';
 import { RawNode } from '../../../src/raft/rawnode.js';
 import type { RaftConfig, Ready } from '../../../src/raft/types.js';
+import { TestStorage } from './storage.js';
 
 export const bytes = (text: string): Buffer => Buffer.from(text);
 
@@ -49,7 +49,7 @@ export function config(over: Partial<RaftConfig> = {}): RaftConfig {
     id: 1n,
     electionTicks: 10,
     heartbeatTicks: 1,
-    storage: new MemoryStorage(),
+    storage: new TestStorage(),
     hardState: NO_HARD_STATE,
     confState: confState(1),
     applied: 0,
@@ -66,12 +66,12 @@ export function config(over: Partial<RaftConfig> = {}): RaftConfig {
 /** One member of which the test plays the rest of the cluster. */
 export class Solo {
   readonly raft: RawNode;
-  readonly storage: MemoryStorage;
+  readonly storage: TestStorage;
   readonly readies: Ready[] = [];
 
   constructor(over: Partial<RaftConfig> & { log?: readonly Entry[] } = {}) {
     const { log = [], ...rest } = over;
-    this.storage = new MemoryStorage();
+    this.storage = new TestStorage();
     this.storage.append(log);
     this.raft = new RawNode(config({ storage: this.storage, ...rest }));
   }

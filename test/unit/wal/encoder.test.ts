@@ -103,7 +103,7 @@ describe('Encoder', () => {
         expect(Entry.decode(raw?.data as Buffer)).toEqual(entry);
 
         encoder.reset();
-        const before = encoder.crc;
+        const before = (record as Record).crc;
         const snapshot = { index, term, confState: { voters, learners: [7n] } };
         encoder.addSnapshot(snapshot);
         const [second] = records(encoder.batch, before);
@@ -115,8 +115,9 @@ describe('Encoder', () => {
   it('one buffer serves all batches: a batch of many megabytes leaves the next ones right', () => {
     const encoder = new Encoder(0);
     encoder.addEntry({ type: 0, term: 1, index: 1, data: Buffer.alloc(9 * 1024 * 1024, 3) });
-    expect(records(encoder.batch, 0)).toHaveLength(1);
-    const { crc } = encoder;
+    const first = records(encoder.batch, 0);
+    expect(first).toHaveLength(1);
+    const { crc } = first[0] as Record;
     encoder.reset();
     encoder.addEntry({ type: 0, term: 1, index: 2, data: Buffer.from('x') });
     expect(records(encoder.batch, crc)).toHaveLength(1);
