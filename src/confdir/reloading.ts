@@ -40,6 +40,7 @@ export const NO_DEFAULTS: ResourceDefaults = {
 export const MIN_RELOAD_INTERVAL_MS = 1_000;
 
 export interface ReloadingSurroundings extends ServiceSurroundings {
+  /** Defaults for settings that a resource doesn't have. */
   readonly defaults: ResourceDefaults;
 }
 

@@ -3,31 +3,24 @@ import { otherAction } from '../command/substitute.js';
 import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
 import { cleanPrefix, joinKey, variableKey } from './paths.js';
-import type { Recipes } from './recipes/recipes.js';
+import type { ReloadingSurroundings } from './reloading.js';
 import { commandsOf, RELOADING_KEYS, type Reloading, readReloading } from './reloading.js';
 import type { Fields } from './toml/fields.js';
-import { OUTPUT_FORMATS, type Resource, type ResourceDefaults } from './types.js';
+import { OUTPUT_FORMATS, type Resource } from './types.js';
 
 /** Context in which a file's tables are read. */
-export interface Surroundings {
+export interface Surroundings extends ReloadingSurroundings {
   /** Path of the file as shown in problems. */
   readonly file: string;
   /** Path of the file under conf.d, without `.toml`. */
   readonly name: string;
   /** Absolute path of the templates directory. */
   readonly templates: string;
-  /** Base directory for relative destinations. */
-  readonly cwd: string;
   /** The global prefix, which replaces or precedes the resource's own. */
   readonly prefix: string | undefined;
   /** Whether the global prefix replaces a resource's own prefix, as in confd, or precedes it. */
   readonly prefixMode: PrefixMode;
   readonly selection: Selection;
-  /** Environment for `${NAME}` references. */
-  readonly env: Environment;
-  /** Defaults for settings that a resource doesn't have. */
-  readonly defaults: ResourceDefaults;
-  readonly recipes: Recipes;
 }
 
 export type PrefixMode = (typeof PREFIX_MODES)[number];

@@ -1,3 +1,5 @@
+import type { ServiceRecord } from './values.js';
+
 /**
  * Data from outside the store. Rendering is synchronous: a render that lacks a result throws {@link MissingLookups} and
  * is repeated when the results have been fetched (render-with-lookups.ts).
@@ -10,18 +12,10 @@ export type Lookup =
   | { readonly type: 'file-exists'; readonly path: string }
   | { readonly type: 'file'; readonly path: string };
 
-/** One record of an SRV response. */
-export interface Service {
-  readonly target: string;
-  readonly port: number;
-  readonly priority: number;
-  readonly weight: number;
-}
-
 /** Result types of the lookups. For a name that doesn't exist the result is an empty list, not an error. */
 export interface LookupResults {
   address: readonly string[];
-  service: readonly Service[];
+  service: readonly ServiceRecord[];
   interface: readonly string[];
   hostname: string;
   'file-exists': boolean;

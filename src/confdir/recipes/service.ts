@@ -13,6 +13,7 @@ export interface ServiceSurroundings {
   readonly recipes: Recipes;
   /** Base directory for relative paths. */
   readonly cwd: string;
+  /** Environment for `${NAME}` references. */
   readonly env: Environment;
   /** The files that are written for the service. */
   readonly dests?: readonly string[];
