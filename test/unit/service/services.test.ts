@@ -1,34 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { sleep } from '../../../src/io/clock.js';
-import { servicesOf } from '../../../src/service/services.js';
-import type { ServiceChange, ServiceResult, ServiceSpec } from '../../../src/service/types.js';
-import { SimulatedHost, systemError } from './simulated-host.js';
-import { CONFIG, Web, webSpec } from './web.js';
+import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './one-service.js';
+import { systemError } from './simulated-host.js';
+import { CONFIG, webSpec } from './web.js';
 
-let host: SimulatedHost;
-let web: Web;
-let spec: ServiceSpec;
-let services: ReturnType<typeof servicesOf>;
-beforeEach(() => {
-  host = new SimulatedHost();
-  host.start('init', { pid: 1, parent: 0 });
-  web = new Web(host);
-  spec = webSpec;
-  services = servicesOf(host);
-});
-
-const filesWith = (text: string) => [
-  { dest: CONFIG, before: Buffer.from(host.texts.get(CONFIG) ?? ''), after: Buffer.from(text) },
-];
-
-function apply(text: string, more: Partial<ServiceChange> = {}, signal = new AbortController().signal) {
-  const files = filesWith(text);
-  host.texts.set(CONFIG, text);
-  return host.outcome(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
-}
-
-const steps = ({ steps }: ServiceResult) =>
-  steps.map(({ type, ok, text }) => `${ok ? '+' : '-'} ${type}: ${text}`);
+beforeEach(newHost);
 
 describe('a change of a running service', () => {
   test('is taken when there are new workers', async () => {
@@ -52,7 +28,7 @@ describe('a change of a running service', () => {
   });
 
   test('is refused with what the service has written to the log that its process has open', async () => {
-    spec = { ...webSpec, logFile: '/srv/error.log' };
+    setSpec({ ...webSpec, logFile: '/srv/error.log' });
     expect(await apply('broken')).toMatchObject({ status: 'refused', output: '' });
     if (web.main !== undefined) web.main.errorFile = webSpec.logFile ?? '';
     expect(await apply('broken again')).toMatchObject({ status: 'refused', output: 'web: broken again' });
@@ -66,7 +42,7 @@ describe('a change of a running service', () => {
 
   test('is restored although the service reacts to nothing for a while', async () => {
     await apply('broken', { checkMs: 0 });
-    spec = { ...webSpec, proofTimeoutMs: 1_000 };
+    setSpec({ ...webSpec, proofTimeoutMs: 1_000 });
     await apply('broken again');
     expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
     expect(web.taken).toBe('first');
@@ -108,10 +84,10 @@ describe('a change of a running service', () => {
   });
 
   test('is refused if the probe fails', async () => {
-    spec = {
+    setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
-    };
+    });
     host.pages.set('http://web/', () => ({ status: web.taken === 'empty' ? 503 : 302 }));
     expect(await apply('second')).toMatchObject({ status: 'taken' });
     expect(await apply('empty')).toMatchObject({
@@ -121,10 +97,10 @@ describe('a change of a running service', () => {
   });
 
   test('is refused if a probe that needs several seconds fails only since then', async () => {
-    spec = {
+    setSpec({
       ...webSpec,
       probe: { http: undefined, tcp: undefined, command: 'ask web', timeoutMs: 5_000 },
-    };
+    });
     host.commands.set('ask web', async () => {
       await sleep(host.clock, 2_000);
       return { ok: web.taken !== 'empty', outcome: 'exit 1' };
@@ -136,10 +112,10 @@ describe('a change of a running service', () => {
   });
 
   test('isn’t blamed for a probe that failed before', async () => {
-    spec = {
+    setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
-    };
+    });
     expect(await apply('second')).toMatchObject({
       status: 'taken',
       reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
@@ -189,7 +165,7 @@ describe('a change of a running service', () => {
 
 describe('a reload command', () => {
   beforeEach(() => {
-    spec = { ...webSpec, reload: { command: 'web reload' }, proof: { type: 'exit' } };
+    setSpec({ ...webSpec, reload: { command: 'web reload' }, proof: { type: 'exit' } });
   });
 
   test('refuses a change by its exit code', async () => {
@@ -213,7 +189,7 @@ describe('a reload command', () => {
   });
 
   test('is named by its first line if it is a script', async () => {
-    spec = { ...spec, reload: { command: '# web load and use\nweb load &&\nweb use' } };
+    setSpec({ ...spec, reload: { command: '# web load and use\nweb load &&\nweb use' } });
     expect(await apply('second')).toMatchObject({ reason: 'web load and use: not found: #' });
   });
 
@@ -229,7 +205,7 @@ describe('a reload command', () => {
 describe('a service that doesn’t answer', () => {
   beforeEach(() => {
     const ask = { command: 'web status' };
-    spec = { ...webSpec, proof: { type: 'answer', ask, changes: '^loaded .*', refused: undefined } };
+    setSpec({ ...webSpec, proof: { type: 'answer', ask, changes: '^loaded .*', refused: undefined } });
     host.commands.set('web status', () => new Promise(() => {}));
   });
 
@@ -249,173 +225,21 @@ describe('a service that doesn’t answer', () => {
   });
 });
 
-describe('a service that isn’t running', () => {
-  test('is left alone if somebody has stopped it', async () => {
-    web.main?.onSignal('SIGTERM');
-    expect(await apply('second')).toEqual({
-      status: 'stopped',
-      reason: "it wasn't running when the file changed: no process has written the PID file /run/web.pid",
-      output: '',
-      disturbed: false,
-      steps: [],
-    });
-  });
-
-  test('isn’t started with the previous file if somebody has stopped it since the refusal', async () => {
-    await apply('broken');
-    web.main?.onSignal('SIGTERM');
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'stopped' });
-    expect(host.ran).toEqual([]);
-  });
-
-  test('is started if it has ended by itself', async () => {
-    web.crash();
-    expect(await apply('second')).toMatchObject({ status: 'taken' });
-    expect(web.taken).toBe('second');
-  });
-
-  test.each([
-    ['are in its process group', () => ({ group: web.main?.pid ?? 0 })],
-    ['have its port', () => ({ sockets: new Set(web.main?.sockets) })],
-  ])('is started without the workers that it has left behind: they %s', async (_how, more) => {
-    await apply('listen 80');
-    const other = host.start('web', { title: 'web: worker' });
-    const orphan = host.start('web', { title: 'web: worker', ...more() });
-    web.crash();
-    expect(await apply('listen 80\n')).toMatchObject({ status: 'taken' });
-    expect(host.running.has(orphan.pid)).toBe(false);
-    expect(host.running.has(other.pid)).toBe(true);
-  });
-
-  test('is started with a later change if the previous file was bad as well', async () => {
-    // It removes its PID file when it is stopped for the restart.
-    spec = { ...webSpec, reload: 'restart' };
-    await apply('deadly');
-    expect(await apply('broken', { purpose: 'restore' })).toMatchObject({
-      status: 'refused',
-      reason: expect.stringContaining('web -c /etc/web.conf: exit 1'),
-      output: 'web: broken',
-    });
-    expect(await apply('third')).toMatchObject({ status: 'taken' });
-  });
-
-  test('isn’t started with a later change if somebody has started and stopped it since', async () => {
-    await apply('deadly');
-    await apply('broken', { purpose: 'restore' });
-    host.texts.set(CONFIG, 'repaired');
-    web.start();
-    web.main?.onSignal('SIGTERM');
-    expect(await apply('third')).toMatchObject({ status: 'stopped' });
-  });
-
-  test('has refused nothing if systemd has stopped it during the proof', async () => {
-    host.systemd = true;
-    spec = { ...webSpec, unit: 'web.service' };
-    let state = 'active';
-    host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
-      () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
-    );
-    host.clock.schedule(1_000, () => {
-      state = 'inactive';
-      web.main?.onSignal('SIGTERM');
-    });
-    const expected = {
-      status: 'stopped',
-      reason: "it wasn't running when the file changed: web.service is inactive",
-    };
-    expect(await apply('broken')).toMatchObject(expected);
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject(expected);
-  });
-
-  test.each([
-    ['nothing if it was stopped', 'stopped', () => web.main?.onSignal('SIGTERM')],
-    ['its file if it has ended by itself', 'refused', () => web.crash()],
-  ])('during the probe has refused %s', async (_what, status, end) => {
-    spec = {
-      ...webSpec,
-      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 5_000 },
-    };
-    host.pages.set('http://web/', () => ({ status: web.taken === 'first' ? 200 : 503 }));
-    host.clock.schedule(3_000, end);
-    expect(await apply('second')).toMatchObject({ status });
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({
-      status: status === 'stopped' ? 'stopped' : 'taken',
-    });
-  });
-
-  test('is left to its supervisor for a while', async () => {
-    host.start('supervisord', { pid: 1, parent: 0 });
-    web.crash();
-    host.clock.schedule(1_000, () => web.start());
-    const result = await apply('second');
-    expect(steps(result)[0]).toBe(`+ start: its supervisor has started process ${web.main?.pid}`);
-    expect(host.ran).toEqual([]);
-  });
-
-  test('is started by systemd if it is its unit', async () => {
-    host.systemd = true;
-    spec = { ...webSpec, unit: 'web.service' };
-    const state = { output: 'MainPID=0\nLoadState=loaded\nActiveState=failed\nPIDFile=\n' };
-    host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
-      () => state,
-    );
-    host.commands.set('systemctl reset-failed -- web.service', () => ({}));
-    host.commands.set('systemctl restart -- web.service', () => {
-      web.start();
-      return {};
-    });
-    web.crash();
-    const result = await apply('second');
-    expect(result).toMatchObject({ status: 'taken' });
-    expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
-  });
-
-  test('isn’t started or restarted while systemd doesn’t answer', async () => {
-    host.systemd = true;
-    spec = { ...webSpec, unit: 'web.service', reload: 'restart' };
-    host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
-      () => new Promise(() => {}),
-    );
-    const expected = {
-      status: 'refused',
-      reason:
-        "systemd doesn't answer, so it can't be said whether web.service is running: try systemctl status web.service",
-      disturbed: false,
-      steps: [],
-    };
-    expect(await apply('second')).toMatchObject(expected);
-    web.crash();
-    expect(await apply('second')).toMatchObject(expected);
-  });
-
-  test('that confetd can’t start keeps its new file', async () => {
-    spec = { ...webSpec, startCmd: undefined };
-    web.crash();
-    expect(await apply('second')).toMatchObject({
-      status: 'stopped',
-      reason: expect.stringContaining('web has no start_cmd: start it by hand'),
-    });
-  });
-});
-
 describe('a unit without a process', () => {
   const show = 'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- rules.service';
   let state: string;
   beforeEach(() => {
     host.systemd = true;
     state = 'active';
-    spec = {
+    setSpec({
       ...webSpec,
       programs: [],
       pidFile: undefined,
       unit: 'rules.service',
       proof: { type: 'exit' },
       startCmd: undefined,
-    };
-    spec = { ...spec, reload: { command: 'systemctl reload rules.service' } };
+    });
+    setSpec({ ...spec, reload: { command: 'systemctl reload rules.service' } });
     host.commands.set(show, () => ({
       output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n`,
     }));
@@ -452,50 +276,6 @@ describe('a unit without a process', () => {
       reason: "it wasn't running when the file changed: systemd has no unit rules.service",
     });
   });
-});
-
-test('a service that reads its file only at the start is restarted', async () => {
-  spec = { ...webSpec, reload: 'restart' };
-  const old = web.main?.pid;
-  const result = await apply('second');
-  expect(result).toMatchObject({ status: 'taken' });
-  expect(steps(result).slice(0, 2)).toEqual([
-    `+ reload: SIGTERM to web (process ${old})`,
-    `+ start: web -c ${CONFIG}: process ${web.main?.pid}`,
-  ]);
-  spec = { ...spec, startCmd: undefined };
-  expect(await apply('third')).toMatchObject({ status: 'refused', disturbed: false });
-  expect(web.taken).toBe('second');
-});
-
-test('a service that confetd has stopped for a restart is started by the next confetd', async () => {
-  spec = { ...webSpec, reload: 'restart' };
-  const recorded: (string | undefined)[] = [];
-  const recordRestart = () => {
-    recorded.push(host.texts.get('/run/web.pid'));
-    return Promise.resolve();
-  };
-  const old = web.main?.pid;
-  await apply('second', { recordRestart });
-  expect(recorded).toEqual([`${old}`]);
-
-  web.main?.onSignal('SIGTERM');
-  services = servicesOf(host);
-  expect(await apply('third')).toMatchObject({ status: 'stopped' });
-  expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'taken' });
-  expect(web.taken).toBe('third');
-});
-
-test('a service that was restarted for a change is restarted to go back', async () => {
-  await apply('listen 80');
-  spec = { ...webSpec, restartFor: ['^listen .*'] };
-  spec = { ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } };
-  host.pages.set('http://web/', () => ({ status: web.taken === 'listen 81' ? 503 : 200 }));
-  expect(await apply('listen 81')).toMatchObject({ status: 'refused' });
-  const files = [{ dest: CONFIG, before: undefined, after: Buffer.from('listen 80') }];
-  const restored = await apply('listen 80', { files, purpose: 'restore' });
-  expect(restored).toMatchObject({ status: 'taken' });
-  expect(restored.steps.map(({ type }) => type)).toEqual(['reload', 'start', 'proof', 'probe']);
 });
 
 test('a restored service has to listen where it did before', async () => {
@@ -537,17 +317,6 @@ describe('a taken port', () => {
     web.main?.onSignal('SIGTERM');
     expect(await obstacle('listen 8080')).toBeUndefined();
   });
-});
-
-test('a service that ended is started once, also if its files have different settings for it', async () => {
-  web.crash();
-  const other = { ...webSpec, id: 'web log_file=/var/log/other.log', logFile: '/var/log/other.log' };
-  const change = { files: filesWith('first'), purpose: 'change', checkMs: 0 } as const;
-  const { signal } = new AbortController();
-  const calls = [webSpec, other].map((one) => services(one).apply(change, signal));
-  const results = await host.outcome(Promise.all(calls));
-  expect(results.map(({ status }) => status)).toEqual(['taken', 'taken']);
-  expect(host.ran).toEqual([`web -c ${CONFIG}`]);
 });
 
 test('there is one object for each service, and one call at a time', async () => {

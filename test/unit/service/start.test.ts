@@ -1,0 +1,223 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import {
+  apply,
+  filesWith,
+  forgetServices,
+  host,
+  newHost,
+  services,
+  setSpec,
+  spec,
+  steps,
+  web,
+} from './one-service.js';
+import { CONFIG, webSpec } from './web.js';
+
+beforeEach(newHost);
+
+describe('a service that isn’t running', () => {
+  test('is left alone if somebody has stopped it', async () => {
+    web.main?.onSignal('SIGTERM');
+    expect(await apply('second')).toEqual({
+      status: 'stopped',
+      reason: "it wasn't running when the file changed: no process has written the PID file /run/web.pid",
+      output: '',
+      disturbed: false,
+      steps: [],
+    });
+  });
+
+  test('isn’t started with the previous file if somebody has stopped it since the refusal', async () => {
+    await apply('broken');
+    web.main?.onSignal('SIGTERM');
+    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'stopped' });
+    expect(host.ran).toEqual([]);
+  });
+
+  test('is started if it has ended by itself', async () => {
+    web.crash();
+    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(web.taken).toBe('second');
+  });
+
+  test.each([
+    ['are in its process group', () => ({ group: web.main?.pid ?? 0 })],
+    ['have its port', () => ({ sockets: new Set(web.main?.sockets) })],
+  ])('is started without the workers that it has left behind: they %s', async (_how, more) => {
+    await apply('listen 80');
+    const other = host.start('web', { title: 'web: worker' });
+    const orphan = host.start('web', { title: 'web: worker', ...more() });
+    web.crash();
+    expect(await apply('listen 80\n')).toMatchObject({ status: 'taken' });
+    expect(host.running.has(orphan.pid)).toBe(false);
+    expect(host.running.has(other.pid)).toBe(true);
+  });
+
+  test('is started with a later change if the previous file was bad as well', async () => {
+    // It removes its PID file when it is stopped for the restart.
+    setSpec({ ...webSpec, reload: 'restart' });
+    await apply('deadly');
+    expect(await apply('broken', { purpose: 'restore' })).toMatchObject({
+      status: 'refused',
+      reason: expect.stringContaining('web -c /etc/web.conf: exit 1'),
+      output: 'web: broken',
+    });
+    expect(await apply('third')).toMatchObject({ status: 'taken' });
+  });
+
+  test('isn’t started with a later change if somebody has started and stopped it since', async () => {
+    await apply('deadly');
+    await apply('broken', { purpose: 'restore' });
+    host.texts.set(CONFIG, 'repaired');
+    web.start();
+    web.main?.onSignal('SIGTERM');
+    expect(await apply('third')).toMatchObject({ status: 'stopped' });
+  });
+
+  test('has refused nothing if systemd has stopped it during the proof', async () => {
+    host.systemd = true;
+    setSpec({ ...webSpec, unit: 'web.service' });
+    let state = 'active';
+    host.commands.set(
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
+      () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
+    );
+    host.clock.schedule(1_000, () => {
+      state = 'inactive';
+      web.main?.onSignal('SIGTERM');
+    });
+    const expected = {
+      status: 'stopped',
+      reason: "it wasn't running when the file changed: web.service is inactive",
+    };
+    expect(await apply('broken')).toMatchObject(expected);
+    expect(await apply('first', { purpose: 'restore' })).toMatchObject(expected);
+  });
+
+  test.each([
+    ['nothing if it was stopped', 'stopped', () => web.main?.onSignal('SIGTERM')],
+    ['its file if it has ended by itself', 'refused', () => web.crash()],
+  ])('during the probe has refused %s', async (_what, status, end) => {
+    setSpec({
+      ...webSpec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 5_000 },
+    });
+    host.pages.set('http://web/', () => ({ status: web.taken === 'first' ? 200 : 503 }));
+    host.clock.schedule(3_000, end);
+    expect(await apply('second')).toMatchObject({ status });
+    expect(await apply('first', { purpose: 'restore' })).toMatchObject({
+      status: status === 'stopped' ? 'stopped' : 'taken',
+    });
+  });
+
+  test('is left to its supervisor for a while', async () => {
+    host.start('supervisord', { pid: 1, parent: 0 });
+    web.crash();
+    host.clock.schedule(1_000, () => web.start());
+    const result = await apply('second');
+    expect(steps(result)[0]).toBe(`+ start: its supervisor has started process ${web.main?.pid}`);
+    expect(host.ran).toEqual([]);
+  });
+
+  test('is started by systemd if it is its unit', async () => {
+    host.systemd = true;
+    setSpec({ ...webSpec, unit: 'web.service' });
+    const state = { output: 'MainPID=0\nLoadState=loaded\nActiveState=failed\nPIDFile=\n' };
+    host.commands.set(
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
+      () => state,
+    );
+    host.commands.set('systemctl reset-failed -- web.service', () => ({}));
+    host.commands.set('systemctl restart -- web.service', () => {
+      web.start();
+      return {};
+    });
+    web.crash();
+    const result = await apply('second');
+    expect(result).toMatchObject({ status: 'taken' });
+    expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
+  });
+
+  test('isn’t started or restarted while systemd doesn’t answer', async () => {
+    host.systemd = true;
+    setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
+    host.commands.set(
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
+      () => new Promise(() => {}),
+    );
+    const expected = {
+      status: 'refused',
+      reason:
+        "systemd doesn't answer, so it can't be said whether web.service is running: try systemctl status web.service",
+      disturbed: false,
+      steps: [],
+    };
+    expect(await apply('second')).toMatchObject(expected);
+    web.crash();
+    expect(await apply('second')).toMatchObject(expected);
+  });
+
+  test('that confetd can’t start keeps its new file', async () => {
+    setSpec({ ...webSpec, startCmd: undefined });
+    web.crash();
+    expect(await apply('second')).toMatchObject({
+      status: 'stopped',
+      reason: expect.stringContaining('web has no start_cmd: start it by hand'),
+    });
+  });
+});
+
+test('a service that reads its file only at the start is restarted', async () => {
+  setSpec({ ...webSpec, reload: 'restart' });
+  const old = web.main?.pid;
+  const result = await apply('second');
+  expect(result).toMatchObject({ status: 'taken' });
+  expect(steps(result).slice(0, 2)).toEqual([
+    `+ reload: SIGTERM to web (process ${old})`,
+    `+ start: web -c ${CONFIG}: process ${web.main?.pid}`,
+  ]);
+  setSpec({ ...spec, startCmd: undefined });
+  expect(await apply('third')).toMatchObject({ status: 'refused', disturbed: false });
+  expect(web.taken).toBe('second');
+});
+
+test('a service that confetd has stopped for a restart is started by the next confetd', async () => {
+  setSpec({ ...webSpec, reload: 'restart' });
+  const recorded: (string | undefined)[] = [];
+  const recordRestart = () => {
+    recorded.push(host.texts.get('/run/web.pid'));
+    return Promise.resolve();
+  };
+  const old = web.main?.pid;
+  await apply('second', { recordRestart });
+  expect(recorded).toEqual([`${old}`]);
+
+  web.main?.onSignal('SIGTERM');
+  forgetServices();
+  expect(await apply('third')).toMatchObject({ status: 'stopped' });
+  expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'taken' });
+  expect(web.taken).toBe('third');
+});
+
+test('a service that was restarted for a change is restarted to go back', async () => {
+  await apply('listen 80');
+  setSpec({ ...webSpec, restartFor: ['^listen .*'] });
+  setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
+  host.pages.set('http://web/', () => ({ status: web.taken === 'listen 81' ? 503 : 200 }));
+  expect(await apply('listen 81')).toMatchObject({ status: 'refused' });
+  const files = [{ dest: CONFIG, before: undefined, after: Buffer.from('listen 80') }];
+  const restored = await apply('listen 80', { files, purpose: 'restore' });
+  expect(restored).toMatchObject({ status: 'taken' });
+  expect(restored.steps.map(({ type }) => type)).toEqual(['reload', 'start', 'proof', 'probe']);
+});
+
+test('a service that ended is started once, also if its files have different settings for it', async () => {
+  web.crash();
+  const other = { ...webSpec, id: 'web log_file=/var/log/other.log', logFile: '/var/log/other.log' };
+  const change = { files: filesWith('first'), purpose: 'change', checkMs: 0 } as const;
+  const { signal } = new AbortController();
+  const calls = [webSpec, other].map((one) => services(one).apply(change, signal));
+  const results = await host.outcome(Promise.all(calls));
+  expect(results.map(({ status }) => status)).toEqual(['taken', 'taken']);
+  expect(host.ran).toEqual([`web -c ${CONFIG}`]);
+});
