@@ -45,7 +45,7 @@ export function refuseBackwards(target: Target, { mirror, pass }: PassContext): 
   }
   if (state.lostRevision) {
     throw new Hold(
-      `the store was restored or has lost data since the file was made; check the keys, then run ${release}`,
+      `the store or the state directory was restored or has lost data since the file was made; check the keys, then run ${release}`,
     );
   }
   throw new Hold(
