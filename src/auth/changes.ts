@@ -7,6 +7,7 @@ import { type Permission, User } from '../proto/generated/etcd_auth.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import type { AuthChange } from '../proto/generated/member.js';
 import { keyFits, MAX_KEY_COST } from '../store/keys.js';
+import { chunksOf } from '../store/table-access.js';
 import type { WriteTxn } from '../store/write-txn.js';
 import { decodeHash } from './passwords.js';
 import {
@@ -138,15 +139,12 @@ function addRole(txn: AuthWrites, { name }: rpc.AuthRoleAddRequest): void {
 function* deleteRole(txn: WriteTxn, { role }: rpc.AuthRoleDeleteRequest): Sliced<void> {
   if (role === ROOT && readEnabled(txn)) throw etcdError('invalidAuthManagement');
   if (getRole(txn, role) === undefined) throw etcdError('roleNotFound');
-  const users = txn.table('users');
-  for (let start: string | undefined = ''; start !== undefined; ) {
-    const { rows, cut } = users.chunk({ start, end: undefined, limit: CHUNK_ROWS });
+  for (const { rows } of chunksOf(txn.table('users'), { start: '', end: undefined, limit: CHUNK_ROWS })) {
     for (const { value } of rows) {
       const user = User.decode(value);
       if (user.roles.includes(role)) putUser(txn, withoutRole(user, role));
     }
     if (txn.pace.spent(rows.length)) yield;
-    start = cut === undefined ? undefined : `${cut}\0`;
   }
   txn.table('roles').remove(utf8ToByteString(role));
   increaseRevision(txn);

@@ -1,7 +1,7 @@
 import { toBytes, utf8ToByteString } from '../base/bytes.js';
 import { Role, User } from '../proto/generated/etcd_auth.js';
 import { revisionAt, revisionBytes } from '../store/keys.js';
-import type { RowAccess, RowReads } from '../store/write-txn.js';
+import type { RowAccess, RowReads } from '../store/table-access.js';
 
 /*
  * The tables of this module have the same rows as etcd's buckets, so that snapshots contain them unchanged. `users` and

@@ -8,9 +8,10 @@ import { KeyValue } from '../proto/generated/etcd_kv.js';
 import { StoredEvent, StoredEvent_Kind } from '../proto/generated/store.js';
 import type { Backend, Row, TableName } from '../store/backend/backend.js';
 import { decodeEvent } from '../store/events.js';
-import { eventKey, keyOfPast, pastKey, revisionBytes, revisionOfEvent, subOfEvent } from '../store/keys.js';
+import { eventKey, keyOfPast, revisionBytes, revisionOfEvent, subOfEvent } from '../store/keys.js';
 import { readApplied, readCompacted } from '../store/meta.js';
-import { decodeRecord, EMPTY_VALUE, modRevisionOf, untilOf } from '../store/record.js';
+import { recordAt } from '../store/read/single-key.js';
+import { decodeRecord, modRevisionOf, untilOf } from '../store/record.js';
 import {
   AUTH_BUCKETS,
   AUTHORS,
@@ -174,11 +175,7 @@ async function* rowsOf(
 
 /** The version of a key that was created at a revision. */
 function encodeVersion(state: ExportOptions['state'], key: ByteString, revision: number): Buffer {
-  const latest = state.get('latest', key);
-  const record =
-    latest !== undefined && modRevisionOf(latest) === revision
-      ? latest
-      : state.get('past', pastKey(key, revision));
+  const record = recordAt(state, key, revision);
   if (record === undefined) {
     throw new ConfetdError('data_loss', `the state lacks a key’s version of revision ${revision}`);
   }
@@ -186,8 +183,7 @@ function encodeVersion(state: ExportOptions['state'], key: ByteString, revision:
 }
 
 function encodeDeleted(key: ByteString): Buffer {
-  const nothing = { createRevision: 0, modRevision: 0, version: 0, value: EMPTY_VALUE, lease: 0n };
-  return KeyValue.encode({ ...nothing, key: toBytes(key) }).finish();
+  return KeyValue.encode(KeyValue.fromPartial({ key: toBytes(key) })).finish();
 }
 
 function clusterRows({ clusterVersion }: ExportOptions): readonly SmallRow[] {

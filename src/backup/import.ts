@@ -46,41 +46,43 @@ export async function importState(
   }
   await checkFormat(database);
   const compacted = await compactionOf(database);
+  const importRows = async (bucket: string, take: (row: Pair) => void): Promise<void> => {
+    for await (const pairs of database.pairs(bucket)) {
+      for (const pair of pairs) take(pair);
+      await tables.room();
+      if (tables.ended) throw new ConfetdError('disk', 'the state can no longer be written');
+    }
+  };
+  const copy = (bucket: string, table: TableName) =>
+    importRows(bucket, ({ key, value }) => tables.put(table, toByteString(key), Buffer.from(value)));
+
   let revision = Math.max(compacted, 1);
-  for await (const pairs of database.pairs('key')) {
-    for (const { key, value } of pairs) {
-      const change = readRevision(key);
-      if (change === undefined)
-        throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
-      revision = Math.max(revision, change.revision);
-      const kv = decode(value);
-      // `etcdutl snapshot restore --bump-revision` writes a change without a key, and so do we for a revision that
-      // changed only directories.
-      if (kv.key.length > 0) importChange(tables, compacted, change, kv);
-    }
-    await roomIn(tables);
-  }
-  for await (const pairs of database.pairs('lease')) {
-    for (const { key, value } of pairs) {
-      // leasepb.Lease has the same field numbers as StoredLease, plus the remaining TTL, which is dropped: the full TTL
-      // starts again.
-      const lease = StoredLease.encode(StoredLease.decode(value)).finish();
-      tables.put('leases', toByteString(key), Buffer.from(lease));
-    }
-    await roomIn(tables);
-  }
-  await importTable(database, DIRECTORIES, tables, 'directories');
-  await importTable(database, AUTHORS, tables, 'authors');
-  await importOrigins(database, tables);
-  if (!dropAuth)
-    for (const [bucket, table] of Object.entries(AUTH_BUCKETS))
-      await importTable(database, bucket, tables, table);
+  await importRows('key', ({ key, value }) => {
+    const change = readRevision(key);
+    if (change === undefined)
+      throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
+    revision = Math.max(revision, change.revision);
+    const kv = decode(value);
+    // `etcdutl snapshot restore --bump-revision` writes a change without a key, and so do we for a revision that
+    // changed only directories.
+    if (kv.key.length > 0) importChange(tables, compacted, change, kv);
+  });
+  await importRows('lease', ({ key, value }) => {
+    // leasepb.Lease has the same field numbers as StoredLease, plus the remaining TTL, which is dropped: the full TTL
+    // starts again.
+    const lease = StoredLease.encode(StoredLease.decode(value)).finish();
+    tables.put('leases', toByteString(key), Buffer.from(lease));
+  });
+  await copy(DIRECTORIES, 'directories');
+  await copy(AUTHORS, 'authors');
+  await importRows(ORIGINS, (row) => importOrigin(tables, row));
+  if (!dropAuth) for (const [bucket, table] of Object.entries(AUTH_BUCKETS)) await copy(bucket, table);
   return { revision, compacted };
 }
 
 /** A newer format may contain what would be lost without notice. etcd records its format since version 3.6. */
 async function checkFormat(database: BoltReader): Promise<void> {
-  const version = (await rowOf(database, 'meta', 'storageVersion'))?.toString() ?? '';
+  const version = (await metaRow(database, 'storageVersion'))?.toString() ?? '';
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major < 3 || (major === 3 && minor <= 6)) return;
   throw new ConfetdError(
@@ -89,36 +91,12 @@ async function checkFormat(database: BoltReader): Promise<void> {
   );
 }
 
-async function importTable(
-  database: BoltReader,
-  bucket: string,
-  tables: Tables,
-  table: TableName,
-): Promise<void> {
-  if (!database.buckets.includes(bucket)) return;
-  for await (const pairs of database.pairs(bucket)) {
-    for (const { key, value } of pairs) tables.put(table, toByteString(key), Buffer.from(value));
-    await roomIn(tables);
-  }
-}
-
-/** Adds the time and the author to the first event of each revision. */
-async function importOrigins(database: BoltReader, tables: Tables): Promise<void> {
-  if (!database.buckets.includes(ORIGINS)) return;
-  for await (const pairs of database.pairs(ORIGINS)) {
-    for (const { key, value } of pairs) {
-      const place = eventKey(revisionAt(toByteString(key), 0), 0);
-      const event = tables.get('events', place);
-      // Encoded messages can be joined: the fields of the second one are added to the first.
-      if (event !== undefined) tables.put('events', place, Buffer.concat([event, value]));
-    }
-    await roomIn(tables);
-  }
-}
-
-async function roomIn(tables: Tables): Promise<void> {
-  await tables.room();
-  if (tables.ended) throw new ConfetdError('disk', 'the state can no longer be written');
+/** Adds the time and the author to the first event of a revision. */
+function importOrigin(tables: Tables, { key, value }: Pair): void {
+  const place = eventKey(revisionAt(toByteString(key), 0), 0);
+  const event = tables.get('events', place);
+  // Encoded messages can be joined: the fields of the second one are added to the first.
+  if (event !== undefined) tables.put('events', place, Buffer.concat([event, value]));
 }
 
 function importChange(tables: Tables, compacted: number, change: EtcdRevision, kv: KeyValue): void {
@@ -162,7 +140,7 @@ function decode(value: Buffer): KeyValue {
 async function compactionOf(database: BoltReader): Promise<number> {
   let compacted = 0;
   for (const name of [FINISHED_COMPACTION, SCHEDULED_COMPACTION]) {
-    const row = await rowOf(database, 'meta', name);
+    const row = await metaRow(database, name);
     compacted = Math.max(compacted, (row && readRevision(row)?.revision) ?? 0);
   }
   return compacted;
@@ -171,12 +149,12 @@ async function compactionOf(database: BoltReader): Promise<number> {
 /** The last log entry that a snapshot contains. Zeros if an old etcd hasn't recorded it. */
 export async function lastEntryOf(database: BoltReader): Promise<LastEntry> {
   const number = async (name: string): Promise<bigint> =>
-    (await rowOf(database, 'meta', name))?.readBigUInt64BE() ?? 0n;
+    (await metaRow(database, name))?.readBigUInt64BE() ?? 0n;
   return { index: await number('consistent_index'), term: await number('term') };
 }
 
-async function rowOf(database: BoltReader, bucket: string, name: string): Promise<Buffer | undefined> {
-  for await (const pairs of database.pairs(bucket)) {
+async function metaRow(database: BoltReader, name: string): Promise<Buffer | undefined> {
+  for await (const pairs of database.pairs('meta')) {
     const found = pairs.find(({ key }: Pair) => key.toString() === name);
     if (found !== undefined) return Buffer.from(found.value);
   }

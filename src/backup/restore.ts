@@ -11,6 +11,7 @@ import { makeMember, type NewMemberPorts, stageOf } from '../member/directory/ne
 import { ConfChange, ConfState } from '../proto/generated/raft.js';
 import type { Backend } from '../store/backend/backend.js';
 import { CONF_STATE_ROW, writeCompacted } from '../store/meta.js';
+import { rowsOf } from '../store/table-access.js';
 import { Tables } from '../store/tables.js';
 import { importState, lastEntryOf } from './import.js';
 
@@ -91,7 +92,8 @@ export async function restoreMember(
       tables.beginEntry();
       if (compaction > 0) tables.put('meta', 'compacted', writeCompacted(compaction));
       tables.put('meta', CONF_STATE_ROW, ConfState.encode(confState).finish());
-      for (const { data } of entries) applyMemberChange({ table: rowsIn(tables) }, ConfChange.decode(data));
+      for (const { data } of entries)
+        applyMemberChange({ table: (name) => rowsOf(tables, name) }, ConfChange.decode(data));
       tables.endEntry({ index, term, revision: restored });
       await Promise.race([tables.flush(), failure]);
     } finally {
@@ -115,13 +117,4 @@ export async function restoreMember(
     throw error;
   }
   return restored;
-}
-
-function rowsIn(tables: Tables): Parameters<typeof applyMemberChange>[0]['table'] {
-  return (name) => ({
-    get: (key) => tables.get(name, key),
-    range: (range) => tables.range(name, range),
-    put: (key, value) => tables.put(name, key, value),
-    remove: (key) => tables.remove(name, key),
-  });
 }

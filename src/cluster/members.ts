@@ -1,6 +1,6 @@
 import type { ByteString } from '../base/bytes.js';
 import { StoredMember } from '../proto/generated/store.js';
-import type { RowAccess } from '../store/write-txn.js';
+import type { RowAccess } from '../store/table-access.js';
 import type { InitialMember } from './bootstrap.js';
 import { formatId } from './identity.js';
 

@@ -2,8 +2,8 @@ import type { ByteString } from '../base/bytes.js';
 import { toByteString } from '../base/bytes.js';
 import { StoredLease } from '../proto/generated/store.js';
 import { leaseBytes } from '../store/keys.js';
+import type { RowReads } from '../store/table-access.js';
 import { isTtlLease } from '../store/ttl-leases.js';
-import type { RowReads } from '../store/write-txn.js';
 
 /** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
 export function ttlNode(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {

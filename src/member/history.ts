@@ -10,7 +10,7 @@ import {
 import { type Change, readChanges } from '../store/changes.js';
 import type { ReadView } from '../store/read/read-view.js';
 import type { Store } from '../store/store.js';
-import type { RowReads } from '../store/write-txn.js';
+import type { RowReads } from '../store/table-access.js';
 import { revisionHeader } from './apply/convert.js';
 
 /** One page of the changes of a key or a range. Rejects like {@link Store.range}. */

@@ -13,6 +13,7 @@ import type { Log } from '../io/log.js';
 import { Permission_Type } from '../proto/generated/etcd_auth.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import type { Store } from '../store/store.js';
+import { chunksOf } from '../store/table-access.js';
 import type { AppliedAuthChange } from './apply/apply.js';
 import { revisionHeader } from './apply/convert.js';
 import type { LocalState } from './directory/local-state.js';
@@ -113,12 +114,10 @@ export class Users implements UserService {
     await loop.readIndex();
     return await store.reading(function* (view): Sliced<string[]> {
       const names: string[] = [];
-      for (let start: string | undefined = ''; start !== undefined; ) {
-        const range = { start, end: undefined, limit: CHUNK_ROWS, keysOnly: true };
-        const { rows, cut } = view.table(table).chunk(range);
+      const range = { start: '', end: undefined, limit: CHUNK_ROWS, keysOnly: true };
+      for (const { rows } of chunksOf(view.table(table), range)) {
         for (const { key } of rows) names.push(byteStringToUtf8(key));
         if (view.pace.spent(rows.length)) yield;
-        start = cut === undefined ? undefined : `${cut}\0`;
       }
       return names;
     });

@@ -11,6 +11,7 @@ import {
   revisionOfEvent,
   subOfEvent,
 } from './keys.js';
+import { recordAt } from './read/single-key.js';
 import { decodeRecord, modRevisionOf, untilOf } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
@@ -180,10 +181,7 @@ function* stepsInRange({ rows, compacted }: ChangesHost, query: ChangesQuery): G
 
 /** The value that a key got at a revision; undefined for revision 0. */
 function valueAt(rows: ChangesHost['rows'], key: ByteString, revision: number): Buffer | undefined {
-  if (revision === 0) return undefined;
-  const latest = rows.get('latest', key);
-  const isLatest = latest !== undefined && modRevisionOf(latest) === revision;
-  const record = isLatest ? latest : rows.get('past', pastKey(key, revision));
+  const record = revision === 0 ? undefined : recordAt(rows, key, revision);
   return record === undefined ? undefined : decodeRecord(key, record).value;
 }
 

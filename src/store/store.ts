@@ -13,23 +13,15 @@ import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.js';
 import { Layer } from './layer.js';
 import { readCompacted, writeCompacted } from './meta.js';
 import { LongReads } from './read/long-reads.js';
-import { RangeScan, singleResult } from './read/range-scan.js';
-import { pairAt, type ReadView, RevisionView, SLICE_ROWS } from './read/read-view.js';
+import { RangeScan, SLICE_ROWS, singleResult } from './read/range-scan.js';
+import { type ReadView, RevisionView } from './read/read-view.js';
+import { pairAt } from './read/single-key.js';
 import { VersionScan } from './read/version-scan.js';
-import type { TableAccess } from './table-access.js';
+import { chunksOf, type RowReads, rowsOf } from './table-access.js';
 import { Tables } from './tables.js';
-import type {
-  KeyRange,
-  KeyValue,
-  Origin,
-  RangeQuery,
-  RangeResult,
-  Watcher,
-  WatchSink,
-  WatchSpec,
-} from './types.js';
+import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
 import { WatchHubs } from './watch/watch-hubs.js';
-import { type Committed, type ModuleTable, type RowReads, type TxnHost, WriteTxn } from './write-txn.js';
+import { type Committed, type ModuleTable, type TxnHost, WriteTxn } from './write-txn.js';
 
 /** Rows of an entry, and of the events it creates, per slice: about a millisecond. */
 const ENTRY_SLICE_ROWS = 200;
@@ -169,11 +161,6 @@ export class Store implements TxnHost {
     this.begin().end(index, term);
   }
 
-  /** The current pair of a key. */
-  get(key: ByteString): KeyValue | undefined {
-    return pairAt(this.#tables, key, this.#revision, this.#revision);
-  }
-
   /**
    * Reads at one revision, in one turn if the read is short, otherwise in slices; the result is the same. Throws, or
    * rejects with, `out_of_range` for a compacted or future revision.
@@ -228,19 +215,9 @@ export class Store implements TxnHost {
 
   /** Keys attached to a lease, sorted. */
   leaseKeys(lease: bigint): ByteString[] {
-    const bounds = leaseBounds(lease);
-    const keys: ByteString[] = [];
-    for (let { start } = bounds; ; ) {
-      const { rows, cut } = this.#tables.chunk('leaseKeys', {
-        ...bounds,
-        start,
-        limit: LEASE_KEY_ROWS,
-        keysOnly: true,
-      });
-      for (const { key } of rows) keys.push(keyOfLeaseKey(key));
-      if (cut === undefined) return keys;
-      start = `${cut}\0`;
-    }
+    const range = { ...leaseBounds(lease), limit: LEASE_KEY_ROWS, keysOnly: true };
+    const chunks = [...chunksOf(rowsOf(this.#tables, 'leaseKeys'), range)];
+    return chunks.flatMap(({ rows }) => rows.map(({ key }) => keyOfLeaseKey(key)));
   }
 
   /** The first key from `from` on that is attached to a lease. */
@@ -349,20 +326,6 @@ export class Store implements TxnHost {
   }
 
   // Methods used by an open transaction.
-
-  readSingle(query: RangeQuery, revision: number, rows: TableAccess): RangeResult {
-    const at = query.revision > 0 ? query.revision : revision;
-    return singleResult(query, pairAt(rows, query.key, at, revision), revision);
-  }
-
-  *read(query: RangeQuery, revision: number, rows: TableAccess, pace: Pace): Sliced<RangeResult> {
-    if (query.end === '') return this.readSingle(query, revision, rows);
-    const at = query.revision > 0 ? query.revision : revision;
-    const scan = new RangeScan(rows, query, at, revision);
-    const most = Math.min(SLICE_ROWS, pace.rows);
-    while (!scan.done) if (pace.spent(scan.slice(most, revision))) yield;
-    return scan.result();
-  }
 
   compact(revision: number): Promise<void> {
     if (revision <= this.#compacted) throw etcdError('compacted');

@@ -12,3 +12,37 @@ export interface TableAccess {
   put(table: TableName, key: ByteString, value: Buffer): void;
   remove(table: TableName, key: ByteString): void;
 }
+
+/** Rows of another module (leases, members, alarms, users), written in the same batch as the entry they belong to. */
+export interface RowAccess {
+  get(key: ByteString): Buffer | undefined;
+  range(range: RowRange): Row[];
+  put(key: ByteString, value: Buffer): void;
+  remove(key: ByteString): void;
+}
+
+/** The same for reading. */
+export interface RowReads extends Pick<RowAccess, 'get' | 'range'> {
+  /** Like `range`, in a bounded number of steps even if many rows were removed there. */
+  chunk(range: RowRange): Chunk;
+}
+
+/** The rows of one table. */
+export function rowsOf(tables: TableAccess, name: TableName): RowAccess & RowReads {
+  return {
+    get: (key) => tables.get(name, key),
+    range: (range) => tables.range(name, range),
+    chunk: (range) => tables.chunk(name, range),
+    put: (key, value) => tables.put(name, key, value),
+    remove: (key) => tables.remove(name, key),
+  };
+}
+
+/** All rows of a range, in chunks of up to `range.limit`. Each is read when it is asked for, so the rows may change in between. */
+export function* chunksOf(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
+  for (let start: ByteString | undefined = range.start; start !== undefined; ) {
+    const chunk: Chunk = rows.chunk({ ...range, start });
+    yield chunk;
+    start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
+  }
+}

@@ -116,12 +116,6 @@ export class Tables implements TableAccess {
     return bytes;
   }
 
-  get pendingRows(): number {
-    let rows = 0;
-    for (const overlay of this.#overlays) rows += overlay.rows;
-    return rows;
-  }
-
   get ended(): boolean {
     return this.#ended;
   }

@@ -3,7 +3,7 @@ import type { ByteString } from '../base/bytes.js';
 import type { Pace, Sliced } from '../base/sliced.js';
 import type { V2Record } from '../proto/generated/store.js';
 import type { Authors } from './authors.js';
-import type { Row, RowRange, TableName } from './backend/backend.js';
+import type { TableName } from './backend/backend.js';
 import { deletedKeyValue, encodeEvent, LiveEvent, NO_STAMP, type Stamp } from './events.js';
 import {
   checkKey,
@@ -15,9 +15,11 @@ import {
   pastKey,
 } from './keys.js';
 import type { Layer } from './layer.js';
-import type { Chunk } from './overlay.js';
+import { RangeScan, scanInSlices, singleResult } from './read/range-scan.js';
+import { pairAt } from './read/single-key.js';
 import { decodeRecord, encodeRecord, endRecord } from './record.js';
 import type { TableAccess } from './table-access.js';
+import { chunksOf, type RowAccess, type RowReads, rowsOf } from './table-access.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
 
 /** Rows read at once while deleting keys; fewer if they are large. */
@@ -29,26 +31,11 @@ const CHUNK_BYTES = 256 * 1024;
 type StoreTable = 'latest' | 'past' | 'events' | 'authors' | 'leaseKeys';
 export type ModuleTable = Exclude<TableName, StoreTable>;
 
-/** Rows of another module (leases, members, alarms, users), written in the same batch as the entry they belong to. */
-export interface RowAccess {
-  get(key: ByteString): Buffer | undefined;
-  range(range: RowRange): Row[];
-  put(key: ByteString, value: Buffer): void;
-  remove(key: ByteString): void;
-}
-
-/** The same for reading. */
-export interface RowReads extends Pick<RowAccess, 'get' | 'range'> {
-  /** Like `range`, in a bounded number of steps even if many rows were removed there. */
-  chunk(range: RowRange): Chunk;
-}
-
 /** The part of the store that the open transaction uses. */
 export interface TxnHost {
   readonly revision: number;
   readonly authors: Authors;
-  readSingle(query: RangeQuery, revision: number, rows: TableAccess): RangeResult;
-  read(query: RangeQuery, revision: number, rows: TableAccess, pace: Pace): Sliced<RangeResult>;
+
   checkRevision(revision: number): void;
   compact(revision: number): Promise<void>;
   commit(entry: Committed): void;
@@ -144,13 +131,17 @@ export class WriteTxn {
   /** Like {@link range} for a single key, but without slices. */
   single(query: RangeQuery): RangeResult {
     this.#host.checkRevision(query.revision);
-    return this.#host.readSingle(query, this.revision, this.#rows);
+    const { revision } = this;
+    const at = query.revision > 0 ? query.revision : revision;
+    return singleResult(query, pairAt(this.#rows, query.key, at, revision), revision);
   }
 
   /** Includes earlier writes of this transaction. Throws `out_of_range` for a compacted or future revision. */
   *range(query: RangeQuery): Sliced<RangeResult> {
+    if (query.end === '') return this.single(query);
     this.#host.checkRevision(query.revision);
-    return yield* this.#host.read(query, this.revision, this.#rows, this.pace);
+    const at = query.revision > 0 ? query.revision : this.revision;
+    return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.pace, this);
   }
 
   /** Stores a pair and returns the previous one. The caller must check that the lease exists. */
@@ -209,30 +200,21 @@ export class WriteTxn {
   /** Deletes the keys attached to a lease, in order, and returns the previous pairs. */
   *deleteLeaseKeys(lease: bigint): Sliced<KeyValue[]> {
     const deleted: KeyValue[] = [];
-    const bounds = leaseBounds(lease);
     const limit = Math.min(CHUNK_ROWS, this.pace.rows);
-    for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
-      const { rows, cut } = this.#rows.chunk('leaseKeys', { ...bounds, start, limit, keysOnly: true });
+    const range = { ...leaseBounds(lease), limit, keysOnly: true };
+    for (const { rows } of chunksOf(rowsOf(this.#rows, 'leaseKeys'), range)) {
       for (const row of rows) {
         const gone = this.delete(keyOfLeaseKey(row.key), true);
         if (gone !== undefined) deleted.push(gone);
         if (this.pace.spent(1, gone?.value.length)) yield;
       }
-      start = cut === undefined ? undefined : `${cut}\0`;
     }
     return deleted;
   }
 
   /** The rows of another module. */
   table(name: ModuleTable): RowAccess & RowReads {
-    const rows = this.#rows;
-    return {
-      get: (key) => rows.get(name, key),
-      range: (range) => rows.range(name, range),
-      chunk: (range) => rows.chunk(name, range),
-      put: (key, value) => rows.put(name, key, value),
-      remove: (key) => rows.remove(name, key),
-    };
+    return rowsOf(this.#rows, name);
   }
 
   /**

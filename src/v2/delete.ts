@@ -1,6 +1,7 @@
 import type { ByteString } from '../base/bytes.js';
 import type { Sliced } from '../base/sliced.js';
 import { ttlNode } from '../lease/ttl-nodes.js';
+import { chunksOf } from '../store/table-access.js';
 import { getDirectory } from './directories.js';
 import { toRecord } from './events.js';
 import { deletedFile, directoryNode, type Found, toNode } from './nodes.js';
@@ -51,13 +52,11 @@ function deleteDirectory({ txn, lessor }: V2Context, path: ByteString): void {
 
 function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<void> {
   const { txn } = context;
-  const rows = txn.table('directories');
   const limit = txn.pace.rows;
-  for (let start: ByteString | undefined = prefixOf(path); start !== undefined; ) {
-    const chunk = rows.chunk({ start, end: endOf(path), limit, keysOnly: true });
-    for (const { key } of chunk.rows) deleteDirectory(context, key);
-    start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
-    if (txn.pace.spent(start === undefined ? chunk.rows.length : limit)) yield;
+  const range = { start: prefixOf(path), end: endOf(path), limit, keysOnly: true };
+  for (const { rows, cut } of chunksOf(txn.table('directories'), range)) {
+    for (const { key } of rows) deleteDirectory(context, key);
+    if (txn.pace.spent(cut === undefined ? rows.length : limit)) yield;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { ByteString } from '../base/bytes.js';
 import { StoredDirectory } from '../proto/generated/store.js';
-import type { RowAccess, RowReads } from '../store/write-txn.js';
+import type { RowAccess, RowReads } from '../store/table-access.js';
 
 /** A directory that was created through the v2 API, possibly because something was written below it. */
 export interface DirectoryRow {

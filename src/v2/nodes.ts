@@ -4,6 +4,7 @@ import { nodeExpiry } from '../lease/ttl-nodes.js';
 import { keyFits } from '../store/keys.js';
 import { rangeQuery } from '../store/read/range-query.js';
 import type { ReadView } from '../store/read/read-view.js';
+import { chunksOf } from '../store/table-access.js';
 import type { KeyValue } from '../store/types.js';
 import { getDirectory } from './directories.js';
 import { V2Error, type V2ErrorCode } from './errors.js';
@@ -75,13 +76,10 @@ function* firstBelow(view: ReadView, directory: ByteString): Sliced<KeyValue | u
 
 /** Whether a directory contains anything, hidden nodes included. */
 export function* isEmpty(view: ReadView, directory: ByteString): Sliced<boolean> {
-  const rows = view.table('directories');
-  const end = endOf(directory);
-  for (let start: ByteString | undefined = prefixOf(directory); start !== undefined; ) {
-    const chunk = rows.chunk({ start, end, limit: view.pace.rows, keysOnly: true });
-    if (chunk.rows.length > 0) return false;
-    start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
-    if (start !== undefined && view.pace.spent(view.pace.rows)) yield;
+  const range = { start: prefixOf(directory), end: endOf(directory), limit: view.pace.rows, keysOnly: true };
+  for (const { rows, cut } of chunksOf(view.table('directories'), range)) {
+    if (rows.length > 0) return false;
+    if (cut !== undefined && view.pace.spent(view.pace.rows)) yield;
   }
   return (yield* firstBelow(view, directory)) === undefined;
 }

@@ -7,7 +7,7 @@ import {
   AlarmRequest_AlarmAction,
   AlarmType,
 } from '../../proto/generated/etcd_rpc.js';
-import type { RowAccess } from '../../store/write-txn.js';
+import type { RowAccess } from '../../store/table-access.js';
 
 /** One row per raised alarm: the member ID as 8 bytes, then the type. The limit bounds what one listing reads. */
 const MAX_ALARMS = 2_000;

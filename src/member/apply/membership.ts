@@ -12,7 +12,8 @@ import {
 } from '../../cluster/members.js';
 import { MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
 import type { ConfChange } from '../../proto/generated/raft.js';
-import type { ModuleTable, RowAccess } from '../../store/write-txn.js';
+import type { RowAccess } from '../../store/table-access.js';
+import type { ModuleTable } from '../../store/write-txn.js';
 
 /** The outcome of a membership change. */
 export interface AppliedMemberChange {

@@ -7,7 +7,7 @@ import { MemberChange_Kind } from '../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../proto/generated/raft.js';
 import type { Row, RowRange } from '../../store/backend/backend.js';
 import type { Store } from '../../store/store.js';
-import type { RowAccess } from '../../store/write-txn.js';
+import type { RowAccess } from '../../store/table-access.js';
 import type { WalContents } from '../../wal/types.js';
 import type { Wal } from '../../wal/wal.js';
 import { applyMemberChange } from '../apply/membership.js';

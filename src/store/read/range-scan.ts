@@ -1,10 +1,13 @@
 import type { ByteString } from '../../base/bytes.js';
+import type { Pace, Sliced } from '../../base/sliced.js';
 import { type Bounds, latestBounds } from '../keys.js';
 import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf, visibleAt } from '../record.js';
 import type { TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
 import { VersionScan } from './version-scan.js';
 
+/** Rows read in one turn. A read that needs no more than this returns immediately. */
+export const SLICE_ROWS = 1_000;
 /** Rows read from a table at once; fewer if they are large. */
 const CHUNK_ROWS = 250;
 const FIRST_CHUNK_ROWS = 32;
@@ -185,4 +188,15 @@ function comparator({ order, target }: RangeQuery): ((a: KeyValue, b: KeyValue) 
   if (target === 'key' && order !== 'descend') return undefined;
   const compare = COMPARE[target];
   return order === 'descend' ? (a, b) => compare(b, a) : compare;
+}
+
+/** Reads a range to its end. `newest` is the store or the open transaction; the store may move on between slices. */
+export function* scanInSlices(
+  scan: RangeScan,
+  pace: Pace,
+  newest: { readonly revision: number },
+): Sliced<RangeResult> {
+  const most = Math.min(SLICE_ROWS, pace.rows);
+  while (!scan.done) if (pace.spent(scan.slice(most, newest.revision))) yield;
+  return scan.result();
 }

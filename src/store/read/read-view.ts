@@ -1,15 +1,11 @@
 import type { ByteString } from '../../base/bytes.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import type { Pace, Sliced } from '../../base/sliced.js';
-import { pastKey } from '../keys.js';
-import { decodeRecord, modRevisionOf, visibleAt } from '../record.js';
-import type { TableAccess } from '../table-access.js';
+import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
-import type { ModuleTable, RowReads, WriteTxn } from '../write-txn.js';
-import { RangeScan, singleResult } from './range-scan.js';
-
-/** Rows read in one turn. A read that needs no more than this returns immediately. */
-export const SLICE_ROWS = 1_000;
+import type { ModuleTable, WriteTxn } from '../write-txn.js';
+import { RangeScan, scanInSlices, singleResult } from './range-scan.js';
+import { pairAt } from './single-key.js';
 
 /** Reads at one revision. */
 export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'single' | 'range'> {
@@ -51,11 +47,8 @@ export class RevisionView implements ReadView {
 
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.single(query);
-    const { tables } = this.#host;
-    const scan = new RangeScan(tables, query, this.#revisionOf(query), this.revision);
-    const most = Math.min(SLICE_ROWS, this.pace.rows);
-    while (!scan.done) if (this.pace.spent(scan.slice(most, this.#host.revision))) yield;
-    return scan.result();
+    const scan = new RangeScan(this.#host.tables, query, this.#revisionOf(query), this.revision);
+    return yield* scanInSlices(scan, this.pace, this.#host);
   }
 
   table(name: ModuleTable): RowReads {
@@ -73,20 +66,4 @@ export class RevisionView implements ReadView {
     if (revision > this.revision) throw etcdError('futureRevision');
     return revision;
   }
-}
-
-/** A key's pair at a revision. `newest` is the revision of the store or of the open transaction. */
-export function pairAt(
-  rows: TableAccess,
-  key: ByteString,
-  revision: number,
-  newest: number,
-): KeyValue | undefined {
-  const latest = rows.get('latest', key);
-  if (latest !== undefined && modRevisionOf(latest) <= revision) return decodeRecord(key, latest);
-  if (revision >= newest) return undefined;
-  const start = pastKey(key, 0);
-  const end = pastKey(key, revision + 1);
-  const [row] = rows.range('past', { start, end, limit: 1, reverse: true });
-  return row !== undefined && visibleAt(row.value, revision) ? decodeRecord(key, row.value) : undefined;
 }

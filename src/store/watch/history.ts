@@ -5,7 +5,8 @@ import { originOf } from '../authors.js';
 import type { Row } from '../backend/backend.js';
 import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
 import { eventKey, pastKey, revisionOfEvent } from '../keys.js';
-import { decodeRecord, modRevisionOf } from '../record.js';
+import { recordAt } from '../read/single-key.js';
+import { decodeRecord } from '../record.js';
 import type { Tables } from '../tables.js';
 import type { KeyValue, Origin, StoreEvent } from '../types.js';
 import type { EventSource, EventView } from './event-view.js';
@@ -147,13 +148,9 @@ class PastEvent implements EventSource, StoreEvent {
   }
 
   #read(): KeyValue {
-    const { tables } = this.#host;
     const { type, key } = this.#record;
     if (type === 'delete') return deletedKeyValue(key, this.#revision);
-    let record = tables.get('latest', key);
-    if (record === undefined || modRevisionOf(record) !== this.#revision) {
-      record = tables.get('past', pastKey(key, this.#revision));
-    }
+    const record = recordAt(this.#host.tables, key, this.#revision);
     assert(record !== undefined, `revision ${this.#revision} has an event without its version`);
     return decodeRecord(key, record);
   }

@@ -7,6 +7,7 @@ import { TABLES } from '../../../src/store/backend/backend.js';
 import type { Store } from '../../../src/store/store.js';
 import type { RangeResult, WatchSpec } from '../../../src/store/types.js';
 import type { WriteTxn } from '../../../src/store/write-txn.js';
+import { currentPair } from '../../current-pair.js';
 import { MemoryBackend } from '../../memory-backend.js';
 import { entry, openStore, put, query, Recorder, remove, show, slicedEntry } from './harness.js';
 
@@ -66,8 +67,8 @@ describe('an entry in slices', () => {
     expect(before).toHaveLength(10);
     expect(store.revision).toBe(2);
     expect(store.applied.index).toBe(1);
-    expect(store.get('a')).toBeUndefined();
-    expect(store.get(name(3))?.value.toString()).toBe('v3');
+    expect(currentPair(store, 'a')).toBeUndefined();
+    expect(currentPair(store, name(3))?.value.toString()).toBe('v3');
     expect(store.leaseKeys(5n)).toHaveLength(10);
     expect(store.leaseKeys(7n)).toEqual([]);
     expect(store.table('leases').get('\0\0\0\0\0\0\0\u0007')).toBeUndefined();
@@ -332,7 +333,7 @@ describe('very many removed rows that the backend does not know of', () => {
       // Above what the long entry deletes, if the order of the two were lost.
       put(store, name(round * 600 + 5), 'just before');
       await slicedEntry(store, (txn) => txn.deleteRange(name(round * 600), name((round + 1) * 600)));
-      expect(store.get(name(round * 600 + 5))).toBeUndefined();
+      expect(currentPair(store, name(round * 600 + 5))).toBeUndefined();
       put(store, name(round * 600), 'again');
       expect((await store.range(query('k', 'l', { countOnly: true }))).count).toBe(2_000 - (round + 1) * 599);
     }

@@ -4,6 +4,7 @@ import { atOnce } from '../../../src/base/sliced.js';
 import { V2Record } from '../../../src/proto/generated/store.js';
 import type { Backend } from '../../../src/store/backend/backend.js';
 import { MAX_KEY_COST } from '../../../src/store/keys.js';
+import { currentPair } from '../../current-pair.js';
 import { MemoryBackend } from '../../memory-backend.js';
 import { entry, openStore, put, query, Recorder, remove, show } from './harness.js';
 
@@ -36,7 +37,7 @@ describe('store', () => {
     put(store, 'a', '2');
     remove(store, 'a');
     put(store, 'a', '3');
-    expect([store.get('a')].map((kv) => kv && show(kv))).toEqual(['a=3 5/5/1']);
+    expect([currentPair(store, 'a')].map((kv) => kv && show(kv))).toEqual(['a=3 5/5/1']);
   });
 
   it('answers at once what fits a turn, and in slices what does not', async () => {

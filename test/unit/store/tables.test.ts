@@ -178,7 +178,7 @@ describe('tables', () => {
     await clock.advance(5_100);
     expect(tables.flushedIndex).toBe(index);
     expect(tables.room()).toBeUndefined();
-    expect(tables.pendingRows).toBe(0);
+    expect(tables.pendingBytes).toBe(0);
     expect(told).toEqual(['full no room', 'room ']);
     expect(backend.get('latest', 'k1.0')).toBeDefined();
     expect(failures).toEqual([]);
@@ -210,7 +210,7 @@ describe('tables', () => {
     }
     expect(flushed).toBe(true);
     expect(tables.flushedIndex).toBeGreaterThanOrEqual(2);
-    expect(tables.pendingRows).toBeGreaterThan(0);
+    expect(tables.pendingBytes).toBeGreaterThan(0);
   });
 
   it('flushes rows that no entry came with', async () => {
@@ -219,7 +219,7 @@ describe('tables', () => {
     await clock.until(tables.flush());
     tables.remove('latest', 'k1.0');
     await clock.until(tables.flush());
-    expect(tables.pendingRows).toBe(0);
+    expect(tables.pendingBytes).toBe(0);
   });
 
   it('tells of a write that does not end, and gives it up after five minutes', async () => {

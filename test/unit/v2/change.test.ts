@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { currentPair } from '../../current-pair.js';
 import { put as putKey, remove, show } from '../store/harness.js';
 import { V2Store } from './harness.js';
 
 function showKey({ store }: V2Store, key: string): string {
-  const kv = store.get(key);
+  const kv = currentPair(store, key);
   return kv === undefined ? 'none' : show(kv);
 }
 
@@ -72,7 +73,7 @@ test('a file becomes a directory', async () => {
   const v2 = new V2Store();
   await v2.put('/f', { value: '1' });
   expect(await v2.put('/f', { dir: true })).toBe('set /f/ 3/3 was /f=1 2/2 @3');
-  expect(v2.store.get('/f')).toBeUndefined();
+  expect(currentPair(v2.store, '/f')).toBeUndefined();
 });
 
 test('the root is read only', async () => {
@@ -96,7 +97,7 @@ test('what v3 writes below a path makes it a directory', async () => {
   remove(v2.store, '/app/db/', '/app/db0');
   expect(await v2.get('/app/db')).toBe('get /app/db/ 3/3 [] @5');
   expect(await v2.delete('/app', { recursive: true })).toBe('delete /app/ 3/6 was /app/ 3/3 @6');
-  expect(v2.store.get('/app')).toBeUndefined();
+  expect(currentPair(v2.store, '/app')).toBeUndefined();
 });
 
 test('removing an empty directory leaves keys that the v2 API can’t show', async () => {
@@ -104,7 +105,7 @@ test('removing an empty directory leaves keys that the v2 API can’t show', asy
   await v2.put('/d', { dir: true });
   putKey(v2.store, '/d//x');
   expect(await v2.delete('/d', { dir: true })).toBe('delete /d/ 2/4 was /d/ 2/2 @4');
-  expect(v2.store.get('/d//x')).toBeDefined();
+  expect(currentPair(v2.store, '/d//x')).toBeDefined();
 });
 
 test('a refused change creates neither a revision nor parents', async () => {

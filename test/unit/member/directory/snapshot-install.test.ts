@@ -8,6 +8,7 @@ import {
   SnapshotInstall,
   type SnapshotInstallParts,
 } from '../../../../src/member/directory/snapshot-install.js';
+import { currentPair } from '../../../current-pair.js';
 import { quickLogins } from '../../../logins.js';
 import { MemoryBackend } from '../../../memory-backend.js';
 import { Cluster } from '../../auth/harness.js';
@@ -26,7 +27,7 @@ test('the permissions of a received state count as soon as its keys can be read'
   const seen: unknown[] = [];
   const close = backend.close.bind(backend);
   backend.close = () => {
-    seen.push([store.get('secret')?.value.toString(), auth.isEnabled]);
+    seen.push([currentPair(store, 'secret')?.value.toString(), auth.isEnabled]);
     return close();
   };
   const { index, term } = leader.store.applied;

@@ -10,6 +10,7 @@ import {
 } from '../../../../src/member/directory/state-directory.js';
 import { ConfState } from '../../../../src/proto/generated/raft.js';
 import { LmdbBackend } from '../../../../src/store/backend/lmdb.js';
+import { currentPair } from '../../../current-pair.js';
 import { entry, openStore, put, query, Recorder } from '../../store/harness.js';
 
 /** What this process has mapped or open below a directory. */
@@ -84,7 +85,7 @@ describe('state directory with LMDB', () => {
     await slow.has(500);
     const expected = Array.from({ length: 500 }, (_, at) => 3 + at);
     expect([synced.revisions, slow.revisions]).toEqual([expected, expected]);
-    expect(store.get(name(0))?.value.toString()).toBe('new');
+    expect(currentPair(store, name(0))?.value.toString()).toBe('new');
     expect(store.revision).toBe(sender.revision);
     expect(store.table('meta').get('identity')?.toString()).toBe('me');
 
@@ -100,7 +101,7 @@ describe('state directory with LMDB', () => {
     expect(await held(snap)).toEqual([]);
     const again = await StateDirectory.open(snap, ports);
     const reopened = openStore(await again.settle(staged.index));
-    expect(reopened.get('goes on')).toBeDefined();
+    expect(currentPair(reopened, 'goes on')).toBeDefined();
     await reopened.close();
     await sender.close();
     await rm(root, { recursive: true });

@@ -8,6 +8,7 @@ import { NodeClock } from '../../../../src/io/node/clock.js';
 import { NodeDisk } from '../../../../src/io/node/disk.js';
 import { LmdbBackend } from '../../../../src/store/backend/lmdb.js';
 import { Store } from '../../../../src/store/store.js';
+import { currentPair } from '../../../current-pair.js';
 import { entry, query } from '../harness.js';
 
 /** A directory of its own size, so that it can be full; undefined where none can be made. */
@@ -75,7 +76,8 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
       turn++;
     };
     const check = (): void => {
-      for (const [key, byte] of expected) expect([key, store.get(key)?.value.at(-1)]).toEqual([key, byte]);
+      for (const [key, byte] of expected)
+        expect([key, currentPair(store, key)?.value.at(-1)]).toEqual([key, byte]);
     };
     for (let cycle = 0; cycle < 3; cycle++) {
       put();
@@ -129,7 +131,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     entry(store, (txn) => atOnce(txn.deleteRange('long/', 'long0')));
     expect(await full).toBe(true);
     expect(store.flushedIndex).toBe(flushedIndex);
-    expect(store.get('long/00000')).toBeUndefined();
+    expect(currentPair(store, 'long/00000')).toBeUndefined();
     const room = next();
     rmSync(filler);
     expect(await room).toBe(false);
@@ -137,7 +139,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     expect(store.flushedIndex).toBe(flushedIndex + 1);
     await store.close();
     const { store: again } = await openStore();
-    expect(again.get('long/00000')).toBeUndefined();
+    expect(currentPair(again, 'long/00000')).toBeUndefined();
     expect(
       await again.range(query('long/', 'long0', { revision: again.revision - 1, countOnly: true })),
     ).toMatchObject({
