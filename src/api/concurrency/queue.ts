@@ -5,22 +5,18 @@ import type { Eventual } from '../../base/eventual.js';
 import type { MemberService } from '../../member/types.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import {
-  Compare,
-  Compare_CompareTarget,
-  DeleteRangeRequest,
   type KVService,
   LeaseGrantRequest,
   type LeaseService,
-  PutRequest,
   RangeRequest,
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
   type RangeResponse,
-  type RequestOp,
   type ResponseHeader,
   type TxnRequest,
   type TxnResponse,
 } from '../../proto/generated/etcd_rpc.js';
+import { createdAt, deleteOp, putOp, rangeOp } from '../../proto/operations.js';
 import type { KeyRange, WatchBatch, WatchSpec } from '../../store/types.js';
 import type { ServiceMethods } from '../methods/service-methods.js';
 
@@ -72,11 +68,10 @@ export class Queue {
   async enter(lease: bigint, value: Buffer): Promise<Place> {
     const id = lease === 0n ? await this.#grant() : lease;
     const key = Buffer.concat([this.#prefix, Buffer.from(id.toString(16))]);
-    const put = PutRequest.fromPartial({ key, value, lease: id });
     const { succeeded, responses, header } = await this.#txn({
       compare: [createdAt(key, 0)],
-      success: [{ request: { $case: 'requestPut', value: put } }],
-      failure: [{ request: { $case: 'requestRange', value: RangeRequest.fromPartial({ key }) } }],
+      success: [putOp({ key, value, lease: id })],
+      failure: [rangeOp({ key })],
     });
     const [found] = responses;
     const existing = found?.response?.$case === 'responseRange' ? found.response.value.kvs[0] : undefined;
@@ -111,9 +106,7 @@ export class Queue {
 
   /** Deletes the place, unless it is gone or the lease has got another one. */
   leave({ key, revision }: Pick<Place, 'key' | 'revision'>): Promise<TxnResponse> {
-    const value = DeleteRangeRequest.fromPartial({ key });
-    const op: RequestOp = { request: { $case: 'requestDeleteRange', value } };
-    return this.#txn({ compare: [createdAt(key, revision)], success: [op], failure: [] });
+    return this.#txn({ compare: [createdAt(key, revision)], success: [deleteOp({ key })], failure: [] });
   }
 
   /** Like {@link leave}, for a client that won't hear of it. If this fails, the place ends with its lease. */
@@ -126,8 +119,7 @@ export class Queue {
     { key, revision }: Pick<Place, 'key' | 'revision'>,
     value: Buffer,
   ): Promise<ResponseHeader | undefined> {
-    const put = PutRequest.fromPartial({ key, value, ignoreLease: true });
-    const op: RequestOp = { request: { $case: 'requestPut', value: put } };
+    const op = putOp({ key, value, ignoreLease: true });
     const compare = [createdAt(key, revision)];
     const { succeeded, header } = await this.#txn({ compare, success: [op], failure: [] });
     return succeeded ? header : undefined;
@@ -200,14 +192,6 @@ export async function passedOn<T>(call: () => Eventual<T>): Promise<T> {
 /** A watch for the deletion of a key that existed at this revision. */
 function endOf({ key }: { readonly key: Buffer }, revision: number): WatchSpec {
   return { key: toByteString(key), end: '', startRevision: revision + 1, noPut: true, noDelete: false };
-}
-
-function createdAt(key: Buffer, revision: number): Compare {
-  return Compare.fromPartial({
-    key,
-    target: Compare_CompareTarget.Create,
-    targetUnion: { $case: 'createRevision', value: revision },
-  });
 }
 
 /**

@@ -6,7 +6,8 @@ import type { Client } from '../../../client/client.js';
 import { type Clock, sleep } from '../../../io/clock.js';
 import type { Random } from '../../../io/random.js';
 import type { Event } from '../../../proto/generated/etcd_kv.js';
-import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import { deleteOp, putOp } from '../../../proto/operations.js';
 import type { Selection } from '../arguments.js';
 import { pagesOf, transactionsOf } from '../keys/bulk.js';
 import { isDeletion } from '../leases/session.js';
@@ -60,7 +61,7 @@ export class Mirror {
     let revision = 0;
     for await (const page of pagesOf(read, this.#range)) {
       revision = page.revision;
-      await this.#write(page.kvs.map(({ key, value }) => this.#put(key, value)));
+      await this.#write(page.kvs.map(({ key, value }) => putOp({ key: this.#renamed(key), value })));
     }
     return revision;
   }
@@ -97,14 +98,9 @@ export class Mirror {
 
   #operation(event: Event): RequestOp {
     const { key = Buffer.alloc(0), value = Buffer.alloc(0) } = event.kv ?? {};
-    if (!isDeletion(event)) return this.#put(key, value);
-    const request = DeleteRangeRequest.fromPartial({ key: this.#renamed(key) });
-    return { request: { $case: 'requestDeleteRange', value: request } };
-  }
-
-  #put(key: Buffer, value: Buffer): RequestOp {
-    const request = PutRequest.fromPartial({ key: this.#renamed(key), value });
-    return { request: { $case: 'requestPut', value: request } };
+    return isDeletion(event)
+      ? deleteOp({ key: this.#renamed(key) })
+      : putOp({ key: this.#renamed(key), value });
   }
 
   #renamed(key: Buffer): Buffer {

@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/client.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { Compare_CompareResult, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
+import { deleteOp, modifiedAt, putOp } from '../../../proto/operations.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { jsonLine } from '../../output/go-json.js';
@@ -70,15 +70,8 @@ async function apply(client: Client, changes: readonly Restoration[], maxOps: nu
   let done = 0;
   for (const part of transactionsOf(changes, maxOps, sizeOf)) {
     const { succeeded, header } = await client.txn({
-      compare: part.map(({ key, modRevision }) => ({
-        key,
-        rangeEnd: Buffer.alloc(0),
-        target: Compare_CompareTarget.Mod,
-        result: Compare_CompareResult.Equal,
-        targetUnion: { $case: 'modRevision' as const, value: modRevision },
-      })),
+      compare: part.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
       success: part.map(requestOf),
-      failure: [],
     });
     if (!succeeded) {
       throw failure(
@@ -97,13 +90,9 @@ function sizeOf({ key, put }: Restoration): number {
 }
 
 function requestOf({ key, put }: Restoration) {
-  if (put === undefined) {
-    const value = { key, rangeEnd: Buffer.alloc(0), prevKv: false };
-    return { request: { $case: 'requestDeleteRange' as const, value } };
-  }
-  const { value, keepsLease } = put;
-  const request = { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: keepsLease };
-  return { request: { $case: 'requestPut' as const, value: request } };
+  return put === undefined
+    ? deleteOp({ key })
+    : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
 }
 
 async function report(

@@ -1,18 +1,17 @@
 import { prefixEnd, toByteString, toBytes } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
+import { unlessAborted } from '../../../io/clock.js';
 import type { Event, KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import {
-  Compare_CompareResult,
-  Compare_CompareTarget,
   PutRequest,
   RangeRequest,
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
-  type RequestOp,
   type TxnResponse,
 } from '../../../proto/generated/etcd_rpc.js';
+import { createdAt, putOp, rangeOp } from '../../../proto/operations.js';
 import { failure } from '../../exit-error.js';
 import { hexId } from '../../output/cells.js';
 import { waited } from '../../progress.js';
@@ -52,7 +51,8 @@ export async function inTurn(
   const interrupted = invocation.ports.interruption();
   const { ID: lease } = await client.leaseGrant({ TTL: ttl });
   const session = new AbortController();
-  const gone = client.keepAlive({ id: lease, signal: session.signal }).then((end) => {
+  // Rejects if the lease expires; resolves only at the end.
+  const gone = client.keepAlive({ id: lease, signal: session.signal }).then((end): undefined => {
     if (end === 'expired') throw failure(expired);
   });
   gone.catch(() => {});
@@ -62,11 +62,11 @@ export async function inTurn(
     const prefix = Buffer.from(`${name}/`, 'utf8');
     const key = Buffer.from(`${name}/${hexId(lease)}`, 'utf8');
     const request = PutRequest.fromPartial({ key, value: Buffer.from(value, 'utf8'), lease });
-    const revision = await Promise.race([firstInLine(client, prefix, request, interrupted), forever(gone)]);
+    const revision = await Promise.race([firstInLine(client, prefix, request, interrupted), gone]);
     progress.done();
     // Interrupted while waiting, so it was never this session's turn.
     if (revision === undefined) throw failure('context canceled');
-    await body({ key, revision, over: () => Promise.race([aborted(interrupted), forever(gone)]) });
+    await body({ key, revision, over: () => unlessAborted(gone, interrupted) });
   } finally {
     progress.done();
     session.abort();
@@ -83,19 +83,11 @@ async function firstInLine(
   interrupted: AbortSignal,
 ): Promise<number | undefined> {
   const { key } = put;
-  const oldest: RequestOp = { request: { $case: 'requestRange', value: oldestOf(prefix) } };
+  const oldest = rangeOp(oldestOf(prefix));
   const response = await client.txn({
-    compare: [
-      {
-        key,
-        rangeEnd: Buffer.alloc(0),
-        result: Compare_CompareResult.Equal,
-        target: Compare_CompareTarget.Create,
-        targetUnion: { $case: 'createRevision', value: 0 },
-      },
-    ],
-    success: [{ request: { $case: 'requestPut', value: put } }, oldest],
-    failure: [{ request: { $case: 'requestRange', value: RangeRequest.fromPartial({ key }) } }, oldest],
+    compare: [createdAt(key, 0)],
+    success: [putOp(put), oldest],
+    failure: [rangeOp({ key }), oldest],
   });
   const revision = response.header?.revision ?? 0;
   const mine = response.succeeded ? revision : (kvsOf(response, 0)[0]?.createRevision ?? revision);
@@ -186,18 +178,4 @@ export function endOf(prefix: Buffer): Buffer {
 function kvsOf({ responses }: TxnResponse, at: number): readonly KeyValue[] {
   const op = responses[at]?.response;
   return op?.$case === 'responseRange' ? op.value.kvs : [];
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
-}
-
-/** Never resolves, but rejects when the promise does. */
-function forever(promise: Promise<unknown>): Promise<never> {
-  return new Promise((_resolve, reject) => {
-    promise.catch(reject);
-  });
 }
