@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../base/errors.js';
+import { ConfetdError, codeOf, messageOf, systemCode } from '../base/errors.js';
 import { BoltReader } from '../bbolt/reader.js';
 import { type Disk, type DiskFile, writeFile } from '../io/disk.js';
 
@@ -52,7 +52,7 @@ export async function openSnapshot(
 
 /** The same error with the file's name at the start of the message. */
 export function inFile(path: string, error: unknown): ConfetdError {
-  const code = error instanceof ConfetdError ? error.code : 'disk';
+  const code = codeOf(error) ?? 'disk';
   return new ConfetdError(code, `${path}: ${messageOf(error)}`, { cause: error });
 }
 

@@ -62,6 +62,11 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** The code of any thrown value; undefined if it isn't a {@link ConfetdError}. */
+export function codeOf(error: unknown): ErrorCode | undefined {
+  return error instanceof ConfetdError ? error.code : undefined;
+}
+
 /** An error like those of the system, such as ENOENT. */
 export function systemError(code: string, message: string): Error {
   return Object.assign(new Error(`${code}: ${message}`), { code });

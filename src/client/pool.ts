@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode } from '../base/errors.js';
+import { ConfetdError, codeOf } from '../base/errors.js';
 import { type Clock, sleep } from '../io/clock.js';
 import type { Random } from '../io/random.js';
 import type { Login } from './authenticate.js';
@@ -169,10 +169,6 @@ export class Pool {
   #leave(endpoint: Endpoint): void {
     if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
   }
-}
-
-function codeOf(error: unknown): ErrorCode | undefined {
-  return error instanceof ConfetdError ? error.code : undefined;
 }
 
 /** Whether the server responded but denied access; the other members would do the same. */

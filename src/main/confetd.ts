@@ -1,5 +1,5 @@
 import { isatty } from 'node:tty';
-import { ConfetdError, messageOf } from '../base/errors.js';
+import { codeOf, messageOf } from '../base/errors.js';
 import { flagLines } from '../cli/usage.js';
 import { packageVersion } from '../cli/version.js';
 import { type Config, readConfig } from './flags/config.js';
@@ -62,7 +62,7 @@ async function run(): Promise<number> {
     config = readConfig(argv, process.env);
   } catch (error) {
     // A setting that is understood but refused is not a usage error: exit code 1, as in confd.
-    const refused = error instanceof ConfetdError && error.code === 'config';
+    const refused = codeOf(error) === 'config';
     process.stderr.write(`confetd: ${messageOf(error)}\n${refused ? '' : `\n${USAGE}`}Try confetd --help.\n`);
     return refused ? 1 : 2;
   }
@@ -99,7 +99,7 @@ async function run(): Promise<number> {
  * error, which may be temporary.
  */
 function exitCodeOf(error: unknown): number {
-  const code = error instanceof ConfetdError ? error.code : undefined;
+  const code = codeOf(error);
   if (code === 'usage') return 2;
   return code === 'data_folder' || code === 'wal_corrupt' ? 78 : 1;
 }

@@ -1,5 +1,5 @@
 import { unreachable } from '../base/assert.js';
-import { ConfetdError, messageOf } from '../base/errors.js';
+import { ConfetdError, codeOf, messageOf } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
 import { isRemoved, listMembers } from '../cluster/members.js';
 import type { Log } from '../io/log.js';
@@ -60,7 +60,7 @@ export class Peers implements PeerHost {
       return await this.#parts.knownPeers.admit(hello);
     } catch (error) {
       // The meeting can't be recorded, so for now this member talks to no new peers.
-      const isStopping = error instanceof ConfetdError && error.code === 'unavailable';
+      const isStopping = codeOf(error) === 'unavailable';
       if (!isStopping && !this.#parts.halt.isDecided)
         this.#parts.log.error(
           { peer: this.nameOf(hello.memberId) },
@@ -113,9 +113,8 @@ export class Peers implements PeerHost {
     try {
       return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#answer(request.kind) };
     } catch (error) {
-      const { code, message } =
-        error instanceof ConfetdError ? error : new ConfetdError('internal', messageOf(error));
-      return { refusal: Refusal.ADMITTED, error: { code, message }, kind: undefined };
+      const failure = { code: codeOf(error) ?? 'internal', message: messageOf(error) };
+      return { refusal: Refusal.ADMITTED, error: failure, kind: undefined };
     }
   }
 

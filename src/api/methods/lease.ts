@@ -1,6 +1,6 @@
 import type { Accesses } from '../../auth/accesses.js';
 import { type Permission, requirePermission } from '../../auth/judge.js';
-import { ConfetdError } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.js';
 import { inSlices, Pace, type Sliced } from '../../base/sliced.js';
 import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
@@ -93,6 +93,6 @@ function leaseGone(
   error: unknown,
   headers: ResponseHeaders,
 ): LeaseTimeToLiveResponse {
-  if (!(error instanceof ConfetdError) || error.code !== 'not_found') throw error;
+  if (codeOf(error) !== 'not_found') throw error;
   return { header: headers.now(), ID, TTL: -1, grantedTTL: 0, keys: [] };
 }

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../base/errors.js';
+import { ConfetdError, codeOf } from '../../base/errors.js';
 import { parseJson } from '../../base/text/json.js';
 import { jsonFault, jsonKind } from '../../base/text/json-fault.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
@@ -87,7 +87,7 @@ async function change(
     await apply(id);
     return { status: 204, body: '' };
   } catch (error) {
-    if (!(error instanceof ConfetdError) || error.code !== 'not_found') throw error;
+    if (codeOf(error) !== 'not_found') throw error;
     return (await v2.isRemoved(id)) ? messageAnswer(410, `Member permanently removed: ${name}`) : unknown;
   }
 }

@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.js';
 import type { Method } from '../../client/connection.js';
 import type { Effect } from '../../client/pool.js';
 import type { TlsOptions } from '../../client/tls-options.js';
-import { type Command as CommandFor, commandsFor } from '../command-set.js';
+import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/format.js';
 import { Progress } from '../progress.js';
@@ -21,6 +21,8 @@ export class Invocation {
   /** Takes the next line of standard input. */
   readonly readLine: () => Promise<string>;
   #client: Client | undefined;
+  /** All clients that were created. */
+  readonly #clients: Client[] = [];
   #login: Promise<Login | undefined> | undefined;
 
   constructor(args: readonly string[], argsBeforeDashes: number | undefined, globals: Globals, ports: Ports) {
@@ -31,7 +33,7 @@ export class Invocation {
     this.readLine = lineReader(ports.stdin);
   }
 
-  /** The client for all endpoints, created on first use and closed when the command ends. */
+  /** The client for all endpoints, created on first use. */
   async client(requestTimeoutMs?: number): Promise<Client> {
     this.#client ??= await this.clientOf(this.globals.endpoints, requestTimeoutMs);
     return this.#client;
@@ -42,7 +44,7 @@ export class Invocation {
     return await (await this.client()).call(method, request, effect);
   }
 
-  /** Creates a separate client, which the caller must close. */
+  /** Creates a separate client. */
   async clientOf(endpoints: readonly string[], requestTimeoutMs?: number): Promise<Client> {
     const tls = await tlsOf(this.globals, this.ports);
     // A command may have several clients, but asks for the password only once.
@@ -64,7 +66,7 @@ export class Invocation {
     }
     // Imported on demand, because loading the protocol takes 20 ms, which `version` and `--help` don't need.
     const { Client } = await import('../../client/client.js');
-    return new Client({
+    const client = new Client({
       endpoints,
       clock,
       random,
@@ -75,6 +77,8 @@ export class Invocation {
       maxReceiveBytes: this.globals['max-recv-bytes'] || undefined,
       ...(login === undefined ? {} : { login }),
     });
+    this.#clients.push(client);
+    return client;
   }
 
   /** The printer for `--write-out`. Each one is loaded on demand. */
@@ -106,14 +110,14 @@ export class Invocation {
     return this.ports.stdout(output);
   }
 
+  /** Closes all clients, when the command ends. */
   close(): void {
-    this.#client?.close();
+    for (const client of this.#clients) client.close();
   }
 }
 
 const NOWHERE = { write: () => undefined };
 
-export type Command = CommandFor<Invocation>;
 export const command = commandsFor<Invocation>();
 
 export function badArguments(message: string): ExitError {

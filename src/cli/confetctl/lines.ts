@@ -34,11 +34,3 @@ async function* withNewline(chunks: AsyncIterable<Buffer | string>): AsyncGenera
   yield* chunks;
   yield '\n';
 }
-
-/** Reads a stream to its end. */
-export async function bytesOf(chunks: AsyncIterable<Buffer | string>): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  for await (const chunk of chunks)
-    parts.push(typeof chunk === 'string' ? Buffer.from(chunk, 'utf8') : chunk);
-  return Buffer.concat(parts);
-}

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { Disk } from '../../io/disk.js';
 import type { Log } from '../../io/log.js';
@@ -53,7 +53,7 @@ export async function isWell(rendering: Pick<Rendering, 'status'> | undefined): 
     await rendering?.status();
     return true;
   } catch (error) {
-    return error instanceof ConfetdError && error.code === 'unavailable';
+    return codeOf(error) === 'unavailable';
   }
 }
 

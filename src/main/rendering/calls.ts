@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode, messageOf } from '../../base/errors.js';
+import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../../base/errors.js';
 
 /** A call of a method by its name, or its outcome. Arguments and results are plain data. */
 export type CallMessage =
@@ -77,7 +77,7 @@ export class Calls<Other extends Methods<keyof Other>> {
     try {
       this.#post({ type: 'answer', id, answer: await this.#serve(name, values) });
     } catch (error) {
-      const code = error instanceof ConfetdError ? error.code : 'internal';
+      const code = codeOf(error) ?? 'internal';
       this.#post({ type: 'failure', id, code, message: messageOf(error) });
     }
   }

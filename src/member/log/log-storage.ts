@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../base/errors.js';
+import { ConfetdError, codeOf } from '../../base/errors.js';
 import type { Entry, Snapshot, SnapshotMetadata } from '../../proto/generated/raft.js';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage, sliceWithin } from '../../raft/memory-storage.js';
 import type { LogStorage, Unavailable } from '../../raft/types.js';
@@ -127,7 +127,7 @@ export class MemberLog implements LogStorage {
       },
       (error: Error) => {
         this.#fetching.delete(low);
-        const closed = error instanceof ConfetdError && error.code === 'cancelled';
+        const closed = codeOf(error) === 'cancelled';
         if (!closed) options.failed(error);
       },
     );

@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode } from '../../base/errors.js';
+import { ConfetdError, codeOf, type ErrorCode } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import { type Clock, sleep } from '../../io/clock.js';
 import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
@@ -46,7 +46,7 @@ export class LeaderCalls {
       try {
         return await this.#askOnce(kind, deadlineMs);
       } catch (error) {
-        const passing = error instanceof ConfetdError && error.code === 'unavailable';
+        const passing = codeOf(error) === 'unavailable';
         if (!passing || clock.monotonicMs() + LOOK_AGAIN_MS + MIN_CALL_MS > deadlineMs) throw error;
         await sleep(clock, LOOK_AGAIN_MS);
       }

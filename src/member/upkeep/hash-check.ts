@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { codeOf, messageOf } from '../../base/errors.js';
 import { type Clock, sleep, type Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
@@ -177,7 +177,7 @@ export class HashCheck {
         return 'later';
       return other.hash === own.hash ? 'equal' : 'different';
     } catch (error) {
-      if (error instanceof ConfetdError && error.code === 'out_of_range') return 'later';
+      if (codeOf(error) === 'out_of_range') return 'later';
       ports.log.debug({ member: ports.nameOf(member), reason: messageOf(error) }, 'comparing states failed');
       return 'away';
     }

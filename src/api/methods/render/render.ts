@@ -1,5 +1,5 @@
 import type { Author, KeyAccess } from '../../../auth/types.js';
-import { ConfetdError } from '../../../base/errors.js';
+import { ConfetdError, codeOf } from '../../../base/errors.js';
 import { etcdError } from '../../../base/etcd-errors.js';
 import { byteText } from '../../../base/text/byte-text.js';
 import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../../proto/generated/render.js';
@@ -181,7 +181,7 @@ async function subtreesOf(control: FileControl, dest: string): Promise<readonly 
   try {
     return (await control.why(dest, '', 0)).subtrees;
   } catch (error) {
-    if (error instanceof ConfetdError && error.code === 'not_found') return [];
+    if (codeOf(error) === 'not_found') return [];
     throw error;
   }
 }

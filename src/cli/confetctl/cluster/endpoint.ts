@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../../base/errors.js';
+import { codeOf, messageOf } from '../../../base/errors.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/format.js';
@@ -84,16 +84,14 @@ async function healthOf(invocation: Invocation, endpoint: string): Promise<Endpo
   const { clock } = invocation.ports;
   const client = await invocation.clientOf([endpoint]);
   const startMs = clock.monotonicMs();
-  try {
-    await client.range({ key: Buffer.from('health') });
-    return { endpoint, healthy: true, tookMs: clock.monotonicMs() - startMs, error: '' };
-  } catch (error) {
-    const tookMs = clock.monotonicMs() - startMs;
-    if (error instanceof ConfetdError && error.code === 'permission_denied') {
-      return { endpoint, healthy: true, tookMs, error: '' };
-    }
-    return { endpoint, healthy: false, tookMs, error: messageOf(error) };
-  } finally {
-    client.close();
-  }
+  const error = await client.range({ key: Buffer.from('health') }).then(
+    () => undefined,
+    (refusal: unknown) => (codeOf(refusal) === 'permission_denied' ? undefined : messageOf(refusal)),
+  );
+  return {
+    endpoint,
+    healthy: error === undefined,
+    tookMs: clock.monotonicMs() - startMs,
+    error: error ?? '',
+  };
 }

@@ -70,7 +70,6 @@ export const makeMirror = command({
       await mirror.run(flags.rev);
     } finally {
       timer.cancel();
-      target.close();
     }
     throw new ExitError(
       EXIT.interrupted,

@@ -20,13 +20,9 @@ export const moveLeader = command({
     const targetID = memberIdOf(given, badArguments);
     const leader = await findLeader(invocation);
     const client = await invocation.clientOf([leader.endpoint]);
-    try {
-      const text = `Leadership transferred from ${hexId(leader.id)} to ${hexId(targetID)}\n`;
-      const response = await client.call(MaintenanceService.moveLeader, { targetID }, 'write');
-      await show(invocation, MaintenanceService.moveLeader, response, { text });
-    } finally {
-      client.close();
-    }
+    const text = `Leadership transferred from ${hexId(leader.id)} to ${hexId(targetID)}\n`;
+    const response = await client.call(MaintenanceService.moveLeader, { targetID }, 'write');
+    await show(invocation, MaintenanceService.moveLeader, response, { text });
   },
 });
 

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../base/errors.js';
+import { codeOf } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
 import {
   ChangesRequest,
@@ -73,7 +73,7 @@ async function* pagesOf(
 }
 
 function explain(error: unknown): never {
-  if (!(error instanceof ConfetdError) || error.code !== 'unimplemented') throw error;
+  if (codeOf(error) !== 'unimplemented') throw error;
   throw failure(
     'this server records no authors of changes: it is etcd, or an older confetd; `watch --rev` shows its past changes',
   );

@@ -1,9 +1,9 @@
+import { buffer } from 'node:stream/consumers';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
 import { flag } from '../../flag.js';
 import type { FlagValues } from '../../flags.js';
 import { leaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { bytesOf } from '../lines.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
 
 /** Flags that are also valid for a put inside a transaction. */
@@ -55,7 +55,7 @@ export const put = command({
   },
   async run(invocation, flags) {
     checkWait(flags);
-    const request = await putRequest(invocation.args, flags, () => bytesOf(invocation.ports.stdin));
+    const request = await putRequest(invocation.args, flags, () => buffer(invocation.ports.stdin));
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.put(request);

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { ConfetdError } from '../../../base/errors.js';
+import { codeOf } from '../../../base/errors.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { badArguments, type Invocation } from '../command.js';
@@ -22,7 +22,7 @@ export const HOST = {
 
 /** Explains an `unimplemented` error of a call to the renderer; returns any other error unchanged. */
 export function withoutRenderer(error: unknown): unknown {
-  if (!(error instanceof ConfetdError) || error.code !== 'unimplemented') return error;
+  if (codeOf(error) !== 'unimplemented') return error;
   return failure('this server renders no files: it is etcd, or confetd with --no-render');
 }
 

@@ -1,7 +1,8 @@
 import { relative } from 'node:path';
-import { ConfetdError } from '../../../base/errors.js';
+import { codeOf } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
-import type { Clock, Timer } from '../../../io/clock.js';
+import type { Clock } from '../../../io/clock.js';
+import { sleep } from '../../../io/clock.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import type { Json } from '../../output/go-json.js';
 import { few, waited } from '../../progress.js';
@@ -35,9 +36,14 @@ export async function awaitRender(
   const { clock } = invocation.ports;
   const client = await invocation.client();
   const progress = invocation.progress();
-  const awaited = progress.enabled ? new AwaitedFiles(client, clock) : undefined;
+  const done = new AbortController();
+  let pending: readonly string[] = [];
+  if (progress.enabled)
+    void pollPending(client, clock, done.signal, (dests) => {
+      pending = dests;
+    });
   progress.show((elapsedMs) => {
-    const files = few((awaited?.dests ?? []).map(shownPath));
+    const files = few(pending.map(shownPath));
     const what = files === '' ? '' : `: ${files}`;
     return `waiting for revision ${revision} to be rendered for ${waited(elapsedMs)}${what}`;
   });
@@ -52,14 +58,14 @@ export async function awaitRender(
       if (!response.timedOut || leftMs <= MAX_CALL_MS || gaveUp) return response;
     }
   } finally {
-    awaited?.close();
+    done.abort();
     progress.done();
   }
 }
 
 /** Whether a call failed because the server has no renderer. */
 export function isWithoutRenderer(error: unknown): boolean {
-  return error instanceof ConfetdError && error.code === 'unimplemented';
+  return codeOf(error) === 'unimplemented';
 }
 
 /** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */
@@ -98,37 +104,17 @@ export function milliseconds(ms: number): string {
 const POLL_MS = 1_000;
 
 /** Polls the daemon for the files that are still pending, to show them while a command waits. */
-class AwaitedFiles {
-  readonly #client: Pick<Client, 'renderStatus'>;
-  readonly #clock: Clock;
-  #timer: Timer | undefined;
-  #closed = false;
-  /** Pending files according to the last request; empty before the first one. */
-  dests: readonly string[] = [];
-
-  constructor(client: Pick<Client, 'renderStatus'>, clock: Clock) {
-    this.#client = client;
-    this.#clock = clock;
-    this.#askIn(POLL_MS / 2);
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
-  #askIn(delayMs: number): void {
-    this.#timer = this.#clock.schedule(delayMs, () => void this.#ask());
-  }
-
-  async #ask(): Promise<void> {
-    try {
-      const { resources } = await this.#client.renderStatus();
-      this.dests = resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest);
-    } catch {
-      // The list is only displayed; errors are reported by the wait itself.
-      this.dests = [];
-    }
-    if (!this.#closed) this.#askIn(POLL_MS);
+async function pollPending(
+  client: Client,
+  clock: Clock,
+  until: AbortSignal,
+  found: (dests: readonly string[]) => void,
+): Promise<void> {
+  await sleep(clock, POLL_MS / 2, until);
+  while (!until.aborted) {
+    // The list is only displayed; errors are reported by the wait itself.
+    const { resources } = await client.renderStatus().catch(() => ({ resources: [] }));
+    found(resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest));
+    await sleep(clock, POLL_MS, until);
   }
 }

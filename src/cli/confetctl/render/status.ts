@@ -65,8 +65,6 @@ async function askHost(invocation: Invocation, endpoint: string): Promise<Host> 
     return { endpoint, response: filesIn(invocation, await client.renderStatus()), failed: false };
   } catch (error) {
     return { endpoint, error: messageOf(withoutRenderer(error)), failed: !isWithoutRenderer(error) };
-  } finally {
-    client.close();
   }
 }
 

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../confetctl/lines.js';
+import { buffer } from 'node:stream/consumers';
 import { flag } from '../../flag.js';
 import type { Parameters } from '../client.js';
 import { type Command, command, type Invocation, keyOf } from '../command.js';
@@ -47,7 +47,7 @@ export const update = command({
 async function store(invocation: Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
   const key = keyOf(invocation);
   const [, given] = invocation.args;
-  const value = given ?? (await bytesOf(invocation.ports.stdin));
+  const value = given ?? (await buffer(invocation.ports.stdin));
   if (given === undefined && value.length === 0) throw badArguments('value required');
   const form = { value, ttl: ttlOf(ttl) };
   const client = await invocation.client();
