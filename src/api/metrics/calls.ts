@@ -1,7 +1,9 @@
 import { Counter, type Registry } from 'prom-client';
 import { Histogram } from '../../base/histogram.js';
 import type { Clock } from '../../io/clock.js';
+import type { Definition } from '../grpc/call.js';
 import { codeName } from '../grpc/status.js';
+import { registerSeries } from './metrics.js';
 import { TalliedHistogram } from './tallied-histogram.js';
 
 /** Upper bounds in seconds, as in etcd. */
@@ -11,12 +13,7 @@ const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const CODES = Array.from({ length: 17 }, (_, code) => code);
 
 /** The part of a method's definition that the labels are made of. */
-export interface CountedMethod {
-  /** `/SERVICE/METHOD` */
-  readonly path: string;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
-}
+type CountedMethod = Pick<Definition, 'path' | 'requestStream' | 'responseStream'>;
 
 /** Calls of one method as plain numbers: labels are built when metrics are scraped, not on each call. */
 export class MethodCounts {
@@ -57,37 +54,30 @@ export class CallCounts {
     this.#clock = clock;
     const methods = this.#methods;
     const labelNames = ['grpc_type', 'grpc_service', 'grpc_method'];
-    const registers = [registry];
-    new Counter({
-      name: 'grpc_server_started_total',
-      help: 'Calls started on the server.',
-      labelNames,
-      registers,
-      collect() {
-        this.reset();
-        for (const { labels, started } of methods.values()) this.inc(labels, started);
-      },
-    });
-    new Counter({
+
+    const started = { name: 'grpc_server_started_total', help: 'Calls started on the server.', labelNames };
+    registerSeries(registry, Counter, started, () =>
+      [...methods.values()].map((one) => [one.started, one.labels]),
+    );
+    const handled = {
       name: 'grpc_server_handled_total',
       help: 'Calls completed on the server, by outcome.',
       labelNames: [...labelNames, 'grpc_code'],
-      registers,
-      collect() {
-        this.reset();
-        for (const { labels, started, byCode } of methods.values()) {
-          // Only a series that exists before the first error shows its rate. Unused methods need none for errors.
-          const codes = started === 0 ? [0] : CODES;
-          for (const code of codes) this.inc({ ...labels, grpc_code: codeName(code) }, byCode.get(code) ?? 0);
-        }
-      },
-    });
+    };
+    registerSeries(registry, Counter, handled, () =>
+      [...methods.values()].flatMap(({ labels, started, byCode }) =>
+        // Only a series that exists before the first error shows its rate. Unused methods need none for errors.
+        (started === 0 ? [0] : CODES).map(
+          (code) => [byCode.get(code) ?? 0, { ...labels, grpc_code: codeName(code) }] as const,
+        ),
+      ),
+    );
     new TalliedHistogram(
       {
         name: 'grpc_server_handling_seconds',
         help: 'Time from the start of a call to its end, in seconds.',
         labelNames,
-        registers,
+        registers: [registry],
       },
       () =>
         [...methods.values()]

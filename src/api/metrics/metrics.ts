@@ -1,32 +1,23 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
 import type { MemberService } from '../../member/types.js';
 
-/** Registers a gauge that is read at each scrape. */
-export function registerGauge(
-  registry: Registry,
-  name: string,
-  help: string,
-  read: () => number | Promise<number>,
-): void {
-  new Gauge({
-    name,
-    help,
-    registers: [registry],
-    async collect() {
-      this.set(await read());
-    },
-  });
-}
+/** A value of a metric, and its labels. */
+type Sample = readonly [value: number, labels?: Readonly<Record<string, string>>];
 
-/** Registers a counter that is kept elsewhere and read at each scrape. */
-export function registerCounter(registry: Registry, name: string, help: string, read: () => number): void {
-  new Counter({
-    name,
-    help,
+/** Registers a metric whose values are kept elsewhere and read at each scrape. Series that are gone disappear. */
+export function registerSeries(
+  registry: Registry,
+  Metric: typeof Gauge | typeof Counter,
+  config: { readonly name: string; readonly help: string; readonly labelNames?: readonly string[] },
+  read: () => readonly Sample[] | Promise<readonly Sample[]>,
+): void {
+  new Metric({
+    ...config,
     registers: [registry],
-    collect() {
+    async collect(this: Gauge | Counter) {
+      const samples = await read();
       this.reset();
-      this.inc(read());
+      for (const [value, labels = {}] of samples) this.inc(labels, value);
     },
   });
 }
@@ -50,12 +41,9 @@ export function registerSnapshotMetrics(
   registry: Registry,
   scheduled: { readonly lastSuccessMs: number },
 ): void {
-  registerGauge(
-    registry,
-    'confetd_snapshot_last_success_timestamp_seconds',
-    'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.',
-    () => scheduled.lastSuccessMs / 1000,
-  );
+  const name = 'confetd_snapshot_last_success_timestamp_seconds';
+  const help = 'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.';
+  registerSeries(registry, Gauge, { name, help }, () => [[scheduled.lastSuccessMs / 1000]]);
 }
 
 /** Registers metrics with etcd's names wherever the meaning is the same, and the process's own metrics. */
@@ -66,9 +54,10 @@ export function registerMetrics(
   quotaBytes: number,
 ): MemberMeters {
   collectDefaultMetrics({ register: registry });
-  const registers = [registry];
-  const gauge = registerGauge.bind(undefined, registry);
-  const counter = registerCounter.bind(undefined, registry);
+  const gauge = (name: string, help: string, read: () => number) =>
+    registerSeries(registry, Gauge, { name, help }, () => [[read()]]);
+  const counter = (name: string, help: string, read: () => number) =>
+    registerSeries(registry, Counter, { name, help }, () => [[read()]]);
   const flag = (condition: boolean) => (condition ? 1 : 0);
   const { memberId } = member.identity;
   gauge('etcd_server_has_leader', 'Whether a leader is known (1 or 0).', () => flag(member.leader !== 0n));
@@ -112,20 +101,17 @@ export function registerMetrics(
 
   // etcd's buckets: from 1 ms to 8 s, each twice the previous one.
   const buckets = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power);
-  const fsync = new Histogram({
-    name: 'etcd_disk_wal_fsync_duration_seconds',
-    help: 'Duration of an fsync of the write-ahead log in seconds.',
-    buckets,
-    registers,
-  });
-  const commit = new Histogram({
-    name: 'etcd_disk_backend_commit_duration_seconds',
-    help: 'Duration of a commit of the state in seconds.',
-    buckets,
-    registers,
-  });
+  const durations = (name: string, of: string) => {
+    const histogram = new Histogram({
+      name,
+      help: `Duration of ${of} in seconds.`,
+      buckets,
+      registers: [registry],
+    });
+    return (seconds: number) => histogram.observe(seconds);
+  };
   return {
-    walFsync: (seconds) => fsync.observe(seconds),
-    backendCommit: (seconds) => commit.observe(seconds),
+    walFsync: durations('etcd_disk_wal_fsync_duration_seconds', 'an fsync of the write-ahead log'),
+    backendCommit: durations('etcd_disk_backend_commit_duration_seconds', 'a commit of the state'),
   };
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../io/clock.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
 import { LatestStatus } from '../methods/render/latest-status.js';
 import type { RenderControl } from '../methods/render/render-control.js';
-import { registerGauge } from './metrics.js';
+import { registerSeries } from './metrics.js';
 import { TalliedHistogram } from './tallied-histogram.js';
 
 const STATES = ['in_sync', 'pending', 'failed', 'held'];
@@ -12,7 +12,7 @@ const STATES = ['in_sync', 'pending', 'failed', 'held'];
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
   const latest = new LatestStatus(render, clock);
   const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
-    registerGauge(registry, name, help, async () => read(await latest.get()));
+    registerSeries(registry, Gauge, { name, help }, async () => [[read(await latest.get())]]);
   // A source that no resource wants to watch counts as connected.
   const connected = ({ sourceState }: RenderStatusResponse): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
@@ -39,17 +39,14 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   });
   registerResourceMetrics(registry, latest);
   registerDurations(registry, latest);
-  new Gauge({
+  const byState = {
     name: 'confetd_render_resources',
     help: 'Number of resources by state.',
     labelNames: ['state'],
-    registers: [registry],
-    async collect() {
-      const { resources } = await latest.get();
-      for (const state of STATES) {
-        this.set({ state }, resources.filter((resource) => resource.state === state).length);
-      }
-    },
+  };
+  registerSeries(registry, Gauge, byState, async () => {
+    const { resources } = await latest.get();
+    return STATES.map((state) => [resources.filter((one) => one.state === state).length, { state }]);
   });
 }
 
@@ -60,24 +57,18 @@ const MAX_SERIES = 2_000;
 function registerResourceMetrics(registry: Registry, latest: LatestStatus): void {
   const labelNames = ['resource', 'dest'];
   type Read = (resource: ResourceStatus) => number;
-  const options = (name: string, help: string, read: Read) => ({
-    name: `confetd_render_resource_${name}`,
-    help,
-    labelNames,
-    registers: [registry],
-    async collect(this: Gauge | Counter) {
-      const found = (await latest.get()).resources.slice(0, MAX_SERIES);
-      // Removes the series of deleted resources.
-      this.reset();
-      for (const one of found) this.inc({ resource: one.name, dest: one.dest }, read(one));
-    },
-  });
-  const gauge = (name: string, help: string, read: Read): void => {
-    new Gauge(options(name, help, read));
-  };
-  const counter = (name: string, help: string, read: Read): void => {
-    new Counter(options(`${name}_total`, help, read));
-  };
+  const register = (Metric: typeof Gauge | typeof Counter, name: string, help: string, read: Read): void =>
+    registerSeries(
+      registry,
+      Metric,
+      { name: `confetd_render_resource_${name}`, help, labelNames },
+      async () => {
+        const found = (await latest.get()).resources.slice(0, MAX_SERIES);
+        return found.map((one) => [read(one), { resource: one.name, dest: one.dest }]);
+      },
+    );
+  const gauge = (name: string, help: string, read: Read) => register(Gauge, name, help, read);
+  const counter = (name: string, help: string, read: Read) => register(Counter, `${name}_total`, help, read);
   gauge(
     'ready',
     'Whether the file matches its keys, passed its checks and was reloaded (1 or 0).',

@@ -1,13 +1,10 @@
 import { Histogram, type HistogramConfiguration } from 'prom-client';
+import type { Histogram as Counted } from '../../base/histogram.js';
 
 /** Observations that were counted elsewhere, and their labels. */
 export interface Tally {
   readonly labels: Readonly<Record<string, string>>;
-  readonly histogram: {
-    readonly bounds: readonly number[];
-    readonly counts: readonly number[];
-    readonly sum: number;
-  };
+  readonly histogram: Pick<Counted, 'bounds' | 'counts' | 'sum'>;
 }
 
 interface Sample {

@@ -1,6 +1,6 @@
 import { Counter, type Registry } from 'prom-client';
 import type { PeerCounts } from '../../transport/peer-traffic.js';
-import { registerCounter } from './metrics.js';
+import { registerSeries } from './metrics.js';
 import { TalliedHistogram } from './tallied-histogram.js';
 
 /** Registers the traffic of gRPC clients, with the framing of HTTP/2. */
@@ -12,28 +12,20 @@ export function registerClientTraffic(
     ['received', 'Number of bytes received from gRPC clients.'],
     ['sent', 'Number of bytes sent to gRPC clients.'],
   ] as const) {
-    registerCounter(
-      registry,
-      `etcd_network_client_grpc_${direction}_bytes_total`,
-      help,
-      () => bytes[direction],
-    );
+    const name = `etcd_network_client_grpc_${direction}_bytes_total`;
+    registerSeries(registry, Counter, { name, help }, () => [[bytes[direction]]]);
   }
 }
 
 /** Registers the traffic between this member and each of the others, by member ID. */
 export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigint, PeerCounts>): void {
   const counter = (name: string, help: string, label: 'To' | 'From', read: (counts: PeerCounts) => number) =>
-    new Counter({
-      name: `etcd_network_peer_${name}_total`,
-      help,
-      labelNames: [label],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const [id, counts] of peers) this.inc({ [label]: id.toString(16) }, read(counts));
-      },
-    });
+    registerSeries(
+      registry,
+      Counter,
+      { name: `etcd_network_peer_${name}_total`, help, labelNames: [label] },
+      () => [...peers].map(([id, counts]) => [read(counts), { [label]: id.toString(16) }]),
+    );
   counter('sent_bytes', 'Number of bytes sent to a member.', 'To', ({ sentBytes }) => sentBytes);
   counter('received_bytes', 'Number of bytes received from a member.', 'From', (peer) => peer.receivedBytes);
   counter(
