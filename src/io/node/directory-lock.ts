@@ -8,7 +8,6 @@ const LOCK_NB = 4;
 
 /** A data directory that is locked by this process. */
 export interface DirectoryLock {
-  readonly directory: string;
   release(): Promise<void>;
 }
 
@@ -23,7 +22,7 @@ export async function acquire(directory: string): Promise<DirectoryLock> {
     file = await open(directory, 'r');
     const failure = await lock(file.fd);
     const held = file;
-    if (failure === undefined) return { directory, release: () => held.close() };
+    if (failure === undefined) return { release: () => held.close() };
     // Linux has one number for both names.
     if (failure !== 'EAGAIN' && failure !== 'EWOULDBLOCK') throw new Error(`flock: ${failure}`);
     throw new ConfetdError(

@@ -34,7 +34,6 @@ export interface StateDirectoryPorts {
 export interface Staged {
   readonly index: number;
   readonly term: number;
-  readonly revision: number;
   readonly confState: ConfState;
   readonly name: string;
 }
@@ -318,8 +317,8 @@ function describe(backend: Backend): Staged {
     throw new ConfetdError('data_loss', 'the snapshot holds no configuration; send it again');
   }
   try {
-    const { index, term, revision } = readApplied(backend.get('meta', 'applied'));
-    return { name: nameOf(index), index, term, revision, confState: ConfState.decode(row) };
+    const { index, term } = readApplied(backend.get('meta', 'applied'));
+    return { name: nameOf(index), index, term, confState: ConfState.decode(row) };
   } catch (error) {
     if (error instanceof ConfetdError) throw error;
     throw new ConfetdError(

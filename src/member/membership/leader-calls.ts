@@ -1,8 +1,8 @@
-import { ConfetdError, codeOf, type ErrorCode } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import { type Clock, sleep } from '../../io/clock.js';
 import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
-import { type Hello, type PeerRequest, type PeerResponse, Refusal } from '../../proto/generated/peer.js';
+import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
 import type { Transport } from '../../transport/types.js';
 
 /** How often a call checks for a leader while there is none. */
@@ -57,7 +57,7 @@ export class LeaderCalls {
   async askHash(to: bigint, revision: number): Promise<HashKVResponse> {
     const { hello, transport } = this.#parts;
     const kind = { $case: 'hashKv' as const, value: { revision } };
-    const response = accepted(await transport.call(to, { hello, to, kind }, HASH_TIMEOUT_MS));
+    const response = await transport.call(to, { hello, to, kind }, HASH_TIMEOUT_MS);
     if (response.kind?.$case !== 'hashKv') throw etcdError('unhealthy');
     return response.kind.value;
   }
@@ -75,17 +75,6 @@ export class LeaderCalls {
     }
     if (leader === hello.memberId) return undefined;
     const leftMs = Math.max(MIN_CALL_MS, deadlineMs - clock.monotonicMs());
-    return accepted(await transport.call(leader, { hello, to: leader, kind }, leftMs));
+    return await transport.call(leader, { hello, to: leader, kind }, leftMs);
   }
-}
-
-/** Returns the response if the request succeeded; otherwise throws the other member's error. */
-function accepted(response: PeerResponse): PeerResponse {
-  if (response.refusal !== Refusal.ADMITTED) {
-    throw new ConfetdError('unavailable', `the other member refuses this one: ${Refusal[response.refusal]}`);
-  }
-  if (response.error !== undefined) {
-    throw new ConfetdError(response.error.code as ErrorCode, response.error.message);
-  }
-  return response;
 }

@@ -8,7 +8,7 @@ describe('state directory', () => {
     const directory = await machine.open();
     expect(read(directory.backend)).toBe(5);
     const staged = await directory.stage(await snapshotAt(20));
-    expect(staged).toMatchObject({ index: 20, term: 2, revision: 120, confState: { voters: [1n, 20n] } });
+    expect(staged).toMatchObject({ index: 20, term: 2, confState: { voters: [1n, 20n] } });
     expect(read(directory.backend)).toBe(5);
     const former = directory.backend;
     const backend = await directory.install(staged);
