@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import type { ExportTask } from '../../backup/snapshots.js';
-import type { SnapshotResult, SnapshotWork } from './worker.js';
+import type { SnapshotWork } from './worker.js';
 
 /** Writes a copy of the state as an etcd database, in a separate thread; resolves with its revision. */
 export function exportInWorker(task: ExportTask, quotaBytes: number, signal: AbortSignal): Promise<number> {
@@ -14,9 +14,8 @@ export function exportInWorker(task: ExportTask, quotaBytes: number, signal: Abo
   return new Promise<number>((resolve, reject) => {
     let revision: number | undefined;
     let failure: unknown = new Error('the thread that writes the snapshot exited early');
-    worker.on('message', (result: SnapshotResult) => {
-      if ('revision' in result) revision = result.revision;
-      else failure = new Error(result.failure);
+    worker.on('message', (written: number) => {
+      revision = written;
     });
     worker.on('error', (error) => {
       failure = error;

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { exportState } from '../../backup/export.js';
 import type { ExportTask } from '../../backup/snapshots.js';
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError } from '../../base/errors.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { CLUSTER_VERSION } from '../../member/upkeep/introduction.js';
 import { LmdbBackend } from '../../store/backend/lmdb.js';
@@ -13,9 +13,6 @@ export interface SnapshotWork extends ExportTask {
   /** A value other than 0 cancels the export. */
   readonly stop: Int32Array;
 }
-
-/** The revision of the snapshot, or why it wasn't written. */
-export type SnapshotResult = { readonly revision: number } | { readonly failure: string };
 
 /** A worker thread that writes one snapshot: for a million keys this takes seconds, which would block the daemon. */
 const { state: source, directory, file: path, quotaBytes, stop } = workerData as SnapshotWork;
@@ -43,9 +40,5 @@ async function write(): Promise<number> {
   }
 }
 
-void write()
-  .then(
-    (revision): SnapshotResult => ({ revision }),
-    (error: unknown): SnapshotResult => ({ failure: messageOf(error) }),
-  )
-  .then((result) => parentPort?.postMessage(result));
+// A failure ends the thread with that error.
+void write().then((revision) => parentPort?.postMessage(revision));
