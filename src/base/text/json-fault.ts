@@ -36,13 +36,7 @@ const SPACES = new Set([0x20, 0x09, 0x0d, 0x0a]);
 const END = 'unexpected end of JSON input';
 
 /** Thrown at the first syntax error. */
-class Fault {
-  readonly message: string;
-
-  constructor(message: string) {
-    this.message = message;
-  }
-}
+class Fault extends Error {}
 
 /** Reads JSON character by character up to the first error. Nesting uses no stack. */
 class Scanner {
