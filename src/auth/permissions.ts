@@ -1,21 +1,6 @@
-import { type ByteString, FROM_KEY_END, toByteString } from '../base/bytes.js';
+import { type ByteString, FROM_KEY_END, INFINITY, type Interval, intervalOf } from '../base/bytes.js';
 import { type Permission, Permission_Type } from '../proto/generated/etcd_auth.js';
 import type { Access, LeaseAccess } from './types.js';
-
-/** Greater than every key, because no byte is a character above \xff. */
-const INFINITY: ByteString = '\uffff';
-
-/** A half-open range of keys. */
-interface Interval {
-  readonly start: ByteString;
-  readonly end: ByteString;
-}
-
-/** Converts etcd's range: no end selects one key, and "\0" everything from the key on. */
-function intervalOf(key: ByteString, end: ByteString): Interval {
-  if (end === '') return { start: key, end: `${key}\0` };
-  return { start: key, end: end === FROM_KEY_END ? INFINITY : end };
-}
 
 /** The keys that a user may read and write, merged from the permissions of all his roles. */
 export class KeyPermissions {
@@ -27,7 +12,7 @@ export class KeyPermissions {
       new Intervals(
         permissions
           .filter(({ permType }) => types.includes(permType))
-          .map(({ key, rangeEnd }) => intervalOf(toByteString(key), toByteString(rangeEnd))),
+          .map(({ key, rangeEnd }) => intervalOf(key, rangeEnd)),
       );
     this.#read = granting(Permission_Type.Read, Permission_Type.Readwrite);
     this.#write = granting(Permission_Type.Write, Permission_Type.Readwrite);

@@ -49,6 +49,22 @@ export interface KeyRange {
   readonly end: ByteString;
 }
 
+/** Greater than every key, because no byte is a character above \xff. */
+export const INFINITY: ByteString = '\uffff';
+
+/** A half-open range of keys. */
+export interface Interval {
+  readonly start: ByteString;
+  readonly end: ByteString;
+}
+
+/** Converts etcd's range: no end selects one key, and "\0" everything from the key on. */
+export function intervalOf(key: Buffer, rangeEnd: Buffer): Interval {
+  const [start, end] = [toByteString(key), toByteString(rangeEnd)];
+  if (end === '') return { start, end: `${start}\0` };
+  return { start, end: end === FROM_KEY_END ? INFINITY : end };
+}
+
 export const ALL_KEYS: KeyRange = { key: '\0', end: FROM_KEY_END };
 
 /**

@@ -1,5 +1,6 @@
 import { parseDuration } from '../base/duration.js';
 import { ConfetdError } from '../base/errors.js';
+import { parseBool } from '../base/text/go-bool.js';
 import { nearest } from '../base/text/nearest.js';
 import type { FlagSet, FlagSpec } from './flag.js';
 
@@ -122,13 +123,6 @@ export function convert(spec: FlagSpec, text: string, where: string): FlagValue 
     case 'list':
       return spec.separator === undefined ? [text] : text.split(spec.separator);
   }
-}
-
-/** Accepts what Go's strconv.ParseBool accepts. */
-function parseBool(text: string): boolean | undefined {
-  if (/^(1|t|T|TRUE|true|True)$/.test(text)) return true;
-  if (/^(0|f|F|FALSE|false|False)$/.test(text)) return false;
-  return undefined;
 }
 
 /** Maps every name of a flag (its main name, aliases and letter) to the main name. */

@@ -1,4 +1,5 @@
 import type { ByteString } from '../../base/bytes.js';
+import { parseBool } from '../../base/text/go-bool.js';
 import { type V2Request, V2Request_Kind, type V2Ttl } from '../../proto/generated/member.js';
 import type { V2Query, V2WatchSpec } from '../../v2/types.js';
 import type { Verb } from '../http/route.js';
@@ -67,18 +68,12 @@ function expiry(seconds: number, nowMs: number): V2Ttl | 'never' {
   return expiresAtMs > MAX_EXPIRES_AT_MS ? 'never' : { seconds, expiresAtMs };
 }
 
-/** Go's ParseBool. */
-const FLAGS = new Map([
-  ...['1', 't', 'T', 'true', 'TRUE', 'True'].map((text) => [text, true] as const),
-  ...['0', 'f', 'F', 'false', 'FALSE', 'False'].map((text) => [text, false] as const),
-]);
-
 /** False if it isn't given. */
 function flag(form: Form, name: string, quoted = `"${name}"`): boolean {
   const text = form.get(name);
   if (text === undefined) return false;
-  const value = FLAGS.get(text.toString('latin1', 0, 6));
-  if (value === undefined || text.length > 5) throw new KeyRequestFault(209, `invalid value for ${quoted}`);
+  const value = parseBool(text.toString('latin1', 0, 6));
+  if (value === undefined) throw new KeyRequestFault(209, `invalid value for ${quoted}`);
   return value;
 }
 

@@ -1,14 +1,9 @@
-import { type ByteString, FROM_KEY_END, toByteString } from '../../../base/bytes.js';
+import { type ByteString, type Interval, intervalOf, toByteString } from '../../../base/bytes.js';
 import { etcdError } from '../../../base/etcd-errors.js';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 
-/** Greater than every key, because no byte is a character above \xff. */
-const INFINITY: ByteString = '\uffff';
-
 /** A half-open range that one operation of the list deletes. */
-interface Deletion {
-  readonly start: ByteString;
-  readonly end: ByteString;
+interface Deletion extends Interval {
   readonly owner: number;
 }
 
@@ -47,7 +42,7 @@ function writesOf(ops: readonly RequestOp[]): Writes {
     if (request.$case === 'requestPut') {
       put(toByteString(request.value.key), OWN_PUTS);
     } else if (request.$case === 'requestDeleteRange') {
-      const { start, end } = bounds(request.value.key, request.value.rangeEnd);
+      const { start, end } = intervalOf(request.value.key, request.value.rangeEnd);
       if (start < end) deletions.push({ start, end, owner: OWN_DELETES });
     } else if (request.$case === 'requestTxn') {
       const whenTrue = writesOf(request.value.success);
@@ -66,13 +61,6 @@ function writesOf(ops: readonly RequestOp[]): Writes {
     }
   }
   return { puts: ownerOfPut, deletions };
-}
-
-function bounds(key: Buffer, rangeEnd: Buffer): { start: ByteString; end: ByteString } {
-  const start = toByteString(key);
-  if (rangeEnd.length === 0) return { start, end: `${start}\0` };
-  const end = toByteString(rangeEnd);
-  return { start, end: end === FROM_KEY_END ? INFINITY : end };
 }
 
 /**
