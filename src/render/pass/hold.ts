@@ -175,12 +175,37 @@ function isMadeFromKeys({ state }: Target): boolean {
   return state.madeFromKeys || state.swap?.madeFromKeys === true;
 }
 
-/** Warns once if an existing file that may contain keys is about to be replaced by a text rendered without any key. */
+/** Remembers which of several entries of `keys` have keys, to notice when the last one of an entry is deleted. */
+export function noteUsedSubtrees(
+  { resource: { subtrees }, usedSubtrees }: Target,
+  { mirror }: PassContext,
+): void {
+  if (subtrees.length < 2) return;
+  for (const subtree of subtrees) if (hasEntries(mirror, subtree)) usedSubtrees.add(subtree);
+}
+
+function hasEntries(mirror: Mirror, subtree: string): boolean {
+  return countEntries(mirror, { subtrees: [subtree] }, 1) > 0;
+}
+
+/** Warns once if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
 export function warnWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
-  const { dest } = target.resource;
-  if (!foundNone(target)) target.warn('keys', '');
-  else if (now !== undefined && (target.state.applied === undefined || isMadeFromKeys(target))) {
-    const warning = `none of the keys that the template of ${dest} reads is left: it is written without them. If they were deleted by mistake, confetctl rollback restores them; confetctl render why ${dest} shows the revision that deleted them`;
+  const { dest, subtrees } = target.resource;
+  const advice = `If they were deleted by mistake, confetctl rollback restores them; confetctl render why ${dest} shows the revision that deleted them`;
+  if (!foundNone(target)) {
+    const emptied = subtrees.find(
+      (each) => target.usedSubtrees.has(each) && !hasEntries(context.mirror, each),
+    );
+    if (emptied === undefined) target.warn('keys', '');
+    else
+      warnOnce(
+        target,
+        'keys',
+        `no key under ${emptied} is left: ${dest} is written without them. ${advice}`,
+        context,
+      );
+  } else if (now !== undefined && (target.state.applied === undefined || isMadeFromKeys(target))) {
+    const warning = `none of the keys that the template of ${dest} reads is left: it is written without them. ${advice}`;
     warnOnce(target, 'keys', warning, context);
   }
 }

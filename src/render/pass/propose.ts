@@ -12,7 +12,14 @@ import { countLines } from './count-lines.js';
 import type { Draft } from './draft.js';
 import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.js';
 import { examine } from './examine.js';
-import { failedWithoutKeys, Hold, refuseWithoutKeys, scopeOf, warnWithoutKeys } from './hold.js';
+import {
+  failedWithoutKeys,
+  Hold,
+  noteUsedSubtrees,
+  refuseWithoutKeys,
+  scopeOf,
+  warnWithoutKeys,
+} from './hold.js';
 import { checkBackups } from './replace/backup.js';
 import { type Result, resultOf } from './result.js';
 
@@ -67,6 +74,7 @@ export async function propose(
     found = look;
     target.isPrivate ||= target.inputs.isPrivate || isHidden(found);
     checkBackups(target, context);
+    noteUsedSubtrees(target, context);
     const stays = reasonToKeep(target, found);
     if (stays !== undefined) {
       log.warn({ dest, resource: resource.name }, `${dest} is no longer wanted, but stays: ${stays}`);

@@ -36,6 +36,8 @@ export class Target {
    * end the last two.
    */
   heldByKeys: 'behind' | 'too few' | 'none' | undefined;
+  /** The entries of `keys` that have had keys in this process. */
+  readonly usedSubtrees = new Set<string>();
   /** The existing file is the last valid one, even if it isn't in sync, so a service may start with it. */
   present = false;
   /** The resource or its template has changed since the file was last in sync. */

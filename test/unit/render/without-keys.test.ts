@@ -118,4 +118,16 @@ describe('a file without keys is written', () => {
     expect(again.out('x')).toBe('servers: ');
     expect(again.status('x').warning).toEqual(warning);
   });
+
+  it('with a warning if the last key of one entry of keys is gone, but not for an entry that never had one', async () => {
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/name': 'n' }) }).template('x', '$/name */s/*');
+    await rig.start(resource('x', { subtrees: ['/name', '/optional', '/s'] }));
+    expect(rig.status('x').warning).toBe('');
+    await rig.put({ '/s/a': null });
+    await rig.put({ '/name': 'm' });
+    expect(rig.out('x')).toBe('m ');
+    expect(rig.status('x').warning).toContain('no key under /s is left');
+    await rig.put({ '/s/b': '2' });
+    expect(rig.status('x').warning).toBe('');
+  });
 });
