@@ -107,7 +107,7 @@ async function main(args: readonly string[]): Promise<void> {
   const options = {
     kinds: readKinds(etcd),
     quick: isQuick || onlyMain,
-    rounds: positive('BENCH_ROUNDS', isQuick ? 1 : onlyMain ? 4 : 5),
+    rounds: positive('BENCH_ROUNDS', isQuick ? 1 : onlyMain ? 3 : 5),
     longRounds: positive('BENCH_LONG_ROUNDS', 1),
   };
   if (options.kinds.includes('etcd')) process.stdout.write(`The reference is etcd ${etcd}\n`);

@@ -98,7 +98,7 @@ export class Bench {
   /** Adds the requests per second that are answered under this load, and the 99th percentile of their times. */
   async rate(figure: Figure, kind: string, load: Requests): Promise<LoadResult> {
     // With 1,000 clients, a single request may take 200 ms.
-    const measureMs = this.quick ? Math.max(120, 0.4 * load.clients) : 1000;
+    const measureMs = this.quick ? Math.max(120, 0.3 * load.clients) : 1000;
     const result = await closedLoop({ ...load, warmUpMs: measureMs / 5, measureMs }).finally(() =>
       load.client.close(),
     );

@@ -12,8 +12,8 @@ import { sleep, within } from './wait.js';
 
 export type Kind = 'confetd' | 'etcd';
 
-/** The repository's root, relative to dist/.bench/bench. */
-export const root = fileURLToPath(new URL('../../..', import.meta.url));
+/** The repository's root. */
+export const root = fileURLToPath(new URL('..', import.meta.url));
 
 export const confetdCommand = join(root, 'bin/confetd.cjs');
 

@@ -63,7 +63,7 @@ async function run(
     );
 
     const starts: number[] = [];
-    while (starts.length < (bench.quick ? 2 : 3)) {
+    while (starts.length < (bench.quick ? 1 : 3)) {
       await server.stop('SIGTERM');
       starts.push(await server.run());
     }

@@ -1,4 +1,4 @@
-// Loaded first in each process that runs tests.
+// Loaded first in each process that runs tests or the benchmark.
 import { register } from 'node:module';
 
 process.setSourceMapsEnabled(true);

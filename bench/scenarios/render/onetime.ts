@@ -9,7 +9,6 @@ import { within } from '../../wait.js';
 import { destination, writeConfdir } from './confdir.js';
 import { renderers, runToEnd } from './process.js';
 
-const UPSTREAMS = 500;
 const SERVERS = 100;
 const LIMIT_MS = 60_000;
 const FILE = 'upstreams.conf';
@@ -34,8 +33,8 @@ upstream {{$service}} {
 `,
 } as const;
 
-function* pairs(): Generator<readonly [string, string]> {
-  for (let upstream = 0; upstream < UPSTREAMS; upstream++) {
+function* pairs(upstreams: number): Generator<readonly [string, string]> {
+  for (let upstream = 0; upstream < upstreams; upstream++) {
     const service = `web-${String(upstream).padStart(3, '0')}`;
     for (let server = 0; server < SERVERS; server++) {
       yield [`/services/${service}/${server}`, `10.${upstream >> 8}.${upstream & 255}.${server}:8080`];
@@ -45,19 +44,22 @@ function* pairs(): Generator<readonly [string, string]> {
 
 /** Runs `confetd --onetime` and confd as complete processes, from their start to their end. */
 export async function onetime(bench: Bench): Promise<void> {
+  // confd's time grows with the square of this number.
+  const upstreams = bench.quick ? 100 : 500;
+  const keys = `${(upstreams * SERVERS).toLocaleString('en')} keys`;
   const directory = await makeDirectory('onetime');
   const file = join(directory, 'keys.json');
-  await writeFile(file, JSON.stringify(tree()));
+  await writeFile(file, JSON.stringify(tree(upstreams)));
   const store = bench.kinds.includes('etcd') ? 'etcd' : 'confetd';
   const programs = renderers(bench);
   const measured = (language: keyof typeof TEMPLATES, from: string, source?: string, isMain?: true) => {
-    const name = `one-shot of 50,000 keys, .${language}, from ${from}`;
+    const name = `one-shot of ${keys}, .${language}, from ${from}`;
     const more = isMain ? { isMain, mark: below(0.2, 's') } : {};
     const figure: Figure = { name, unit: 's', better: 'lower', ...more };
     const run = async ({ endpoint }: Server, program: string): Promise<void> => {
       if (programs.get(program) !== undefined && language === 'hbs') return;
       const flags = source ?? `--backend=etcdv3 --node=http://${endpoint}`;
-      const seconds = await render(language, flags.split(' '), programs.get(program));
+      const seconds = await render(language, flags.split(' '), programs.get(program), upstreams);
       bench.report.add(figure, program, seconds);
     };
     return { figure, run, mostRounds: bench.quick ? 1 : 3 };
@@ -65,7 +67,7 @@ export async function onetime(bench: Bench): Promise<void> {
   const start = async (): Promise<Server> => {
     const server = await Server.start(store);
     const client = await LoadClient.connect(server.endpoint, 4);
-    await within(LIMIT_MS, '50,000 keys', client.loadAll(pairs())).finally(() => client.close());
+    await within(LIMIT_MS, keys, client.loadAll(pairs(upstreams))).finally(() => client.close());
     return server;
   };
   try {
@@ -80,9 +82,9 @@ export async function onetime(bench: Bench): Promise<void> {
 }
 
 /** The pairs in the format of the file backend. */
-function tree(): Record<string, Record<string, Record<string, string>>> {
+function tree(upstreams: number): Record<string, Record<string, Record<string, string>>> {
   const services: Record<string, Record<string, string>> = {};
-  for (const [key, value] of pairs()) {
+  for (const [key, value] of pairs(upstreams)) {
     const [, , service, server] = key.split('/') as [string, string, string, string];
     services[service] = { ...services[service], [server]: value };
   }
@@ -94,6 +96,7 @@ async function render(
   language: keyof typeof TEMPLATES,
   source: readonly string[],
   confdPath: string | undefined,
+  upstreams: number,
 ): Promise<number> {
   const directory = await makeDirectory('onetime');
   try {
@@ -107,7 +110,7 @@ async function render(
       : runToEnd(directory, flags, [confdPath]));
     const rendered = await readFile(destination(directory, FILE), 'utf8');
     const servers = rendered.match(/^ {2}server /gm)?.length ?? 0;
-    if (servers !== UPSTREAMS * SERVERS) throw new Error(`the file has ${servers} servers`);
+    if (servers !== upstreams * SERVERS) throw new Error(`the file has ${servers} servers`);
     return seconds;
   } finally {
     await removeDirectory(directory);
