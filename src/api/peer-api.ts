@@ -1,4 +1,3 @@
-import { ConfetdError } from '../base/errors.js';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import type { MemberService } from '../member/types.js';
@@ -32,10 +31,7 @@ export class PeerApi extends ClientListener {
 
   constructor({ service, clock, log, versions, tls, listener: limits = {} }: PeerApiOptions) {
     const attached: { member?: MemberService } = {};
-    const paths = peerPaths(versions, () => {
-      if (attached.member !== undefined) return attached.member;
-      throw new ConfetdError('unavailable', 'the member is starting');
-    });
+    const paths = peerPaths(versions, () => attached.member);
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),

@@ -19,11 +19,13 @@ import type { V2Keys } from '../v2/types.js';
 import { type Alarms, alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
+import { downgradeTarget } from './apply/downgrade.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Defragmentation } from './directory/defragmentation.js';
 import type { LocalState } from './directory/local-state.js';
 import { keyHistory } from './history.js';
 import type { Leases } from './leases.js';
+import { DOWNGRADE_LOG_VERSION, requireLogVersion } from './log/log-version.js';
 import type { RaftLoop } from './loop.js';
 import type { Leadership } from './membership/leadership.js';
 import { type Membership, toRpcMember } from './membership/membership.js';
@@ -295,6 +297,16 @@ export class Member implements MemberService {
     const { alarms, store } = this.#parts;
     const wanted = alarms.matching(request.alarm);
     return this.#parts.headers.complete({ header: revisionHeader(store.revision), alarms: wanted });
+  }
+
+  get downgradeTarget(): string {
+    return downgradeTarget(this.#parts.store);
+  }
+
+  async downgrade(request: rpc.DowngradeRequest, author = ANONYMOUS): Promise<void> {
+    const { local, store, proposer } = this.#parts;
+    requireLogVersion(DOWNGRADE_LOG_VERSION, local, store);
+    await proposer.propose({ $case: 'downgrade', value: request }, author);
   }
 
   /** Makes a copy of the state applied here. The caller must close it. */

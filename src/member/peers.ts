@@ -24,7 +24,6 @@ import type { LogRetention } from './log/log-retention.js';
 import type { RaftLoop } from './loop.js';
 import type { Membership } from './membership/membership.js';
 import { hashKv } from './upkeep/hash-check.js';
-import { CLUSTER_VERSION } from './upkeep/introduction.js';
 
 export interface PeersParts {
   readonly hello: Hello;
@@ -41,6 +40,7 @@ export interface PeersParts {
   readonly install: SnapshotInstall;
   readonly leases: Leases;
   readonly halt: Halt;
+  readonly reportedVersion: string;
 }
 
 /** Handles what the other members ask of this one. */
@@ -160,7 +160,7 @@ export class Peers implements PeerHost {
       members: listMembers(store.table('members')),
       instance: local.meetingWith(about)?.instance ?? 0n,
       removed: isRemoved(store.table('removedMembers'), about),
-      version: CLUSTER_VERSION,
+      version: this.#parts.reportedVersion,
       tokenDigest: hello.tokenDigest,
       applied: store.applied.index,
     };

@@ -39,6 +39,7 @@ import type { Identity } from './types.js';
 import { AutoCompaction } from './upkeep/auto-compaction.js';
 import { catchUp } from './upkeep/catch-up.js';
 import { Connections } from './upkeep/connections.js';
+import { Downgrade } from './upkeep/downgrade.js';
 import type { Duty, News } from './upkeep/duty.js';
 import { Elections } from './upkeep/elections.js';
 import { HashCheck, hashKv } from './upkeep/hash-check.js';
@@ -79,7 +80,7 @@ export async function startMember(options: MemberOptions, ports: MemberPorts): P
 async function run(opened: Opened): Promise<Member> {
   const { options, ports, directory, wal, contents, store, fullDisk, halt } = opened;
   const { clock, log, logins, network, random } = ports;
-  const { electionMs, heartbeatMs, maxRequestBytes, clientUrls } = options;
+  const { electionMs, heartbeatMs, maxRequestBytes, clientUrls, reportedVersion } = options;
   const { transport } = network;
   const { identity: own, local, states, boot } = directory;
   const self = own.memberId;
@@ -223,6 +224,12 @@ async function run(opened: Opened): Promise<Member> {
     }),
     new Connections(serving),
     new Introduction({ ...base, clientUrls, intervalMs: electionMs, requests: proposer }),
+    new Downgrade({
+      ...base,
+      intervalMs: electionMs,
+      requests: proposer,
+      versionOf: async (id) => (id === self ? reportedVersion : await leaderCalls.askVersion(id)),
+    }),
     new Space({ self, log, fullDisk, quota, autoCompaction, leadership }),
     new LeaseExpiry(self, lessor, proposer),
     new Removal({ ...serving, electionMs }),
@@ -285,6 +292,7 @@ async function run(opened: Opened): Promise<Member> {
     retention,
     install,
     leases,
+    reportedVersion,
   });
 
   await new Promise<void>((takesPart, failed) => {

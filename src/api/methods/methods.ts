@@ -43,7 +43,7 @@ import { memberRenderGate } from './render/render-gates.js';
 import type { ServiceMethods } from './service-methods.js';
 import { snapshotBlobs } from './snapshot.js';
 import { type V2Methods, v2Methods } from './v2.js';
-import type { ApiVersions } from './versions.js';
+import { type ApiVersions, duringDowngrade } from './versions.js';
 
 /**
  * All methods that clients can call on a member. Protocols use this table, never the member or the renderer directly,
@@ -204,7 +204,9 @@ export function methodsOf(parts: MethodParts): Methods {
       snapshot: gate.stream({
         permission: 'root',
         learner: true,
-        run: (_request, _caller, signal) => snapshotBlobs(snapshots, parts.versions, signal),
+        // As in etcd, data that is being downgraded has no version.
+        run: (_request, _caller, signal) =>
+          snapshotBlobs(snapshots, member.downgradeTarget === '' ? parts.versions : {}, signal),
       }),
       moveLeader: gate.method({
         permission: 'root',
@@ -216,7 +218,10 @@ export function methodsOf(parts: MethodParts): Methods {
       }),
       downgrade: gate.method({
         permission: 'root',
-        run: async (request) => ({ version: downgrade(request, parts.versions), header: headers.now() }),
+        run: async (request, author) => ({
+          version: await downgrade(request, author, member, parts.versions),
+          header: headers.now(),
+        }),
       }),
     },
     Auth: authMethods(member, gate),
@@ -246,6 +251,7 @@ export function methodsOf(parts: MethodParts): Methods {
 
 function statusOf(member: MemberService, headers: ResponseHeaders, versions: ApiVersions): StatusResponse {
   const now = member.status();
+  const targetVersion = member.downgradeTarget;
   const leaderless = etcdError('noLeader').message;
   const errors = [...now.errors];
   if (now.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
@@ -260,8 +266,8 @@ function statusOf(member: MemberService, headers: ResponseHeaders, versions: Api
     errors,
     dbSizeInUse: now.dbSizeInUse,
     isLearner: now.isLearner,
-    storageVersion: versions.storage ?? '',
+    storageVersion: duringDowngrade(versions, targetVersion).storage ?? '',
     dbSizeQuota: now.dbSizeQuota,
-    downgradeInfo: { enabled: false, targetVersion: '' },
+    downgradeInfo: { enabled: targetVersion !== '', targetVersion },
   };
 }

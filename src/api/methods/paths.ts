@@ -1,4 +1,5 @@
 import type { Registry } from 'prom-client';
+import { ConfetdError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
@@ -7,7 +8,7 @@ import { type Checked, checkPaths, type Health, memberHealth } from './health.js
 import { type Method, method } from './method.js';
 import { LatestStatus } from './render/latest-status.js';
 import type { RenderControl } from './render/render-control.js';
-import type { ApiVersions } from './versions.js';
+import { type ApiVersions, duringDowngrade } from './versions.js';
 
 /** The result of each HTTP path; `http/` formats it. */
 export interface PathAnswers {
@@ -47,7 +48,7 @@ export function memberPaths({ member, clock, versions, render, registry }: Membe
   return {
     '/health': memberHealth(member, clock),
     ...checkPaths(member, clock),
-    '/version': version(versions),
+    '/version': version(versions, () => member),
     ...(render === undefined
       ? {}
       : { '/readyz/render': renderReadiness(render, clock, () => member.rules.isEnabled) }),
@@ -56,13 +57,15 @@ export function memberPaths({ member, clock, versions, render, registry }: Membe
 }
 
 /** The paths that members request from each other; there may be no member yet. */
-export function peerPaths(versions: ApiVersions, member: () => MemberService): PathMethods {
+export function peerPaths(versions: ApiVersions, member: () => MemberService | undefined): PathMethods {
   return {
     '/members': method({
       permission: 'none',
-      run: () => member().memberList({ linearizable: false }),
+      run: () =>
+        member()?.memberList({ linearizable: false }) ??
+        Promise.reject(new ConfetdError('unavailable', 'the member is starting')),
     }),
-    '/version': version(versions),
+    '/version': version(versions, member),
   };
 }
 
@@ -90,8 +93,14 @@ export function renderPaths(
 /** This process responds. */
 export const livez: Method<unknown, readonly Checked[]> = method({ permission: 'none', run: async () => [] });
 
-function version(versions: ApiVersions): Method<unknown, ApiVersions> {
-  return method({ permission: 'none', run: async () => versions });
+function version(
+  versions: ApiVersions,
+  member: () => MemberService | undefined,
+): Method<unknown, ApiVersions> {
+  return method({
+    permission: 'none',
+    run: async () => duringDowngrade(versions, member()?.downgradeTarget ?? ''),
+  });
 }
 
 export function metrics(registry: Registry): Method<unknown, PathAnswers['/metrics']> {

@@ -9,7 +9,7 @@ const BLOB_BYTES = 128 * 1024;
 /** The file of a snapshot in blobs, including the digest at its end. */
 export async function* snapshotBlobs(
   snapshots: Pick<Snapshots, 'open'> | undefined,
-  { storage: version = '' }: ApiVersions,
+  { storage: version = '' }: Pick<ApiVersions, 'storage'>,
   signal: AbortSignal,
 ): AsyncGenerator<SnapshotResponse, void> {
   if (snapshots === undefined)

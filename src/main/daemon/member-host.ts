@@ -114,6 +114,7 @@ export async function startMemberHost(
         clusterToken: flags['initial-cluster-token'],
         peerUrls: flags['initial-advertise-peer-urls'],
         clientUrls: flags['advertise-client-urls'],
+        reportedVersion: versions.server,
         forceNewCluster: flags['force-new-cluster'],
         strictReconfigCheck: flags['strict-reconfig-check'],
         heartbeatMs: flags['heartbeat-interval'],

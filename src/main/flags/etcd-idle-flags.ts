@@ -65,7 +65,7 @@ const VALUES = {
   'compact-hash-check-time': 'members compare their states every --corrupt-check-time',
   'compaction-batch-limit': 'compaction runs in small steps automatically',
   'compaction-sleep-interval': 'compaction runs in small steps automatically',
-  'downgrade-check-time': 'members of different versions work together',
+  'downgrade-check-time': 'the end of a downgrade is checked once per election timeout',
   'v2-deprecation': 'the v2 and v3 APIs use the same keys; --enable-v2=false turns off the v2 API',
   'experimental-enable-v2v3': 'v2 and v3 always use the same keys',
 } as const;

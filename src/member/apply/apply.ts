@@ -15,6 +15,7 @@ import { applyChange } from '../../v2/change.js';
 import type { RequestKind } from '../log/request-codec.js';
 import type { ApplyContext } from './context.js';
 import { revisionHeader } from './convert.js';
+import { applyDowngrade } from './downgrade.js';
 import { applyDeleteRange, applyPut, applyRange } from './kv.js';
 import { applyLeaseGrant, applyLeaseRevoke } from './lease.js';
 import { applyTxn, hasRanges } from './txn.js';
@@ -102,6 +103,8 @@ export function applyRequest(context: ApplyContext, kind: RequestKind): unknown 
       return applyMemberAttributes(context, kind.value);
     case 'clusterVersion':
       return applyClusterVersion(context, kind.value);
+    case 'downgrade':
+      return applyDowngrade(context, kind.value);
     default:
       // Written by a newer member. Skipping it would let this member's state diverge from the others'.
       throw new AssertionError(

@@ -30,6 +30,7 @@ export class AppliedPermissions {
       alarm: 'root',
       memberAttributes: 'root',
       clusterVersion: 'root',
+      downgrade: 'root',
       v2: changeAccesses,
       auth: 'root',
     };

@@ -62,6 +62,15 @@ export class LeaderCalls {
     return response.kind.value;
   }
 
+  /** Gets the version that another member reports to its clients. */
+  async askVersion(to: bigint): Promise<string> {
+    const { hello, transport, timeoutMs } = this.#parts;
+    const kind = { $case: 'describe' as const, value: { about: to } };
+    const response = await transport.call(to, { hello, to, kind }, timeoutMs);
+    if (response.kind?.$case !== 'description') throw etcdError('unhealthy');
+    return response.kind.value.version;
+  }
+
   async #askOnce(
     kind: NonNullable<PeerRequest['kind']>,
     deadlineMs: number,

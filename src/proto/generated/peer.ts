@@ -162,6 +162,7 @@ export interface Description {
   instance: bigint;
   /** `about` was removed from the cluster. */
   removed: boolean;
+  /** What the member reports to its clients, such as 3.6.17. */
   version: string;
   /** SHA-256 of the token that the cluster was made with. */
   tokenDigest: Buffer;

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { downgrade } from '../../../../src/api/methods/downgrade.js';
 import { apiVersions } from '../../../../src/api/methods/versions.js';
+import { ANONYMOUS } from '../../../../src/auth/types.js';
 import { DowngradeRequest_DowngradeAction as Action } from '../../../../src/proto/generated/etcd_rpc.js';
+import { FakeMember } from '../fake-member.js';
 
 const versions = apiVersions('3.6.17');
 
@@ -10,19 +12,23 @@ test('since 3.6, etcd also reports the version of its data', () => {
   expect(apiVersions('3.4.23')).toEqual({ server: '3.4.23', cluster: '3.4.0' });
 });
 
-test('a downgrade is possible by one minor version, and needs no preparation', () => {
-  for (const version of ['3.5', '3.5.0', '3.5.9'])
-    expect(downgrade({ action: Action.Validate, version }, versions)).toBe('3.6');
+test('a downgrade is possible by one minor version, one at a time', async () => {
+  const member = new FakeMember();
+  const ask = (action: Action, version = '') => downgrade({ action, version }, ANONYMOUS, member, versions);
+  for (const version of ['3.5', '3.5.0', '3.5.9']) expect(await ask(Action.Validate, version)).toBe('3.6');
   for (const version of ['3.4.0', '3.6.0', '3.7.0', '2.5.0'])
-    expect(() => downgrade({ action: Action.Validate, version }, versions)).toThrow(
+    await expect(ask(Action.Validate, version)).rejects.toThrow(
       'etcdserver: invalid downgrade target version',
     );
   for (const version of ['', 'x', '3'])
-    expect(() => downgrade({ action: Action.Enable, version }, versions)).toThrow(
+    await expect(ask(Action.Enable, version)).rejects.toThrow(
       'etcdserver: wrong downgrade target version format',
     );
-  expect(() => downgrade({ action: Action.Enable, version: '3.5.0' }, versions)).toThrow(
-    'restart each member with --reported-version=3.5.0',
+  await expect(ask(7 as Action, '3.5')).rejects.toThrow('etcdserver: unknown method');
+  expect([await ask(Action.Cancel), member.downgradeTarget]).toEqual(['3.6', '']);
+  expect([await ask(Action.Enable, '3.5.9'), member.downgradeTarget]).toEqual(['3.6', '3.5.0']);
+  await expect(ask(Action.Validate, '3.4')).rejects.toThrow(
+    'etcdserver: cluster has a downgrade job in progress',
   );
-  expect(downgrade({ action: Action.Cancel, version: '' }, versions)).toBe('3.6');
+  expect([await ask(Action.Cancel), member.downgradeTarget]).toEqual(['3.5', '']);
 });

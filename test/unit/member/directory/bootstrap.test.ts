@@ -47,6 +47,7 @@ function optionsOf(
     clientUrls: [],
     heartbeatMs: 100,
     hashCheckMs: 0,
+    reportedVersion: '3.6.17',
     electionMs: 1_000,
     maxRequestBytes: 1,
     quotaBytes: 1,
