@@ -27,7 +27,7 @@ export interface RenderApiOptions {
   /** See {@link onlyForHosts}; by default, all. */
   readonly hosts?: readonly string[];
   /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
-  readonly logsIn?: boolean;
+  readonly logsIn: boolean;
   readonly clock: Clock;
   readonly log: Log;
   /** For https:// URLs. */
@@ -36,7 +36,7 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends ClientListener {
-  constructor({ render, stores = [], hosts = [], logsIn = false, clock, log, tls }: RenderApiOptions) {
+  constructor({ render, stores = [], hosts = [], logsIn, clock, log, tls }: RenderApiOptions) {
     const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
     const service = { definition: RenderService, handlers };
     const serve = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });

@@ -25,7 +25,7 @@ export interface ProxyOptions {
   /** Host names to which HTTP clients may send requests without TLS; by default, all. */
   readonly hosts?: readonly string[];
   /** Whether the renderer needs credentials for its keys. */
-  readonly logsIn?: boolean;
+  readonly logsIn: boolean;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
   /** How often the members are asked for changes of the membership. */
@@ -110,7 +110,7 @@ export class ClusterProxy {
       grpc: this.#grpc,
       http: this.#http.serve,
       hosts: this.#options.hosts ?? [],
-      logsIn: this.#options.logsIn ?? false,
+      logsIn: this.#options.logsIn,
       pagesAt: this.#options.readOnly ? () => this.#endpoints.available : undefined,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
       clock,

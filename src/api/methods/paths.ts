@@ -1,5 +1,5 @@
 import type { Registry } from 'prom-client';
-import { ConfetdError } from '../../base/errors.js';
+import { ConfetdError, messageOf } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
@@ -80,7 +80,7 @@ export function renderPaths(
     '/health': method({
       permission: 'none',
       run: async () => {
-        const { sourceError } = await render.status();
+        const { sourceError } = await forAnyone(render, () => hidesReasons).status();
         return sourceError === '' ? { healthy: true } : { healthy: false, reason: sourceError };
       },
     }),
@@ -110,23 +110,37 @@ export function metrics(registry: Registry): Method<unknown, PathAnswers['/metri
   });
 }
 
-/** `hidesReasons`: whether the response goes to callers who may not see the keys. */
+/** For `hidesReasons`, see {@link forAnyone}. */
 export function renderReadiness(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
-  hidesReasons = () => false,
+  hidesReasons: () => boolean,
 ): Method<unknown, RenderStatusResponse | string> {
-  const latest = new LatestStatus(render, clock);
-  const run = async () => {
-    const status = await latest.fresh();
-    return typeof status === 'string' || !hidesReasons() ? status : withoutReasons(status);
-  };
-  return method({ permission: 'none', run });
+  const latest = new LatestStatus(forAnyone(render, hidesReasons), clock);
+  return method({ permission: 'none', run: () => latest.fresh() });
 }
 
-/** Errors may quote keys, and what commands print. */
+/** The status for health checks, which need no user. `hidesReasons`: whether the keys aren't for everyone. */
+export function forAnyone(
+  render: Pick<RenderControl, 'status'>,
+  hidesReasons: () => boolean,
+): Pick<RenderControl, 'status'> {
+  return {
+    status: () =>
+      render.status().then(
+        (status) => (hidesReasons() ? withoutReasons(status) : status),
+        (error: unknown) => {
+          throw hidesReasons() ? new ConfetdError('unavailable', hidden(messageOf(error))) : error;
+        },
+      ),
+  };
+}
+
 function withoutReasons(status: RenderStatusResponse): RenderStatusResponse {
-  const hidden = (error: string) => (error === '' ? '' : 'see confetctl render status');
+  // etcd's own sentences quote nothing, and tell that this daemon lacks a user or a permission.
+  const refusal = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
+    status.sourceError,
+  );
   return {
     ...status,
     resources: status.resources.map((resource) => ({
@@ -135,5 +149,11 @@ function withoutReasons(status: RenderStatusResponse): RenderStatusResponse {
       configError: hidden(resource.configError),
     })),
     configErrors: status.configErrors.map(hidden),
+    sourceError: (refusal === null ? '' : `${refusal[0]}: `) + hidden(status.sourceError),
   };
+}
+
+/** Errors may quote keys, and what commands print. */
+function hidden(error: string): string {
+  return error === '' ? '' : 'see confetctl render status';
 }

@@ -224,7 +224,7 @@ async function logOf({ flags }: Config, level: LogLevel): Promise<Log> {
 /** Opens the listeners for --metrics-addr and --listen-metrics-urls; their module is loaded only if there are any. */
 async function openMetrics(
   flags: DaemonFlags,
-  subjects: MetricsSubjects,
+  subjects: Omit<MetricsSubjects, 'logsIn'>,
   tls: (() => Promise<ListenerTls>) | undefined,
 ): Promise<readonly MetricsListener[]> {
   const address = flags['metrics-addr'];
@@ -245,7 +245,12 @@ async function end(parts: readonly ({ close(): Promise<void> } | undefined)[], l
 async function serveRenderState(
   rendering: Rendering,
   { flags, listens }: Config,
-  { clock, log, tls, exposure }: Omit<RenderApiOptions, 'render'> & { readonly exposure: Exposure },
+  {
+    clock,
+    log,
+    tls,
+    exposure,
+  }: Omit<RenderApiOptions, 'render' | 'logsIn'> & { readonly exposure: Exposure },
 ): Promise<RenderApi | undefined> {
   if (flags['state-dir'] === '') {
     log.info(

@@ -10,6 +10,7 @@ import { PATH_WORDS } from '../../api/http/words.js';
 import { checkPaths, memberHealth } from '../../api/methods/health.js';
 import { method } from '../../api/methods/method.js';
 import {
+  forAnyone,
   livez,
   metrics,
   type PathAnswers,
@@ -35,7 +36,7 @@ export interface MetricsSubjects {
   readonly registry: Registry | undefined;
   readonly member?: MemberService | undefined;
   /** Whether a daemon without a member needs credentials for its keys. */
-  readonly logsIn?: boolean;
+  readonly logsIn: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -203,22 +204,17 @@ function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
   return [...routes.filter(({ path }) => path !== '/health'), ...health];
 }
 
-function methodsOf({
-  render,
-  registry,
-  clock,
-  member,
-  logsIn = false,
-}: MetricsSubjects): PathMethods<Answers> {
+function methodsOf({ render, registry, clock, member, logsIn }: MetricsSubjects): PathMethods<Answers> {
   const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
-  const health = method({ permission: 'none', run: () => healthOf(render, clock) });
+  const hidesReasons = () => member?.rules.isEnabled ?? logsIn;
+  const health = method({ permission: 'none', run: () => healthOf(forAnyone(render, hidesReasons), clock) });
   return {
     ...always,
     '/ready': health,
     '/ready/detailed': health,
-    '/readyz/render': renderReadiness(render, clock, () => member?.rules.isEnabled ?? logsIn),
+    '/readyz/render': renderReadiness(render, clock, hidesReasons),
   };
 }
 
@@ -238,7 +234,7 @@ interface Health {
   readonly details: Readonly<Record<string, string>>;
 }
 
-async function healthOf(render: RenderControl, clock: Clock): Promise<Health> {
+async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<Health> {
   const beganMs = clock.monotonicMs();
   const { status, message } = await answerOf(render, clock);
   const source = status?.source ?? '';
@@ -258,7 +254,7 @@ async function healthOf(render: RenderControl, clock: Clock): Promise<Health> {
 
 /** The renderer's status, or the reason why there is none. */
 async function answerOf(
-  render: RenderControl,
+  render: Pick<RenderControl, 'status'>,
   clock: Clock,
 ): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
   try {

@@ -11,6 +11,7 @@ test('a daemon without a member answers for its renderer, and for nothing else',
   let sourceError = '';
   const orders: string[] = [];
   const api = new RenderApi({
+    logsIn: false,
     render: {
       status: () =>
         Promise.resolve({

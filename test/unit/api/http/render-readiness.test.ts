@@ -9,7 +9,7 @@ const file = (dest: string, state: string, more: Partial<ResourceStatus> = {}) =
 
 function serving(status: () => Promise<RenderStatusResponse>) {
   const clock = new VirtualClock();
-  const method = renderReadiness({ status }, clock);
+  const method = renderReadiness({ status }, clock, () => false);
   const get = async (url: string): Promise<[number, string]> => {
     const answer = readinessText(await clock.until(method(undefined)), new URL(url, 'http://h').searchParams);
     return [answer.status, String(answer.body)];

@@ -27,8 +27,8 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
   };
 }
 
-async function open(render: RenderControl | undefined, registry?: Registry) {
-  listener = await MetricsListener.open('127.0.0.1:0', { render, registry, clock, log: silentLog });
+async function open(render: RenderControl | undefined, registry?: Registry, logsIn = false) {
+  listener = await MetricsListener.open('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
   const url = `http://${listener.address}`;
   return async (path: string) => {
     const answer = await fetch(url + path);
@@ -117,7 +117,7 @@ describe('--metrics-addr', () => {
       other.listen(0, '127.0.0.1', resolve);
     });
     const { port } = other.address() as { port: number };
-    const subjects = { render: undefined, registry: undefined, clock, log: silentLog };
+    const subjects = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
     await expect(MetricsListener.open(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
@@ -136,6 +136,7 @@ describe('--metrics-addr', () => {
       member,
       clock,
       log: silentLog,
+      logsIn: false,
     });
     const ready = async () => (await fetch(`http://${listener?.address}/readyz/render`)).text();
     expect(await ready()).toBe('/a\tfailed\tsecret\n');
@@ -145,7 +146,14 @@ describe('--metrics-addr', () => {
 
   it('has etcd’s /health and probes on --listen-metrics-urls', async () => {
     const member = new FakeMember();
-    const subjects = { render: undefined, registry: new Registry(), member, clock, log: silentLog };
+    const subjects = {
+      render: undefined,
+      registry: new Registry(),
+      member,
+      clock,
+      log: silentLog,
+      logsIn: false,
+    };
     const [fork, etcd] = await MetricsListener.openAll('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     const health = async (of: MetricsListener | undefined) =>
       (await fetch(`http://${of?.address}/health`)).text();
@@ -159,7 +167,7 @@ describe('--metrics-addr', () => {
   });
 
   it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
-    const subjects = { render: undefined, registry: new Registry(), clock, log: silentLog };
+    const subjects = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
     const opened = await MetricsListener.openAll('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     for (const { address } of opened) expect((await fetch(`http://${address}/health`)).status).toBe(200);
     const [free = '', taken = ''] = opened.map(({ address }) => address);
@@ -174,4 +182,21 @@ describe('--metrics-addr', () => {
     listener = await MetricsListener.open(free, subjects);
     await opened[1]?.close();
   });
+});
+
+it('a daemon that logs in to its store shows no text of an error on any path', async () => {
+  const sourceError = 'the user secret needs read access to "/secret" (etcdserver: permission denied)';
+  const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
+  let status = async () => ({ sourceState: 'lost', sourceError, resources, filesKnown: true });
+  const get = await open(
+    renderer(() => status()),
+    undefined,
+    true,
+  );
+  const all = async () =>
+    (await Promise.all(['/ready', '/ready/detailed', '/readyz/render', '/metrics'].map(get))).join();
+  expect(await all()).not.toContain('secret');
+  expect((await get('/readyz/render'))[1]).toContain('etcdserver: permission denied');
+  status = () => Promise.reject(new Error('secret'));
+  expect(await all()).not.toContain('secret');
 });
