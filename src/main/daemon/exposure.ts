@@ -5,6 +5,8 @@ import type { DaemonFlags } from '../flags/flags.js';
 /** What anyone who can connect to a port without authentication is able to do. */
 const RISKS = {
   clients: 'read and change all keys, and so the files made from them',
+  /** It doesn't know whether its cluster has users. */
+  proxy: 'reach the cluster, and read and change all keys unless it has authentication enabled',
   /** A daemon without a member. */
   render: 'see what is rendered',
   peers: 'act as a member and change all keys',
@@ -51,7 +53,7 @@ export class Exposure {
       return [
         ...about(
           open,
-          `open to the network without authentication: whoever connects can ${RISKS[service]}; ${remedy}`,
+          `open to the network without ${service === 'proxy' ? 'TLS with client certificates' : 'authentication'}: whoever connects can ${RISKS[service]}; ${remedy}`,
         ),
         ...about(
           readable,

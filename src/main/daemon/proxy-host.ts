@@ -140,7 +140,7 @@ export async function startProxyHost(
         const instead = commandWithOtherPorts(process.argv.slice(2), flags);
         const urls = flags['listen-client-urls'];
         const bound = await proxy.serve(urls, instead, render);
-        for (const [at, address] of bound.entries()) exposure.add('clients', urls[at] ?? '', address);
+        for (const [at, address] of bound.entries()) exposure.add('proxy', urls[at] ?? '', address);
       },
       async close() {
         await proxy.close();

@@ -47,3 +47,13 @@ test('peer ports need certificates of their own', () => {
   expect(exposure([])).toEqual([expect.stringMatching(/act as a member/)]);
   expect(exposure(['--peer-trusted-ca-file=/ca'])).toEqual([]);
 });
+
+test('a proxy doesn’t claim that its cluster has no users', () => {
+  const exposure = new Exposure(readConfig([], {})?.flags as never, () => false);
+  exposure.add('proxy', OPEN, { host: '10.0.0.5', port: 2379 });
+  expect(exposure.warnings()).toEqual([
+    expect.stringMatching(
+      /without TLS with client certificates: .* all keys unless it has authentication enabled/,
+    ),
+  ]);
+});
