@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import type { Caller, Credentials } from '../../auth/types.js';
 import { commonNameOf } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
+import { accountOf } from '../port/account.js';
 
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {
@@ -19,6 +20,11 @@ export class GrpcCaller implements Caller {
   get address(): string {
     const { socket } = this.#stream;
     return socket instanceof Socket ? (socket.remoteAddress ?? '') : '';
+  }
+
+  async account(): Promise<number | undefined> {
+    const { socket } = this.#stream;
+    return socket instanceof Socket ? await accountOf(socket) : undefined;
   }
 
   get credentials(): Credentials {

@@ -86,13 +86,10 @@ export interface AdmittedStream<Request, Ask> {
 }
 
 /** A method that is available in any state of the cluster. */
-export function method<Request, Response>(
-  row: UnaryRow<Request, Response>,
-  authorOf: (caller: Caller) => Author = () => ANONYMOUS,
-): Method<Request, Response> {
+export function method<Request, Response>(row: UnaryRow<Request, Response>): Method<Request, Response> {
   const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
     row.check?.(request);
-    return row.run(request, authorOf(caller), caller);
+    return row.run(request, ANONYMOUS, caller);
   };
   return Object.assign(ask, { permission: row.permission });
 }

@@ -1,4 +1,4 @@
-import { ANONYMOUS, type Author, type KeyAccess } from '../../../auth/types.js';
+import { ANONYMOUS, type Author, type Caller, type KeyAccess } from '../../../auth/types.js';
 import { FROM_KEY_END, utf8ToByteString } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { MemberService } from '../../../member/types.js';
@@ -42,25 +42,37 @@ function rangesOf(subtree: string, access: KeyAccess['access']): readonly KeyAcc
   ];
 }
 
-/** Stands for whoever is logged in on this host. */
+/** Stands for those on this host who may control this daemon. */
 const LOCAL: Author = { ...ANONYMOUS };
 
 /**
  * A daemon without a member has no users, so only its own host changes what it does. Anyone who can connect sees its
- * files, unless it `logsIn` to its store: errors and differences would then show keys that aren't for everyone.
+ * files. But if it `logsIn` to its store, errors and differences would show keys that aren't for everyone. Then both are
+ * left to root and its own account, who can read its credentials anyway.
  */
 export function localRenderGate(logsIn: boolean): RenderGate {
+  const authorOf = async (caller: Caller): Promise<Author> => {
+    if (!isLoopback(caller.address)) return ANONYMOUS;
+    if (!logsIn) return LOCAL;
+    const account = await caller.account?.();
+    return account !== undefined && [0, process.geteuid?.()].includes(account) ? LOCAL : ANONYMOUS;
+  };
+  const who = logsIn ? 'root or its own account on its host' : 'its own host';
   return {
-    method: (row) => method(row, ({ address }) => (isLoopback(address) ? LOCAL : ANONYMOUS)),
+    method: (row) =>
+      method({
+        ...row,
+        run: async (request, _author, caller) => row.run(request, await authorOf(caller), caller),
+      }),
     allows(author, _subtrees, access) {
       if (author === LOCAL) return true;
       if (access === 'read') return !logsIn;
       throw new ConfetdError(
         'permission_denied',
-        'confetd: this daemon has no users, so only its own host may change what it does: run the command there',
+        `confetd: this daemon has no users, so only ${who} may change what it does: run the command there`,
       );
     },
-    // Any account on this host can connect, also one that may not read the files.
+    // Without `logsIn`, any account on this host is served, also one that may not read the files.
     knowsCallers: () => false,
   };
 }

@@ -187,14 +187,26 @@ test('without a member, only the host itself changes what is rendered', async ()
   expect(paused).toEqual(['/etc/web']);
 });
 
-test('a daemon that logs in to its store shows its files only to its own host', async () => {
-  const { status, why, wait } = renderMethods(render, localRenderGate(true));
+test('a daemon that logs in to its store shows its files only to root and its own account', async () => {
+  const { status, why, wait, pause } = renderMethods(render, localRenderGate(true));
   const remote = { ...NOBODY, address: '10.0.0.1' };
   expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
   await expect(why({ dest: '/etc/db', resource: '', limit: 1, host: '' }, remote)).rejects.toThrow(DENIED);
   const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0) }, remote);
   expect(errors.join()).not.toContain('exit 1');
-  expect((await status({}, { ...NOBODY, address: '127.0.0.1' })).resources).toHaveLength(4);
+  const local = (account: number | undefined) => ({
+    ...NOBODY,
+    address: '127.0.0.1',
+    account: async () => account,
+  });
+  for (const caller of [local(54_321), local(undefined), { ...local(0), address: '10.0.0.1' }]) {
+    expect((await status({}, caller)).resources).toEqual([]);
+    await expect(pause({ dest: '/etc/web', forMs: 0, host: '' }, caller)).rejects.toThrow(
+      'only root or its own account',
+    );
+  }
+  for (const account of [0, process.geteuid?.()])
+    expect((await status({}, local(account))).resources).toHaveLength(4);
 });
 
 test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {

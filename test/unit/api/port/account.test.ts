@@ -1,0 +1,51 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { accountOf } from '../../../../src/api/port/account.js';
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === '::1'),
+);
+
+/** The server's end of the connection that `dial` makes. */
+async function accepted(host: string, dial: (port: number) => void): Promise<Socket> {
+  const server = createServer({ allowHalfOpen: true }).listen(0, host);
+  await once(server, 'listening');
+  dial((server.address() as AddressInfo).port);
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  onTestFinished(() => {
+    socket.end();
+    server.close();
+  });
+  return socket;
+}
+
+describe.runIf(process.platform === 'linux')('the account of a local client', () => {
+  const withIpv6 = [
+    ['::1', '::1'],
+    ['::', '127.0.0.1'],
+    ['127.0.0.1', '::ffff:127.0.0.1'],
+  ];
+  test.each([['127.0.0.2', '127.0.0.2'], ...(hasIpv6 ? withIpv6 : [])])(
+    'is found on %s, called as %s',
+    async (host, to) => {
+      expect(await accountOf(await accepted(host, (port) => connect(port, to)))).toBe(process.getuid?.());
+    },
+  );
+
+  test.runIf(process.getuid?.() === 0)('is that of the client, not of the server', async () => {
+    const script = (port: number) => `process.setuid(1234); net.connect(${port}, '127.0.0.1')`;
+    const socket = await accepted('127.0.0.1', (port) => spawn(process.execPath, ['-e', script(port)]));
+    expect(await accountOf(socket)).toBe(1234);
+  });
+
+  test('is unknown once the client has closed its socket', async () => {
+    const socket = await accepted('127.0.0.1', (port) => {
+      const client = connect(port, '127.0.0.1', () => client.destroy());
+    });
+    await once(socket.resume(), 'end');
+    expect(await accountOf(socket)).toBeUndefined();
+  });
+});
