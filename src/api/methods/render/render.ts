@@ -79,7 +79,11 @@ export function renderMethods(
         if (seesAll(author)) return status;
         const resources = seen(author, status.resources);
         const hidden = status.resources.length - resources.length;
-        return { ...status, resources, hidden, configErrors: [] };
+        const registrations = status.registrations.filter(({ key }) => sees(author, { subtrees: [key] }));
+        // It may name the user of this daemon and the range of its keys.
+        const isShown = status.sourceError === '' || gate.knowsCallers();
+        const sourceError = isShown ? status.sourceError : 'this user may not see the reason';
+        return { ...status, resources, hidden, registrations, sourceError, configErrors: [] };
       },
     }),
     wait: gate.method({

@@ -209,6 +209,16 @@ test('a daemon that logs in to its store shows its files only to root and its ow
     expect((await status({}, local(account))).resources).toHaveLength(4);
 });
 
+test('the status has no registrations or errors of the source for those who may not read the keys', async () => {
+  const all = RenderStatusResponse.fromPartial({
+    sourceError: 'no access to /secret',
+    registrations: [{ key: '/secret/a', text: 'unhealthy' }],
+  });
+  const { status } = renderMethods({ ...render, status: async () => all }, localRenderGate(true));
+  expect(JSON.stringify(await status({}, NOBODY))).not.toContain('secret');
+  expect(await status({}, { ...NOBODY, address: '127.0.0.1', account: async () => 0 })).toEqual(all);
+});
+
 test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
