@@ -51,14 +51,16 @@ export function progressOf(
 ): Progress {
   if (!isAlive) return 'silent';
   if (report === undefined || report.revision < newest) return 'waiting';
-  return report.errors.length > 0 || behind.length > 0 ? 'failed' : 'applied';
+  if (report.errors.length > 0 || behind.length > 0) return 'failed';
+  // A file that was held, and waits for its turn now, is older than its report.
+  return report.waiting.some(({ revision }) => revision < newest) ? 'waiting' : 'applied';
 }
 
 /** The same trouble of a file, or the same error, on one or more hosts. */
 export interface Trouble {
   /** Undefined if the error is that of the host's configuration or source. */
   readonly dest: string | undefined;
-  readonly state: 'failed' | 'held';
+  readonly state: 'failed' | 'held' | 'waiting';
   readonly reason: string;
   /** The change that caused it, if the first host knows it. */
   readonly cause: TroubledFile['cause'];
@@ -67,7 +69,7 @@ export interface Trouble {
   readonly others: number;
 }
 
-/** Everything that is wrong on the hosts, with those together that have the same problem. */
+/** Everything that is wrong or waits on the hosts, with those together that have the same problem. */
 export function troublesOf(hosts: readonly Host[]): readonly Trouble[] {
   const found = new Map<string, Omit<Trouble, 'hosts' | 'others'> & { readonly hosts: string[] }>();
   for (const { name, report } of hosts) {
@@ -80,6 +82,7 @@ export function troublesOf(hosts: readonly Host[]): readonly Trouble[] {
         cause: undefined,
       })),
       ...report.files,
+      ...report.waiting.map((file) => ({ ...file, state: 'waiting' as const, cause: undefined })),
     ];
     for (const { dest, state, reason, cause } of own) {
       const key = JSON.stringify([dest, state, withoutVolatile(reason)]);

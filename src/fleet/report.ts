@@ -6,7 +6,7 @@ import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/re
 export interface ReportedStatus extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError'> {
   readonly resources: readonly Pick<
     ResourceStatus,
-    'dest' | 'state' | 'appliedRevision' | 'lastError' | 'subtrees' | 'cause'
+    'dest' | 'state' | 'appliedRevision' | 'lastError' | 'subtrees' | 'cause' | 'waiting'
   >[];
 }
 
@@ -21,18 +21,24 @@ export interface HostReport {
   /** Files that don't match the keys; the first few of `troubled`. */
   readonly files: readonly TroubledFile[];
   readonly troubled: number;
+  /** Files whose change is still to be done; the first of `pending`. Hosts of earlier versions name none. */
+  readonly waiting: readonly WaitingFile[];
+  readonly pending: number;
   /** Errors of conf.d, templates and the source of the keys; the first few. */
   readonly errors: readonly string[];
 }
 
-export interface TroubledFile {
+export interface WaitingFile {
   readonly dest: string;
-  /** `held` files are left as they are on purpose. */
-  readonly state: 'failed' | 'held';
   /** The revision that the file in place was made from; 0 if there is none. */
   readonly revision: number;
-  /** With the last lines of the command or the service that has failed. */
+  /** After a failure, with the last lines of the command or the service. */
   readonly reason: string;
+}
+
+export interface TroubledFile extends WaitingFile {
+  /** `held` files are left as they are on purpose. */
+  readonly state: 'failed' | 'held';
   /** The newest change of a key that the file failed to take, if the host knows it. */
   readonly cause?: ChangeSummary | undefined;
   /** The keys that its template may read; undefined in reports of earlier versions. */
@@ -48,18 +54,22 @@ export interface ChangeSummary {
   readonly at: number;
 }
 
-/** Bounds for the size of a report: about 25 KB in the worst case. */
+/** Bounds for the size of a report: about 60 KB in the worst case. */
 const MAX_FILES = 20;
 const MAX_ERRORS = 5;
 const MAX_TEXT = 1_000;
 const MAX_SUBTREES = 50;
 const MAX_FILE_SUBTREES = 5;
-/** Characters of the list of files. */
+/** Characters of the waiting files, enough for 200 usual ones, and of the list of all files. */
+const MAX_WAITING = 30_000;
 const MAX_LIST = 100_000;
 
 /** Summarizes a host's status. It has no times and no countdowns, so it only changes when something has happened. */
 export function reportOf(status: ReportedStatus, revision: number): HostReport {
   const troubled = status.resources.filter(isTroubled);
+  const waiting = status.resources
+    .filter((resource) => resource.state === 'pending' && !isTroubled(resource))
+    .map(({ dest, appliedRevision, waiting }) => ({ dest, revision: appliedRevision, reason: waiting }));
   const subtrees = [...new Set(status.resources.flatMap((resource) => resource.subtrees))].sort();
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
   return {
@@ -77,15 +87,19 @@ export function reportOf(status: ReportedStatus, revision: number): HostReport {
         subtrees: atMost(MAX_FILE_SUBTREES, more.subtrees),
       })),
     troubled: troubled.length,
+    waiting: fitting(MAX_WAITING, waiting),
+    pending: waiting.length,
     errors: errors.slice(0, MAX_ERRORS).map(short),
   };
 }
 
 /** What two reports have in common that say the same: a failure that repeats has other times in its output. */
-export function gistOf({ files, errors, ...rest }: HostReport): string {
+export function gistOf({ files, waiting, errors, ...rest }: HostReport): string {
   return JSON.stringify({
     ...rest,
     files: files.map((file) => ({ ...file, reason: withoutVolatile(file.reason) })),
+    // A file that only waits for its reload has the store's revision, which each report raises.
+    waiting: waiting.map(({ dest, reason }) => [dest, reason]),
     errors: errors.map(withoutVolatile),
   });
 }
@@ -104,17 +118,18 @@ function summaryOf(cause: ResourceStatus['cause']): Pick<TroubledFile, 'cause'> 
 
 /** The paths of a host's files, sorted; the first of them if there are very many. */
 export function filesOf({ resources }: ReportedStatus): readonly string[] {
-  let room = MAX_LIST;
-  return resources
-    .map(({ dest }) => dest)
-    .sort()
-    .filter((dest) => {
-      room -= dest.length;
-      return room >= 0;
-    });
+  return fitting(MAX_LIST, resources.map(({ dest }) => dest).sort());
 }
 
-/** Files that are still being processed aren't troubled: the report's revision says how far the host has come. */
+/** The first items, as many as fit into so many characters of JSON. */
+function fitting<Item>(room: number, items: readonly Item[]): readonly Item[] {
+  let size = 0;
+  return items.filter((item) => {
+    size += JSON.stringify(item).length;
+    return size <= room;
+  });
+}
+
 function isTroubled({ state, lastError }: Pick<ResourceStatus, 'state' | 'lastError'>): boolean {
   return state === 'failed' || state === 'held' || lastError !== '';
 }
@@ -128,7 +143,8 @@ function short(text: string): string {
 /** Reads a report. Returns undefined if it isn't one, for example because a newer version has written it. */
 export function parseReport(text: string): HostReport | undefined {
   const value = parseJson(text);
-  return isReport(value) ? value : undefined;
+  const report = isRecord(value) && { waiting: [], pending: 0, ...value };
+  return isReport(report) ? report : undefined;
 }
 
 /** Reads the list of a host's files; empty if there is none. */
@@ -139,7 +155,8 @@ export function parseFiles(text = ''): readonly string[] {
 
 function isReport(value: unknown): value is HostReport {
   return (
-    has(value, { revision: 'number', total: 'number', troubled: 'number' }) &&
+    has(value, { revision: 'number', total: 'number', troubled: 'number', pending: 'number' }) &&
+    isListOf(value.waiting, (one) => has(one, { dest: 'string', revision: 'number', reason: 'string' })) &&
     isListOf(value.subtrees, (one) => typeof one === 'string') &&
     isListOf(value.errors, (one) => typeof one === 'string') &&
     isListOf(

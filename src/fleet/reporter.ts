@@ -61,6 +61,7 @@ export class FleetReporter {
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
   #warning: Timer | undefined;
+  #expected: Timer | undefined;
   #failures = 0;
   #closed = false;
 
@@ -79,14 +80,22 @@ export class FleetReporter {
   changed(revision = this.#revision): void {
     this.#revision = revision;
     this.#isDue = true;
+    this.#expected?.cancel();
     if (this.#timer === undefined && this.#running === undefined)
       this.#next(this.#startMs - this.#ports.clock.monotonicMs());
+  }
+
+  /** Called when files begin to change. Most are done at once, and a report now would delay the one that says so. */
+  expectChange(): void {
+    this.#expected?.cancel();
+    if (!this.#closed) this.#expected = this.#ports.clock.schedule(INTERVAL_MS, () => this.changed());
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
     this.#warning?.cancel();
+    this.#expected?.cancel();
     await this.#running;
     await this.#presence?.remove(STOP_MS);
   }
@@ -124,6 +133,8 @@ export class FleetReporter {
     await this.#write(FILES + this.#name, files, files);
     const report = reportOf(current, this.#revision);
     await this.#write(HOSTS + this.#name, JSON.stringify(report), gistOf(report));
+    // No event tells when a file waits for something else, or no longer.
+    this.#isDue ||= report.pending > 0;
     this.#failures = 0;
     return INTERVAL_MS;
   }

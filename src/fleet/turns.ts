@@ -107,7 +107,7 @@ export class Turns implements RolloutTurns {
     const others = holders.map((other) => other.host);
     // Two changes never mix: the next one begins when all turns of the previous one have ended.
     if (others.length >= parallel || holders.some(({ revision: earlier }) => earlier !== record.revision))
-      return wait('wait', `waits until ${others.join(', ')} has changed`);
+      return wait('wait', notYet(rollout));
     return (await this.#obstacle(request, record)) ?? (await this.#take(request, record, host, others));
   }
 
@@ -176,7 +176,7 @@ export class Turns implements RolloutTurns {
       throw error;
     }
     await store.revoke(lease);
-    return this.#retry('another host was faster');
+    return this.#retry(notYet(rollout));
   }
 
   /**
@@ -266,6 +266,11 @@ export class Turns implements RolloutTurns {
   #upToTwice(ms: number): number {
     return ms * (1 + this.#ports.random.float());
   }
+}
+
+/** Without the hosts that are changing: all others would report again after each turn. */
+function notYet(rollout: string): string {
+  return `waits for its turn in the rollout of ${rollout}`;
 }
 
 /** The revision of a new rollout: that of the newest change, unless a later one may have been missed. */

@@ -6,19 +6,8 @@ import { currentSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import { decoded } from './model/bytes.js';
 import type { Rights } from './model/rights.js';
-import { Laggards, RecentChanges } from './recent.js';
-import {
-  behind,
-  changes,
-  cluster,
-  connection,
-  hosts,
-  local,
-  now,
-  reports,
-  rollouts,
-  session,
-} from './state.js';
+import { RecentChanges } from './recent.js';
+import { changes, cluster, connection, local, now, reports, session } from './state.js';
 import { followUpgrade } from './upgrade.js';
 
 /** Minimum time between two reads of what the watch doesn't tell, such as the authors of changes. */
@@ -91,7 +80,6 @@ function pause(ms: number, signal: AbortSignal): Promise<void> {
 class Connection {
   readonly #ending = new AbortController();
   readonly #signal: AbortSignal;
-  readonly #laggards = new Laggards();
   /** Ends the wait for the next refresh. */
   #news = new AbortController();
   /** Changes of keys since the last refresh. */
@@ -202,8 +190,6 @@ class Connection {
     };
     local.value = rendered;
     changes.value = recent.list;
-    const takesTurns = rollouts.value.some(({ holders }) => holders.length > 0);
-    behind.value = await this.#laggards.find(hosts.value, recent.list, performance.now(), takesTurns);
     now.value = hostTime();
   }
 }

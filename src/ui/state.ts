@@ -4,7 +4,7 @@ import { rolloutsIn } from '../fleet/rollout-record.js';
 import { hostTime } from './api/gateway.js';
 import type { Change, LocalStatus } from './api/messages.js';
 import type { Session } from './api/session.js';
-import { type HostView, localView, viewOf, waitingFiles } from './model/host.js';
+import { type HostView, localView, viewOf } from './model/host.js';
 import { headingOf, problemsOf } from './model/problems.js';
 
 export interface Cluster {
@@ -31,16 +31,11 @@ export const local = signal<LocalStatus | undefined>(undefined);
 export const reports = signal<ReadonlyMap<string, string>>(new Map());
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly Change[] | undefined>(undefined);
-/** Hosts that haven't applied a change that concerns them. */
-export const behind = signal<ReadonlySet<string>>(new Set());
 /** The time by the clock of the serving host. Texts that depend on it follow every few seconds. */
 export const now = signal(hostTime());
 
 export const hosts = computed((): readonly HostView[] => {
-  const waiting = waitingFiles(changes.value ?? [], local.value?.resources ?? []);
-  const reported = hostsIn(reports.value).map((host) =>
-    behind.value.has(host.name) ? viewOf(host, true, waiting(host)) : viewOf(host),
-  );
+  const reported = hostsIn(reports.value).map(viewOf);
   if (reported.length > 0) return reported;
   const { value: status } = local;
   return status === undefined ? [] : [localView(cluster.value?.name ?? '', status)];

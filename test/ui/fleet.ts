@@ -1,5 +1,5 @@
 import { ALIVE, FILES, HOSTS } from '../../src/fleet/keys.js';
-import type { HostReport, TroubledFile } from '../../src/fleet/report.js';
+import type { HostReport, TroubledFile, WaitingFile } from '../../src/fleet/report.js';
 import type { Daemon } from '../daemon.js';
 
 export interface ReportedHost {
@@ -7,6 +7,7 @@ export interface ReportedHost {
   readonly files: readonly string[];
   readonly revision?: number;
   readonly troubled?: readonly TroubledFile[];
+  readonly waiting?: readonly WaitingFile[];
   readonly isSilent?: boolean;
   /** The keys that its files may use. */
   readonly subtrees?: readonly string[];
@@ -14,13 +15,23 @@ export interface ReportedHost {
 
 /** Writes the reports of hosts that don't exist, as their daemons would. */
 export async function report(daemon: Daemon, hosts: readonly ReportedHost[], token = ''): Promise<void> {
-  for (const { name, files, revision = 1, troubled = [], isSilent = false, subtrees = ['/web'] } of hosts) {
+  for (const {
+    name,
+    files,
+    revision = 1,
+    troubled = [],
+    waiting = [],
+    isSilent = false,
+    subtrees = ['/web'],
+  } of hosts) {
     const content: HostReport = {
       revision,
       total: files.length,
       subtrees,
       files: troubled,
       troubled: troubled.length,
+      waiting,
+      pending: waiting.length,
       errors: [],
     };
     await put(daemon, FILES + name, JSON.stringify(files), token);

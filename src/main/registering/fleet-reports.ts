@@ -49,7 +49,8 @@ export class FleetReports {
     if (this.#options.store.unsuitable !== undefined) return;
     if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
     if (!this.#isOpen) void this.#open();
-    this.#reporter?.changed(this.#revision);
+    if (event.type === 'unsettled') this.#reporter?.expectChange();
+    else this.#reporter?.changed(this.#revision);
   }
 
   async close(): Promise<void> {

@@ -730,6 +730,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"service","number":23,"type":"message","typeName":"confetdpb.ServiceStatus"},
     {"name":"lines","number":24,"type":"message","typeName":"confetdpb.LineCounts"},
     {"name":"cause","number":25,"type":"message","typeName":"confetdpb.RenderCause"},
+    {"name":"waiting","number":26,"type":"string"},
   ],
   "confetdpb.ServiceStatus": [
     {"name":"name","number":1,"type":"string"},

@@ -335,7 +335,11 @@ export interface ResourceStatus {
     | LineCounts
     | undefined;
   /** The changes with which the file began to fail, or to be held; absent: it is neither, or the renderer has started since. */
-  cause: RenderCause | undefined;
+  cause:
+    | RenderCause
+    | undefined;
+  /** Why it is pending, in words that stay the same while it waits; empty in other states. */
+  waiting: string;
 }
 
 export interface ServiceStatus {
@@ -2759,6 +2763,7 @@ function createBaseResourceStatus(): ResourceStatus {
     service: undefined,
     lines: undefined,
     cause: undefined,
+    waiting: "",
   };
 }
 
@@ -2838,6 +2843,9 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.cause !== undefined) {
       RenderCause.encode(message.cause, writer.uint32(202).fork()).join();
+    }
+    if (message.waiting !== "") {
+      writer.uint32(210).string(message.waiting);
     }
     return writer;
   },
@@ -3005,6 +3013,12 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.cause = RenderCause.decode(reader, reader.uint32());
             continue;
           }
+          case 26: {
+            if (tag !== 210) throw wrongWireType(tag);
+
+            message.waiting = reader.string();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3055,6 +3069,7 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     message.cause = (object.cause !== undefined && object.cause !== null)
       ? RenderCause.fromPartial(object.cause)
       : undefined;
+    message.waiting = object.waiting ?? "";
     return message;
   },
 };

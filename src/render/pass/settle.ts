@@ -71,7 +71,10 @@ function settleFile(result: Result, isOwed: boolean, agenda: Agenda, context: Pa
   let retryInMs: number | undefined;
   if (status === 'stopped') return { result, isFirst, isNews, retryInMs, waits: false };
   const again = { type: 'render', targets: [target], trigger: 'retry' } as const;
+  target.waitsFor = status === 'postponed' ? reason : '';
   if (status === 'postponed') {
+    // Otherwise the reason of a hold that has ended would pass for a failure.
+    if (target.phase === 'held') target.lastError = '';
     target.phase = 'postponed';
     retryInMs = agenda.retry(target, 0, again, result.postponedMs);
     return { result, isFirst, isNews, retryInMs, waits: true };

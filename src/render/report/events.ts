@@ -49,6 +49,8 @@ export type RenderEvent =
   | { readonly type: 'source back'; readonly source: string; readonly revision: number }
   /** Files of one reload group are in use: swapped, verified, and the reload was attempted. */
   | { readonly type: 'applied'; readonly dests: readonly string[] }
+  /** A change that may affect a file has arrived. Not emitted again before `settled`. */
+  | { readonly type: 'unsettled' }
   /** Every change up to this revision has been applied or has failed. Emitted after changes that may affect a file. */
   | { readonly type: 'settled'; readonly revision: number }
   /** All files match the keys for the first time since startup, so services that need them can start. */

@@ -81,7 +81,10 @@ export class Report {
 
   /** Records a commit, whose effect callers may wait for from now on. */
   committed({ isOtherHistory, range, names, committedAtMs }: KeysChanged): void {
-    if (names === undefined || names.size > 0) this.#unsettled = range.to;
+    if (names === undefined || names.size > 0) {
+      if (this.#unsettled === undefined) this.#parts.reporter.emit({ type: 'unsettled' });
+      this.#unsettled = range.to;
+    }
     if (isOtherHistory) this.#outcomes.restart();
     this.#outcomes.committed(range.to, committedAtMs);
   }

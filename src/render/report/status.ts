@@ -26,12 +26,14 @@ interface Around {
 export function statusOf(target: Target, around: Around): ResourceStatus {
   const { resource, state } = target;
   const pending = pendingOf(target, around);
+  const current = stateOf(target, pending);
   const settled = target.phase === 'in_sync' && target.unsettledFrom === undefined;
   return {
     name: resource.name,
     src: resource.src,
     dest: resource.dest,
-    state: stateOf(target, pending),
+    state: current,
+    waiting: current === 'pending' ? waitingOf(target, around) : '',
     // Nothing that it reads has changed since its render, so the file matches the newest revision.
     appliedRevision: settled ? around.revision : target.appliedRevision || (state.applied?.revision ?? 0),
     wantedRevision: around.revision,
@@ -76,6 +78,13 @@ function serviceStatus(record: ServiceRecord | undefined): ServiceStatus | undef
 
 function stateOf({ phase }: Target, pending: string): string {
   return phase === 'postponed' || (phase === 'in_sync' && pending !== '') ? 'pending' : phase;
+}
+
+function waitingOf(target: Target, { group, agenda }: Around): string {
+  if (target.waitsFor !== '') return target.waitsFor;
+  if (agenda.isDebouncing(group.atomic ? group : target)) return 'waits until its keys are quiet (wait)';
+  const isPutOff = target.state.reload === 'pending' && agenda.inMs(group) !== undefined;
+  return isPutOff ? group.pacing.reason : 'is being rendered, checked or reloaded';
 }
 
 /** A command that has been running for this long may hang. */

@@ -51,6 +51,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       }
       case 'in sync':
       case 'applied':
+      case 'unsettled':
       case 'settled':
       case 'complete':
         // Summed up by `ready`, or shown for each file.

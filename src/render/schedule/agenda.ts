@@ -94,6 +94,10 @@ export class Agenda {
     return entry === undefined ? undefined : Math.max(0, entry.atMs - this.#clock.monotonicMs());
   }
 
+  isDebouncing(key: object): boolean {
+    return this.#windows.has(key);
+  }
+
   /** Cancels the retry, or whatever else `after` has scheduled. */
   cancel(key: object): void {
     this.#remove(this.#others, key);

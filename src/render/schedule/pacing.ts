@@ -79,6 +79,11 @@ export class Pacing {
     return this.#warning;
   }
 
+  /** Why a reload is postponed. */
+  get reason(): string {
+    return this.#warning || 'waits for min_reload_interval';
+  }
+
   /** Returns the warning once, then ''. */
   takeWarning(): string {
     const warning = this.#isNews ? this.#warning : '';

@@ -58,6 +58,8 @@ export class Target {
   tried = false;
   phase: Phase = 'pending';
   lastError = '';
+  /** Why its change was postponed; '' once it goes ahead. */
+  waitsFor = '';
   /** The revision of the newest applied render. */
   appliedRevision = 0;
   renders = 0;

@@ -27,6 +27,7 @@ export async function renderStatus(): Promise<LocalStatus> {
       state: resource.state ?? '',
       appliedRevision: number(resource.applied_revision),
       lastError: resource.last_error ?? '',
+      waiting: resource.waiting ?? '',
       subtrees: [...(resource.subtrees ?? [])],
       cause: resource.cause && {
         revision: number(resource.cause.revision),

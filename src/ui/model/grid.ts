@@ -121,8 +121,10 @@ export function countsOf(views: readonly HostView[]): Readonly<Record<Mark, numb
       continue;
     }
     for (const mark of marks.values()) counts[mark]++;
-    // A report names only the first of very many files in trouble.
-    counts.ok += Math.max(0, total - Math.max(marks.size, host.report?.troubled ?? 0));
+    // A report names only the first of very many files.
+    const { troubled = 0, pending = 0, waiting = [] } = host.report ?? {};
+    counts.wait += pending - waiting.length;
+    counts.ok += total - troubled - pending;
   }
   return counts;
 }

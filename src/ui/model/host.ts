@@ -10,62 +10,29 @@ export interface HostView {
   readonly host: Host;
   /** Its name for requests about its files; '' is the serving host, which needs none if it writes no reports. */
   readonly address: string;
-  /** A change that concerns the host's files hasn't been applied there yet. */
+  /** Some of its files are waiting. */
   readonly isBehind: boolean;
   /** The state of each file that isn't in sync. */
   readonly marks: ReadonlyMap<string, Mark>;
 }
 
-export function viewOf(host: Host, isBehind = false, waiting: readonly string[] = []): HostView {
-  const troubled = host.report?.files ?? [];
+export function viewOf(host: Host): HostView {
+  const { files = [], waiting = [] } = host.report ?? {};
   return {
     host,
     address: host.name,
-    isBehind,
+    isBehind: host.isAlive && waiting.length > 0,
     marks: new Map([
-      ...waiting.map((dest) => [dest, 'wait'] as const),
-      ...troubled.map((file) => [file.dest, markOf(file)] as const),
+      ...waiting.map(({ dest }) => [dest, 'wait'] as const),
+      ...files.map((file) => [file.dest, markOf(file)] as const),
     ]),
   };
-}
-
-/**
- * Finds the files that may lack a change on a host that is behind. Its report doesn't name them, so these are all of its
- * files, except those that the serving host has too, and whose keys haven't changed since the report.
- */
-export function waitingFiles(
-  changes: readonly Change[],
-  resources: readonly Pick<LocalStatus['resources'][number], 'dest' | 'subtrees'>[],
-): (host: Host) => readonly string[] {
-  const keys = changes.map(({ key, revision }) => ({ key: decoded(key) ?? '', revision }));
-  // A change that is no longer in the list is at most as new as the oldest one in it.
-  const oldest = keys.at(-1)?.revision ?? 0;
-  const changedAt = new Map(
-    resources.map(({ dest, subtrees }) => [
-      dest,
-      keys.find(({ key }) => selects(subtrees, key))?.revision ?? oldest,
-    ]),
-  );
-  return ({ files, report }) =>
-    files.filter((dest) => (changedAt.get(dest) ?? Number.POSITIVE_INFINITY) > (report?.revision ?? 0));
 }
 
 /** A single member writes no reports, so the page makes one from the status of its renderer. */
 export function localView(name: string, status: LocalStatus): HostView {
-  const host = {
-    name,
-    isAlive: true,
-    report: reportOf(status, status.revision),
-    files: filesOf(status),
-  };
-  const waiting = status.resources.filter(({ state, lastError }) => state === 'pending' && lastError === '');
-  const { marks } = viewOf(host);
-  return {
-    host,
-    address: '',
-    isBehind: waiting.length > 0,
-    marks: new Map([...waiting.map(({ dest }) => [dest, 'wait'] as const), ...marks]),
-  };
+  const report = reportOf(status, status.revision);
+  return { ...viewOf({ name, isAlive: true, report, files: filesOf(status) }), address: '' };
 }
 
 /** The mark of a host as a whole; undefined if it has applied everything. */
@@ -80,9 +47,9 @@ export function hostMark({ host, isBehind }: HostView): Mark | undefined {
  * don't concern it, or a later one, since reports have revisions too. `changes` begins with the newest.
  */
 export function revisionOf({ host: { report }, isBehind }: HostView, changes: readonly Change[]): number {
-  const { revision: reached = 0, subtrees = [], files = [] } = report ?? {};
-  // A file that has failed or is held is older than the rest.
-  const revision = Math.min(reached, ...files.map((file) => file.revision || reached));
+  const { revision: reached = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
+  // A file that has failed, is held or waits is older than the rest.
+  const revision = Math.min(reached, ...[...files, ...waiting].map((file) => file.revision || reached));
   const last = changes.find(({ key }) => selects(subtrees, decoded(key) ?? ''));
   const isCurrent = !isBehind && revision >= (last?.revision ?? 0);
   const seen = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);

@@ -26,6 +26,7 @@ export function problemsOf(views: readonly HostView[]): readonly Problem[] {
   for (const trouble of troublesOf(views.map(({ host }) => host))) {
     // Checks of several files often fail for the same reason, and only the output names the file.
     const { dest, state, reason } = trouble;
+    if (state === 'waiting') continue;
     const like = JSON.stringify([
       dest === undefined,
       state,
@@ -65,11 +66,12 @@ function problemOf(group: readonly Trouble[], views: readonly HostView[]): Probl
   );
   const namesOf = (some: readonly HostView[]) => some.map(({ host }) => host.name);
   const isTroubled = ({ marks }: HostView) => dests.some((dest) => marks.has(dest));
-  const others = namesOf(concerned.filter((view) => !view.isBehind && !isTroubled(view)));
+  const cause = group.find((trouble) => trouble.cause !== undefined)?.cause;
+  const hasSeen = ({ host }: HostView) => (host.report?.revision ?? 0) >= (cause?.revision ?? 0);
+  const others = namesOf(concerned.filter((view) => !isTroubled(view) && hasSeen(view)));
   const kept = namesOf(concerned.filter(({ marks }) => dests.some((dest) => marks.get(dest) === 'held')));
   const [, step = '', output = first.reason] =
     /^([^\n]*?failed: [^:\n]+): ([\s\S]*)$/.exec(first.reason) ?? [];
-  const cause = group.find((trouble) => trouble.cause !== undefined)?.cause;
   return { mark: markOf(first), dests, hosts, step, output, cause, others, kept };
 }
 

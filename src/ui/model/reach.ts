@@ -1,3 +1,4 @@
+import type { HostReport } from '../../fleet/report.js';
 import { selects } from '../../source/ranges.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
@@ -46,8 +47,11 @@ export function reachOf(
   const failed = concerned.filter((view) =>
     lacking(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
   );
+  const hasTaken = (report: HostReport) =>
+    (report.revision >= revision || !uses(report)) &&
+    !report.waiting.some((file) => file.revision < revision && files.includes(file.dest));
   const isDone = (view: HostView) =>
-    lacking(view).length === 0 && (!view.isBehind || (view.host.report?.revision ?? 0) >= revision);
+    lacking(view).length === 0 && view.host.report && hasTaken(view.host.report);
   return {
     files,
     hosts: concerned.length,

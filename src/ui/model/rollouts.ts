@@ -14,7 +14,15 @@ export function coursesOf(rollouts: readonly Rollout[], views: readonly HostView
   return rollouts.flatMap((rollout) => {
     const { state, revision, holders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
-    const late = alive.filter(({ host }) => (host.report?.revision ?? 0) < revision);
+    const late = alive.filter(
+      ({ host: { report } }) =>
+        report === undefined ||
+        report.revision < revision ||
+        // A host that was held by the rollout has reported its revision already.
+        [...report.waiting, ...report.files].some(
+          (file) => file.revision < revision && file.reason.includes('the rollout '),
+        ),
+    );
     const isMoving = holders.length > 0 || late.some(({ isBehind }) => isBehind);
     if (state === 'open' || (state === 'running' && !isMoving)) return [];
     return [{ rollout, hosts: alive.length, done: alive.length - late.length }];

@@ -127,7 +127,7 @@ function Lost() {
 
 const MEANINGS: readonly (readonly [Mark, string])[] = [
   ['ok', 'The file is what its keys say'],
-  ['wait', 'A new version is due, and its check or command hasn’t ended'],
+  ['wait', 'A new version is due: it waits for its turn, its check or its reload'],
   ['bad', 'The new version was refused'],
   ['hand', 'Somebody changed the file on the host'],
   ['gone', 'The host has stopped reporting, so nobody knows'],

@@ -89,6 +89,7 @@ test.runIf(NIGHTLY)(
         source,
         onEvent: (event) => {
           if (event.type === 'settled' || event.type === 'ready') reporter.changed(event.revision);
+          else if (event.type === 'unsettled') reporter.expectChange();
         },
       });
       for (const file of files) rig.template(file, `$/${name}/${file}`);

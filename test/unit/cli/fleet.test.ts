@@ -20,6 +20,8 @@ const WELL: HostReport = {
   subtrees: ['/web'],
   files: [],
   troubled: 0,
+  waiting: [],
+  pending: 0,
   errors: [],
 };
 
@@ -74,6 +76,20 @@ test('fleet status: a host that lacks a change of its keys is pending, for examp
   expect((await fleet(hosts, 'fleet', 'status')).stdout).toBe(
     'pending m2  4 files, rev 50, wanted 57\nok      m1  4 files, rev 57\nok      m3  4 files, rev 50\n',
   );
+});
+
+test('files that wait are named with their reason, also if their host has reported the revision before', async () => {
+  const reason = 'waits for its turn in the rollout of web';
+  const late = { waiting: [{ dest: '/a', revision: 40, reason }], pending: 1 };
+  const hosts = { m1: {}, m2: late, m3: late };
+  expect((await fleet(hosts, 'fleet', 'status')).stdout).toContain(
+    `pending m2  1 of 4 files not in sync, rev 57\n    /a, rev 40: ${reason}\n`,
+  );
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toContain(`/a is waiting on m2, m3\n    ${reason}\n`);
+  expect(await fleet(hosts, 'fleet', 'wait', '--timeout', '0s')).toMatchObject({
+    exitCode: 1,
+    stdout: `m1  applied\nm2  /a: ${reason}\nm3  /a: ${reason}\n`,
+  });
 });
 
 test('put --wait --fleet: a file that failed earlier is no failure of another key', async () => {

@@ -16,13 +16,18 @@ const status = (resources: readonly object[], more: object = {}) =>
 
 test('a report names only the files that don’t match the keys', () => {
   const failed = { state: 'failed', appliedRevision: 3, lastError: 'exit 1: broken' };
-  const report = reportOf(status([file('/a'), file('/b', failed), file('/c', { state: 'pending' })]), 7);
+  const report = reportOf(
+    status([file('/a'), file('/b', failed), file('/c', { state: 'pending', waiting: 'waits' })]),
+    7,
+  );
   expect(report).toEqual({
     revision: 7,
     total: 3,
     subtrees: ['/web'],
     files: [{ dest: '/b', state: 'failed', revision: 3, reason: 'exit 1: broken', subtrees: ['/web'] }],
     troubled: 1,
+    waiting: [{ dest: '/c', revision: 7, reason: 'waits' }],
+    pending: 1,
     errors: [],
   });
   expect(parseReport(JSON.stringify(report))).toEqual(report);
@@ -59,6 +64,26 @@ test('the list of a host’s files is sorted and has a limited size', () => {
   expect(JSON.stringify(filesOf(status(many))).length).toBeLessThan(110_000);
   expect(parseFiles('["/a"]')).toEqual(['/a']);
   expect([parseFiles(), parseFiles('[1]'), parseFiles('{"')]).toEqual([[], [], []]);
+});
+
+test('a report names 200 waiting files, and only counts very many', () => {
+  const waiting = 'waits for its turn in the rollout of nginx';
+  const report = (length: number) =>
+    reportOf(
+      status(
+        Array.from({ length }, (_, at) =>
+          file(`/etc/nginx/sites-enabled/shop-${at}.example.com.conf`, { state: 'pending', waiting }),
+        ),
+      ),
+      7,
+    );
+  expect(report(200).waiting).toHaveLength(200);
+  expect(report(5_000).pending).toBe(5_000);
+  expect(JSON.stringify(report(5_000)).length).toBeLessThan(31_000);
+});
+
+test('the report of an earlier version has no waiting files', () => {
+  expect(parseReport(reportWith(7))).toMatchObject({ revision: 7, waiting: [], pending: 0 });
 });
 
 test('a report has a limited size', () => {

@@ -59,6 +59,31 @@ test('a host reports a new state at most once a second, and nothing if nothing h
   await clock.until(reporter.close());
 });
 
+test('a file that waits is reported after a second, and again only for another reason', async () => {
+  const reporter = start('web1');
+  reporter.changed(5);
+  await clock.advance(8_000);
+  const waits = (waiting: string, appliedRevision = 5) => {
+    status = RenderStatusResponse.fromPartial({
+      resources: [{ dest: '/a', state: 'pending', waiting, appliedRevision }],
+    });
+  };
+  const { revision } = store;
+  waits('for quiet');
+  reporter.expectChange();
+  await clock.advance(900);
+  expect(store.revision).toBe(revision);
+  await clock.advance(600);
+  expect(reported('web1').waiting).toEqual([{ dest: '/a', revision: 5, reason: 'for quiet' }]);
+  waits('for quiet', 6);
+  await clock.advance(60_000);
+  expect(store.revision).toBe(revision + 1);
+  waits('for its turn');
+  await clock.advance(1_500);
+  expect(reported('web1').waiting).toMatchObject([{ reason: 'for its turn' }]);
+  await clock.until(reporter.close());
+});
+
 test('a failure that repeats is reported once, unless it is another one', async () => {
   const failed = async (lastError: string): Promise<string> => {
     status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', state: 'failed', lastError }] });

@@ -188,7 +188,10 @@ test('an operator pauses a rollout, continues it, and ends the waiting', async (
     clock.until(updateRollout(store, 'web', (record) => record && { ...record, state }));
 
   expect(await ask('a')).toMatchObject({ status: 'go' });
-  expect(await ask('b')).toMatchObject({ status: 'wait', reason: 'waits until a has changed' });
+  expect(await ask('b')).toMatchObject({
+    status: 'wait',
+    reason: 'waits for its turn in the rollout of web',
+  });
   await set('paused');
   expect(await ask('b')).toMatchObject({
     status: 'held',
@@ -327,7 +330,10 @@ test('a newer change begins when the hosts that change to the previous one are r
   const { clock, start, ask } = fleet(2);
   const a = start('a');
   expect(await ask(a, 5)).toMatchObject({ status: 'go' });
-  expect(await ask(start('b', 2), 6)).toMatchObject({ status: 'wait', reason: 'waits until a has changed' });
+  expect(await ask(start('b', 2), 6)).toMatchObject({
+    status: 'wait',
+    reason: 'waits for its turn in the rollout of web',
+  });
   await clock.until(a.end('web', ''));
   expect(await ask(start('b', 2), 6)).toMatchObject({ status: 'go' });
   expect(await ask(start('c', 3), 6)).toMatchObject({ status: 'go' });
@@ -365,7 +371,10 @@ describe('the end of a turn', () => {
       answer = await ask(a, 6);
     }
     await clock.until(ended);
-    expect(await ask(b, 6)).toMatchObject({ status: 'wait', reason: 'waits until a has changed' });
+    expect(await ask(b, 6)).toMatchObject({
+      status: 'wait',
+      reason: 'waits for its turn in the rollout of web',
+    });
   });
 
   test('is still recorded when confetd stops', async () => {

@@ -51,6 +51,36 @@ it('a change that is undone while its host waits leaves no warning', async () =>
   expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning: '' });
 });
 
+it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {
+  const turns = new Turns();
+  const rig = await started(turns);
+  turns.answer = { status: 'held', reason: 'the rollout was halted at m1', retryMs: 1_000 };
+  await rig.put({ '/a': '2' });
+  turns.answer = WAIT;
+  await rig.advance(1_000);
+  expect(rig.status('x')).toMatchObject({ state: 'pending', lastError: '', waiting: WAIT.reason });
+  turns.answer = GO;
+  let during = '';
+  rig.service.during = async () => {
+    during = rig.status('x').waiting;
+  };
+  await rig.advance(1_000);
+  expect([during, rig.status('x').waiting]).toEqual(['is being rendered, checked or reloaded', '']);
+});
+
+it.each([
+  ['waits until its keys are quiet (wait)', { wait: { minMs: 1_000, maxMs: 5_000 } }],
+  ['waits for min_reload_interval', { reloadCmd: 'reload', minReloadIntervalMs: 60_000 }],
+  ['waits for min_reload_interval', { service: SPEC, minReloadIntervalMs: 60_000 }],
+])('without a rollout, a file says what it waits for too: %s', async (waiting, settings) => {
+  const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
+    .template('x', '$/a')
+    .start(resource('x', settings));
+  await rig.put({ '/a': '2' });
+  expect(rig.status('x')).toMatchObject({ state: 'pending', waiting });
+  expect(rig.events.filter(({ type }) => type.endsWith('settled')).at(-1)).toEqual({ type: 'unsettled' });
+});
+
 it('a file that was refused before doesn’t halt the rollout of another one', async () => {
   const turns = new Turns();
   const rig = await started(turns);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { HostReport, TroubledFile } from '../../../src/fleet/report.js';
 import { columnsOf, countsOf, rowsOf } from '../../../src/ui/model/grid.js';
-import { revisionOf, viewOf, waitingFiles } from '../../../src/ui/model/host.js';
+import { revisionOf, viewOf } from '../../../src/ui/model/host.js';
 import { adviceFor, few, headingOf, problemsOf, withoutExplained } from '../../../src/ui/model/problems.js';
 import { reachOf } from '../../../src/ui/model/reach.js';
 import { ago, clockTime } from '../../../src/ui/model/time.js';
@@ -22,6 +22,8 @@ const host = (
       subtrees: [''],
       files: troubled,
       troubled: troubled.length,
+      waiting: [],
+      pending: 0,
       errors: [],
     },
     ...more,
@@ -171,7 +173,14 @@ test('a change shows which hosts have taken it, and which have failed', () => {
     host('c', ['/x'], [{ ...refused, state: 'held' }]),
     host('silent', ['/x'], [], { isAlive: false }),
   ];
-  const resource = { dest: '/x', state: 'in_sync', appliedRevision: 7, lastError: '', cause: undefined };
+  const resource = {
+    dest: '/x',
+    state: 'in_sync',
+    appliedRevision: 7,
+    lastError: '',
+    waiting: '',
+    cause: undefined,
+  };
   const local = { resources: [{ ...resource, subtrees: ['/web'] }] };
   const reach = (key: string, revision: number) => reachOf({ key, revision }, local, views);
   expect(reach('/web/a', 4)).toEqual({ files: ['/x'], hosts: 3, done: 1, failed: ['b'] });
@@ -204,25 +213,40 @@ test('times are relative to the serving host, and clocks may differ', () => {
 });
 
 describe('a host that waits for its turn', () => {
-  const resources = [
-    { dest: '/web.conf', subtrees: ['/web'] },
-    { dest: '/db.conf', subtrees: ['/db'] },
-  ];
-  const { host: late } = host('a', ['/db.conf', '/own.conf', '/web.conf'], [failed('/own.conf')]);
+  const late = (name: string, pending = 1) => {
+    const view = host(name, ['/a', '/b', '/db.conf', '/web.conf']);
+    const waiting = [{ dest: '/web.conf', revision: 3, reason: 'waits for its turn in the rollout of web' }];
+    return viewOf({ ...view.host, report: { ...view.host.report, waiting, pending } as HostReport });
+  };
 
-  test('has no tick at the files that may lack the change', () => {
-    const waiting = waitingFiles([change('/web/a', 9), change('/db/a', 5)], resources);
-    expect(waiting(late)).toEqual(['/own.conf', '/web.conf']);
-    expect(countsOf([viewOf(late, true, waiting(late))])).toMatchObject({ ok: 1, wait: 1, bad: 1 });
+  test('has no tick at the files that it names, and no problem', () => {
+    expect([...late('a').marks]).toEqual([['/web.conf', 'wait']]);
+    expect(problemsOf([late('a')])).toEqual([]);
+    expect(headingFor(late('a'))).toBe('A change is being applied on a');
   });
 
-  test('has none at all if the changes since its report aren’t all known', () => {
-    expect(waitingFiles([change('/other', 90)], resources)(late)).toEqual(late.files);
+  test('counts the files that its report has no room for', () => {
+    expect(countsOf([late('a', 3)])).toMatchObject({ ok: 1, wait: 3 });
   });
 
   test('shares a row with the others that do', () => {
-    const views = Array.from({ length: 50 }, (_, at) => viewOf(host(`h${at}`, ['/x']).host, true, ['/x']));
-    expect(rowsOf(views, columnsOf(views), false)).toMatchObject([{ cells: [{ mark: 'wait' }] }]);
+    const views = Array.from({ length: 50 }, (_, at) => late(`h${at}`));
+    expect(rowsOf(views, columnsOf(views), false)).toMatchObject([{ mark: 'wait' }]);
+  });
+
+  test('hasn’t taken the change, nor has one that hasn’t reported since', () => {
+    const file = {
+      dest: '/web.conf',
+      state: '',
+      appliedRevision: 0,
+      lastError: '',
+      waiting: '',
+      cause: undefined,
+    };
+    const local = { resources: [{ ...file, subtrees: ['/web'] }] };
+    const done = (revision: number) =>
+      reachOf({ key: '/web/a', revision }, local, [late('a'), host('b', ['/web.conf'])]).done;
+    expect([done(3), done(5), done(8)]).toEqual([2, 1, 0]);
   });
 });
 

@@ -1,13 +1,29 @@
 import { expect, test } from 'vitest';
+import type { WaitingFile } from '../../../src/fleet/report.js';
 import type { Rollout } from '../../../src/fleet/rollout-record.js';
 import type { HostView } from '../../../src/ui/model/host.js';
 import { coursesOf } from '../../../src/ui/model/rollouts.js';
 
-const host = (name: string, revision: number, isBehind = false, isAlive = true): HostView => ({
+const host = (
+  name: string,
+  revision: number,
+  isBehind = false,
+  isAlive = true,
+  waiting: readonly WaitingFile[] = [],
+): HostView => ({
   host: {
     name,
     isAlive,
-    report: { revision, total: 1, subtrees: [''], files: [], troubled: 0, errors: [] },
+    report: {
+      revision,
+      total: 1,
+      subtrees: [''],
+      files: [],
+      troubled: 0,
+      waiting,
+      pending: waiting.length,
+      errors: [],
+    },
     files: [],
   },
   address: name,
@@ -29,6 +45,18 @@ test('a running rollout is shown until no host has to follow', () => {
   expect(coursesOf([rollout('running')], views)).toMatchObject([{ hosts: 3, done: 1 }]);
   expect(coursesOf([rollout('running', ['c'])], [host('c', 9)])).toMatchObject([{ hosts: 1, done: 0 }]);
   expect(coursesOf([rollout('running')], [host('a', 10), host('c', 9)])).toEqual([]);
+});
+
+test('a rollout that was resumed is shown as long as hosts wait for their turn', () => {
+  const waits = (reason: string) => [
+    host('a', 10),
+    host('b', 10, true, true, [{ dest: '/x', revision: 3, reason }]),
+  ];
+  const running = [rollout('running')];
+  expect(coursesOf(running, waits('waits for its turn in the rollout of nginx'))).toMatchObject([
+    { done: 1 },
+  ]);
+  expect(coursesOf(running, waits('waits for min_reload_interval'))).toEqual([]);
 });
 
 test('a rollout that an operator has to release stays on the page', () => {

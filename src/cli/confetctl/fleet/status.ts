@@ -58,7 +58,7 @@ function stateOf({ isAlive, report, wanted }: Shown): State {
   if (!isAlive || report === undefined) return 'silent';
   if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
   if (report.troubled > 0) return 'held';
-  return wanted === undefined ? 'well' : 'pending';
+  return wanted === undefined && report.pending === 0 ? 'well' : 'pending';
 }
 
 function text(hosts: readonly Shown[], marks: Marks): string {
@@ -76,25 +76,28 @@ function text(hosts: readonly Shown[], marks: Marks): string {
 
 function summary({ isAlive, report, wanted }: Shown): string {
   if (report === undefined) return 'reports in the format of a newer version';
-  const { total, troubled, revision } = report;
+  const { total, troubled, pending, revision } = report;
   const files = `${total} ${total === 1 ? 'file' : 'files'}`;
-  const state = troubled === 0 ? files : `${troubled} of ${files} not in sync`;
+  const state = troubled + pending === 0 ? files : `${troubled + pending} of ${files} not in sync`;
   const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
   return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}, rev ${revision}${lag}`;
 }
 
 function details({ report }: Host): string[] {
   if (report === undefined) return [];
-  const { files, troubled, errors } = report;
-  const rest = troubled - files.length;
+  const { files, troubled, waiting, pending, errors } = report;
+  const shown = [...files, ...waiting.slice(0, MAX_WAITING)];
+  const rest = troubled + pending - shown.length;
   return [
     ...errors.flatMap((error) => wrapped(error, INDENT)),
-    ...files.flatMap(({ dest, revision, reason }) => wrapped(`${dest}, rev ${revision}: ${reason}`, INDENT)),
+    ...shown.flatMap(({ dest, revision, reason }) => wrapped(`${dest}, rev ${revision}: ${reason}`, INDENT)),
     ...(rest > 0 ? [`${INDENT}and ${rest} more: see \`confetctl render status\` on this host`] : []),
   ];
 }
 
 const INDENT = '    ';
+/** In a rollout, most hosts wait with the same files. */
+const MAX_WAITING = 3;
 
 function json(hosts: readonly Shown[]): string {
   return jsonLine({
@@ -111,6 +114,8 @@ function json(hosts: readonly Shown[]): string {
               not_in_sync: report.troubled,
               subtrees: report.subtrees,
               troubles: report.files.map((file) => snakeCase(file, 'dest', 'state', 'revision', 'reason')),
+              pending: report.pending,
+              waiting: report.waiting.map((file) => snakeCase(file, 'dest', 'revision', 'reason')),
               errors: report.errors,
             },
     })),

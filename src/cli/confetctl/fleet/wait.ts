@@ -94,6 +94,7 @@ async function look(host: Host, changes: NewestChanges, revision: number): Promi
 
 function words({ host: { report }, behind, progress }: Found): string {
   const error = report?.errors[0]?.split('\n')[0];
+  const first = report?.waiting[0];
   switch (progress) {
     case 'applied':
       return 'applied';
@@ -103,9 +104,10 @@ function words({ host: { report }, behind, progress }: Found): string {
       return file === undefined ? 'failed' : `${file.state}: ${file.dest}`;
     }
     case 'waiting':
-      return error === undefined
+      if (error !== undefined) return `still at revision ${report?.revision}: ${error}`;
+      return first === undefined
         ? `still working, at revision ${report?.revision ?? 0}`
-        : `still at revision ${report?.revision}: ${error}`;
+        : `${first.dest}: ${first.reason}`;
     case 'silent':
       return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
   }

@@ -10,7 +10,7 @@ import { NO_HOSTS, readHosts } from './hosts.js';
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
   description:
-    'Shows every problem of a host, of a file on all hosts, or of all hosts, with what the failed command has printed.\n' +
+    'Shows what has failed, is held or waits: on a host, of a file, or on all hosts, with what a failed command has printed.\n' +
     'Hosts with the same problem are shown together, and what to do depends on whether other hosts have it as well.',
   async run(invocation) {
     const [about, ...more] = invocation.args;
@@ -35,20 +35,19 @@ function text(troubles: readonly Trouble[], silent: readonly Host[], about: stri
       `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${name}\`\n`,
   );
   // Files are often held because of a failure on another host.
-  const failedFirst = troubles.toSorted((a, b) => Number(a.state === 'held') - Number(b.state === 'held'));
-  const all = [...failedFirst.map(describe), ...gone];
+  const sorted = troubles.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
+  const all = [...sorted.map(describe), ...gone];
   if (all.length > 0) return all.join('\n');
   return about === undefined
     ? 'no host reports a problem\n'
     : `${about}: no host reports a problem with it\n`;
 }
 
+const HAPPENED = { failed: 'failed', held: 'is held', waiting: 'is waiting' } as const;
+
 function describe(trouble: Trouble): string {
   const { dest, state, reason, hosts } = trouble;
-  const what =
-    dest === undefined
-      ? 'the configuration has an error'
-      : `${dest} ${state === 'held' ? 'is held' : 'failed'}`;
+  const what = dest === undefined ? 'the configuration has an error' : `${dest} ${HAPPENED[state]}`;
   const lines = reason.split('\n').map((line) => `    ${line}`);
   return [`${what} on ${few(hosts)}`, ...lines, `  ${advice(trouble)}`]
     .map((line) => `${plain(line)}\n`)
@@ -58,6 +57,7 @@ function describe(trouble: Trouble): string {
 function advice({ dest, state, hosts, others }: Trouble): string {
   const [host = ''] = hosts;
   if (dest === undefined) return `to do: correct conf.d or the template on ${few(hosts)}`;
+  if (state === 'waiting') return 'to do: nothing; `confetctl fleet wait` returns when it is applied';
   if (state === 'held') return `to do: \`confetctl render status\` on ${host} says how to release it`;
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${few(hosts)}`;

@@ -22,7 +22,8 @@ export async function admit(
   const admitted = withoutRefused(proposed, work, context);
   const postponedMs = await waitForTurn(reader, admitted.filter(isProposal), work, context);
   if (postponedMs === 0) return admitted;
-  return admitted.map((one) => (isProposal(one) ? leave(one, 'postponed', { postponedMs }) : one));
+  const { reason } = work.pacing;
+  return admitted.map((one) => (isProposal(one) ? leave(one, 'postponed', { reason, postponedMs }) : one));
 }
 
 function withoutRefused(

@@ -47,6 +47,7 @@ export async function stage(proposal: Proposal, context: PassContext): Promise<S
   const { target, due, draft } = proposal;
   const { checkCmd, absent } = target.resource;
   const isChecked = checkCmd !== undefined && !context.pass.syncOnly && !absent;
+  target.waitsFor = '';
   try {
     const made = await (isChecked ? stageThenCheck : stageAndRecord)(proposal, context);
     return { ...proposal, ...made };

@@ -91,7 +91,7 @@ function Others({ name, dest }: FileProps) {
 }
 
 function Details({ view, dest }: { readonly view: HostView; readonly dest: string }) {
-  const { address, marks, isBehind } = view;
+  const { address } = view;
   const { name, report } = view.host;
   const attempts = useSignal(0);
   // Asked again when the host has done something, not for each revision: the question itself makes some.
@@ -99,7 +99,8 @@ function Details({ view, dest }: { readonly view: HostView; readonly dest: strin
     changes.value?.find(({ key }) => selects(report?.subtrees ?? [], decoded(key) ?? ''))?.revision ?? 0;
   const hasApplied = (report?.revision ?? 0) >= newest;
   const trouble = JSON.stringify(report?.files.find((file) => file.dest === dest));
-  const inputs = [newest, hasApplied, trouble, marks.get(dest), attempts.value];
+  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
+  const inputs = [newest, hasApplied, trouble, waiting, attempts.value];
   const { value: details, failure } = useLoaded(() => fileDetails(address, dest), inputs);
   const again = () => {
     attempts.value++;
@@ -107,7 +108,7 @@ function Details({ view, dest }: { readonly view: HostView; readonly dest: strin
   return (
     <div class="cols">
       <div>
-        <State name={name} dest={dest} details={details} isBehind={isBehind} again={again} />
+        <State name={name} dest={dest} details={details} waiting={waiting} again={again} />
         {failure !== '' && (
           <p class="note" role="alert">
             No details: {failure}{' '}
@@ -131,21 +132,23 @@ function Details({ view, dest }: { readonly view: HostView; readonly dest: strin
 
 interface StateProps extends FileProps {
   readonly details: FileDetails | undefined;
-  readonly isBehind: boolean;
+  /** Why the file waits, if its host has reported that. */
+  readonly waiting: string | undefined;
   readonly again: () => void;
 }
 
-function State({ name, dest, details, isBehind, again }: StateProps) {
+function State({ name, dest, details, waiting, again }: StateProps) {
   const problem = problems.value.find((one) => one.hosts.includes(name) && one.dests.includes(dest));
   if (problem === undefined) {
-    const mark = isBehind || details?.state === 'pending' ? 'wait' : 'ok';
+    const mark = waiting !== undefined || details?.state === 'pending' ? 'wait' : 'ok';
     return (
       <section>
         <h2>
           <Marked mark={mark}>{mark === 'ok' ? 'In sync' : 'Waiting'}</Marked>{' '}
           {details !== undefined && <small>revision {details.revision.toLocaleString('en')}</small>}
         </h2>
-        {details !== undefined && details.pending !== '' && <p>To do: {details.pending}</p>}
+        {waiting !== undefined && <p>{capital(waiting)}</p>}
+        {waiting === undefined && details?.pending && <p>To do: {details.pending}</p>}
       </section>
     );
   }

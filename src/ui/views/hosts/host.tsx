@@ -13,6 +13,7 @@ export function Host({ name }: { readonly name: string }) {
   const own = problems.value.filter((problem) => problem.hosts.includes(name));
   const files = [...new Set([...marks.keys(), ...host.files])];
   const missing = (host.report?.total ?? files.length) - files.length;
+  const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason]));
   const state = host.isAlive ? worst(marks.values()) : 'gone';
   return (
     <>
@@ -38,7 +39,7 @@ export function Host({ name }: { readonly name: string }) {
                 <a {...linkTo({ view: 'file', host: name, dest: file })}>
                   <code>{file}</code>
                 </a>
-                <Marked mark={mark}>{WORDS[mark]}</Marked>
+                <Marked mark={mark}>{reasons.get(file) ?? WORDS[mark]}</Marked>
               </li>
             );
           })}

@@ -123,7 +123,7 @@ function Silent({ views }: { readonly views: readonly HostView[] }) {
       <p>
         {report === undefined
           ? 'What their files are now isn’t known.'
-          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.troubled} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
+          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.troubled - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
       </p>
       <div class="do">
         <p>
