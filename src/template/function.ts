@@ -8,11 +8,11 @@ export interface FunctionContext {
   readonly language: 'handlebars' | 'go';
   readonly keys: KeyView;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Current time in Unix milliseconds. */
-  readonly nowMs: number;
   readonly lookups: LookupTracker;
   /** Limit for the output in bytes. */
   readonly maxSize: number;
+  /** Current time in Unix milliseconds, for the function of this name. */
+  nowMs(name: string): number;
   /** Renders another template of the same directory. */
   include(name: string, data: Value): string;
   /** Must be called before creating `size` characters or elements; throws if that exceeds the render's output limit. */

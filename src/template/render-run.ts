@@ -11,7 +11,6 @@ export abstract class RenderRun implements FunctionContext {
   abstract readonly language: FunctionContext['language'];
   readonly keys: KeyView;
   readonly env: RenderContext['env'];
-  readonly nowMs: number;
   readonly lookups: LookupTracker;
   readonly maxSize: number;
   readonly #context: RenderContext;
@@ -22,7 +21,6 @@ export abstract class RenderRun implements FunctionContext {
   constructor(context: RenderContext) {
     this.keys = context.keys;
     this.env = context.env;
-    this.nowMs = context.nowMs;
     this.lookups = new LookupTracker(context.answers);
     this.maxSize = context.maxBytes;
     this.#context = context;
@@ -50,6 +48,11 @@ export abstract class RenderRun implements FunctionContext {
     } finally {
       if (asked !== undefined) for (const lookup of this.lookups.used) asked(lookup);
     }
+  }
+
+  nowMs(name: string): number {
+    this.#context.readTime?.(name);
+    return this.#context.nowMs;
   }
 
   reserve(size: number): void {

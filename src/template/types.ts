@@ -42,6 +42,8 @@ export interface RenderContext {
   readonly item?: { readonly key: string; readonly name: string };
   /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */
   readonly nowMs: number;
+  /** Called with the name of each function that reads the time. */
+  readonly readTime?: (name: string) => void;
   /** Clock.monotonicMs() at which the render is aborted. */
   readonly deadlineMs: number;
   /** Maximum size of the output in bytes. */

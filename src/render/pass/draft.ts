@@ -8,7 +8,7 @@ import { MirrorView } from '../keys/view.js';
 import { Inputs } from '../target/inputs.js';
 import type { Stamp } from '../target/record.js';
 import type { Target } from '../target/target.js';
-import type { PassContext } from './context.js';
+import { type PassContext, warnOnce } from './context.js';
 import { refuseBackwards, refuseTooFew } from './hold.js';
 
 /** A rendered text for a destination. */
@@ -38,12 +38,28 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
   if (touched) target.answers.clear();
   if (!touched && target.stamp !== undefined) {
     const draft = await renderAt(target, template, target.stamp, context);
-    if (draft.stamp.sha256 === target.stamp.sha256) return draft;
+    const isSame = draft.stamp.sha256 === target.stamp.sha256;
+    target.unsteady = isSame || target.isRenewed ? 0 : target.unsteady + 1;
+    if (isSame) return draft;
   }
   const now = { revision: context.mirror.revision, nowMs: context.ports.clock.wallMs() };
   const draft = await renderAt(target, template, now, context);
   target.stamp = draft.stamp;
   return draft;
+}
+
+/** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
+export function warnIfUnsteady(target: Target, context: PassContext): void {
+  const { resource, inputs, unsteady } = target;
+  const types = [...new Set(inputs.lookups.map(({ type }) => type))].join(', ');
+  const start = `${resource.src} renders differently each time`;
+  if (unsteady > 1 && types !== '') {
+    const warning = `${start}, because what it looks up (${types}) keeps changing, so the file is replaced although no key has changed: see confetctl render why ${resource.dest}`;
+    warnOnce(target, 'unsteady', warning, context);
+  } else if (inputs.time !== '') {
+    const warning = `${start}, because it calls ${inputs.time}: hosts get different files, and each put of one of its keys replaces the file, even with the same value. Remove the call, or take the time from a key`;
+    warnOnce(target, 'unsteady', warning, context);
+  } else target.warn('unsteady', '');
 }
 
 /** Renders the same keys once more, but with another revision or time. Fails like a render. */
@@ -88,6 +104,7 @@ async function renderAt(
     monotonicMs: () => ports.clock.monotonicMs(),
     answers: target.answers,
     asked: inputs.asked,
+    readTime: (name) => (inputs.time = name),
   });
   const beganAtMs = ports.clock.monotonicMs();
   target.renders++;

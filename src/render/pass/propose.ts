@@ -9,7 +9,7 @@ import type { Target } from '../target/target.js';
 import { askedAttributes, differences, isHidden, type Look, reasonToKeep } from './compare.js';
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
-import type { Draft } from './draft.js';
+import { type Draft, warnIfUnsteady } from './draft.js';
 import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.js';
 import { examine } from './examine.js';
 import {
@@ -75,6 +75,7 @@ export async function propose(
     target.isPrivate ||= target.inputs.isPrivate || isHidden(found);
     checkBackups(target, context);
     noteUsedSubtrees(target, context);
+    warnIfUnsteady(target, context);
     const stays = reasonToKeep(target, found);
     if (stays !== undefined) {
       log.warn({ dest, resource: resource.name }, `${dest} is no longer wanted, but stays: ${stays}`);

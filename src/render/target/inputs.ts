@@ -8,6 +8,8 @@ const OF_ITEM: ReadonlySet<string> = new Set(['CONFETD_ITEM', 'CONFETD_NAME']);
 
 /** What a render read from outside the store: environment variables, files, host names and addresses. */
 export class Inputs {
+  /** The function with which it read the time; '' if it didn't. */
+  time = '';
   // Most templates use neither.
   #variables: Set<string> | undefined;
   #lookups: Map<string, Lookup> | undefined;

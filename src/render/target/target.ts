@@ -11,7 +11,7 @@ import { Inputs } from './inputs.js';
 import type { DestinationState, Stamp } from './record.js';
 
 /** The subject of a warning. */
-export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'rollout';
+export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'rollout' | 'unsteady';
 
 /** `postponed`: the change waits until its service may reload again. */
 export type Phase = 'pending' | 'in_sync' | 'failed' | 'held' | 'postponed';
@@ -49,6 +49,8 @@ export class Target {
   stamp: Stamp | undefined;
   /** What the last render read apart from keys. */
   inputs = new Inputs();
+  /** Renders in a row whose text was new only because of what they looked up. */
+  unsteady = 0;
   readonly answers = new LookupCache();
 
   /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */

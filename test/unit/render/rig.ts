@@ -186,11 +186,14 @@ export class WordEngine implements Engine {
   }
 }
 
-function wordOf(word: string, { keys, nowMs, answers, env }: RenderContext, path: string): string {
+function wordOf(word: string, { keys, nowMs, readTime, answers, env }: RenderContext, path: string): string {
   const rest = word.slice(1);
   if (word === '@rev') return String(keys.revision);
   if (word.startsWith('#')) return env[`CONFETD_${rest}`] ?? '';
-  if (word === '@now') return String(nowMs);
+  if (word === '@now') {
+    readTime?.('datetime');
+    return String(nowMs);
+  }
   if (word.startsWith('*'))
     return keys
       .glob(rest)
