@@ -71,10 +71,10 @@ test('fleet wait: if hosts are still working, no problem is looked for', async (
   expect(stderr).toContain('see `confetctl rollout status`');
 });
 
-test('fleet status: a host that lacks a change of its keys is pending, for example until its turn in a rollout', async () => {
+test('fleet status: a host that lacks a change of its keys is pending, and all others show the same revision', async () => {
   const hosts = { m1: {}, m2: { revision: OLD }, m3: { revision: OLD, subtrees: ['/old'] } };
   expect((await fleet(hosts, 'fleet', 'status')).stdout).toBe(
-    'pending m2  4 files, rev 50, wanted 57\nok      m1  4 files, rev 57\nok      m3  4 files, rev 50\n',
+    'pending m2  4 files, rev 50, wanted 57\nok      m1  4 files, rev 57\nok      m3  4 files, rev 57\n',
   );
 });
 

@@ -38,15 +38,19 @@ export const fleetStatus = command({
 });
 
 async function withWanted(hosts: readonly Host[], invocation: Invocation): Promise<readonly Shown[]> {
-  const since = Math.min(...hosts.flatMap(({ report }) => report?.revision ?? [])) + 1;
-  const changes = new NewestChanges(await invocation.client(), 0, since);
+  const revisions = hosts.flatMap(({ report }) => report?.revision ?? []);
+  const changes = new NewestChanges(await invocation.client(), 0, Math.min(...revisions) + 1);
   return Promise.all(
     hosts.map(async (host) => {
-      if (host.report === undefined) return host;
+      const { report, isAlive } = host;
+      if (report === undefined) return host;
       // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
-      const search = changes.in(host.report.subtrees).catch(() => 0);
-      const wanted = (await within(invocation.ports.clock, SEARCH_MS, search)) ?? 0;
-      return wanted > host.report.revision ? { ...host, wanted } : host;
+      const search = changes.in(report.subtrees).catch(() => undefined);
+      const wanted = await within(invocation.ports.clock, SEARCH_MS, search);
+      if (wanted === undefined) return host;
+      if (wanted > report.revision) return { ...host, wanted };
+      // A host doesn't report revisions that change none of its keys, so it is as far as any other.
+      return isAlive ? { ...host, report: { ...report, revision: Math.max(...revisions) } } : host;
     }),
   );
 }
