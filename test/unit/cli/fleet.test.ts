@@ -25,8 +25,12 @@ const WELL: HostReport = {
   errors: [],
 };
 
-/** Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of a silent one. */
+/**
+ * Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of a silent one.
+ * The host `restarted` is back at the second look.
+ */
 async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...args: readonly string[]) {
+  let reads = 0;
   const keys = Object.entries(hosts).flatMap(([host, report]) => {
     const name = host.replace('!', '');
     return [
@@ -35,8 +39,10 @@ async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...ar
     ];
   });
   const kvs = keys.map(([key = '', value = '']) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
-  const range = (_call: unknown, done: sendUnaryData<RangeResponse>): void =>
+  const range = (_call: unknown, done: sendUnaryData<RangeResponse>): void => {
+    if (++reads === 2) kvs.push({ key: Buffer.from('/_confetd/alive/restarted'), value: Buffer.from('1') });
     done(null, RangeResponse.fromPartial({ header: { revision: REVISION }, kvs }));
+  };
   const put = (_call: unknown, done: sendUnaryData<PutResponse>): void =>
     done(null, PutResponse.fromPartial({ header: { revision: REVISION } }));
   const changes = (
@@ -92,6 +98,13 @@ test('files that wait are named with their reason, also if their host has report
   });
 });
 
+test('put --wait --fleet waits for the first report of a host that has just been started', async () => {
+  expect(await fleet({ 'restarted!': {} }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
+    exitCode: 0,
+    stdout: 'OK\nrestarted  applied\n',
+  });
+});
+
 test('put --wait --fleet: a file that failed earlier is no failure of another key', async () => {
   const failed = {
     dest: '/old.conf',
@@ -113,7 +126,7 @@ test('put --wait --fleet: a file that failed earlier is no failure of another ke
 
 test.each([
   ['status', 'fleet', 'status'],
-  ['wait', 'fleet', 'wait'],
+  ['wait', 'fleet', 'wait', '--timeout', '0s'],
 ])('fleet %s fits on 80 columns', async (_name, ...args) => {
   const { stdout } = await fleet(
     { 'web-17.frontend.eu-west-1.example.com!': { revision: 3, troubled: 2 } },

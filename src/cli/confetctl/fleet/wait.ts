@@ -13,6 +13,8 @@ import { withText } from '../render/status-text.js';
 import { explainDenial, NO_HOSTS, readHosts } from './hosts.js';
 
 const POLL_MS = 300;
+/** A host that has just been started is silent for about this long. */
+const STARTING_MS = 7_000;
 
 export const fleetWait = command({
   synopsis: '[REVISION] [--timeout 60s]',
@@ -43,7 +45,7 @@ export async function awaitHosts(
   const { clock } = invocation.ports;
   const client = await invocation.client();
   const changes = new NewestChanges(client, revision, since);
-  const untilMs = clock.monotonicMs() + timeoutMs;
+  const beganMs = clock.monotonicMs();
   const progress = invocation.progress();
   let waitingFor: readonly string[] = [];
   progress.show((elapsedMs) => `waiting for ${few(waitingFor)} for ${waited(elapsedMs)}`);
@@ -52,8 +54,10 @@ export async function awaitHosts(
     for (;;) {
       const hosts = await readHosts(client);
       found = await Promise.all(hosts.map((host) => look(host, changes, revision))).catch(explainDenial);
-      waitingFor = found.filter((one) => one.progress === 'waiting').map(({ host }) => host.name);
-      if (waitingFor.length === 0 || clock.monotonicMs() >= untilMs) break;
+      const elapsedMs = clock.monotonicMs() - beganMs;
+      const awaited = elapsedMs < Math.min(STARTING_MS, timeoutMs) ? ['waiting', 'silent'] : ['waiting'];
+      waitingFor = found.filter((one) => awaited.includes(one.progress)).map(({ host }) => host.name);
+      if (waitingFor.length === 0 || elapsedMs >= timeoutMs) break;
       await sleep(clock, POLL_MS);
     }
   } finally {
