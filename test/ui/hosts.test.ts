@@ -223,6 +223,27 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await row.locator('a.mark:visible').count()).toBe(3);
   });
 
+  test('are counted only for the newest change of a key, since an undone one may have reached none', async () => {
+    await put(daemon, '/web/cert', 'refused');
+    await put(daemon, '/web/cert', 'undone');
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const rows = opened.page.locator('.changes tr');
+    await rows.filter({ hasText: /refused to undone.*0 of 49 hosts/ }).waitFor();
+    await rows.filter({ hasText: /new, refused.*replaced since/ }).waitFor();
+  });
+
+  test('show the files that they report as waiting, and why', async () => {
+    const reason = 'waits for its turn in the rollout of nginx';
+    await report(daemon, [
+      { name: 'web9', files, waiting: [{ dest: '/etc/nginx/nginx.conf', revision: 1, reason }] },
+    ]);
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByText('1 waiting', { exact: true }).waitFor();
+    await page.getByRole('link', { name: 'nginx.conf waiting' }).click();
+    await page.getByText(reason).waitFor();
+  });
+
   test('10,000 changes a minute don’t freeze the page', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;

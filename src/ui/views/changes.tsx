@@ -89,7 +89,7 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
       </thead>
       <tbody>
         {list.map((change) => (
-          <Row key={`${change.revision} ${change.key}`} change={change} showsKeys={showsKeys}>
+          <Row key={`${change.revision} ${change.key}`} change={change} list={list} showsKeys={showsKeys}>
             {action(change)}
           </Row>
         ))}
@@ -98,15 +98,15 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
   );
 }
 
-interface RowProps {
+interface RowProps extends Omit<ChangeTableProps, 'action'> {
   readonly change: Change;
-  readonly showsKeys: boolean;
   readonly children: ComponentChildren;
 }
 
-function Row({ change, showsKeys, children }: RowProps) {
+function Row({ change, list, showsKeys, children }: RowProps) {
   const isOpen = useSignal(false);
   const { key, revision, kind, at, author } = change;
+  const isReplaced = list.some((other) => other.key === key && other.revision > revision);
   const reach = local.value && reachOf(change, local.value, hosts.value);
   return (
     <>
@@ -124,7 +124,7 @@ function Row({ change, showsKeys, children }: RowProps) {
         </td>
         <td class="by">{kind === 'lease ended' ? kind : <Author name={author} />}</td>
         {showsKeys ? (
-          <td>{reach && <Files reach={reach} />}</td>
+          <td>{reach && <Files {...reach} isReplaced={isReplaced} />}</td>
         ) : (
           <td class="by">{revision.toLocaleString('en')}</td>
         )}
@@ -144,22 +144,17 @@ function Row({ change, showsKeys, children }: RowProps) {
   );
 }
 
-/** Which files may use a key, and on how many hosts they have taken its change. */
-function Files({ reach: { files, hosts: count, done, failed } }: { readonly reach: Reach }) {
+/** Which files may use a key, and on how many hosts they have taken its change. Reports don't tell that of an earlier value. */
+function Files({ files, hosts: count, done, failed, isReplaced }: Reach & { readonly isReplaced: boolean }) {
   const [file] = files;
   if (count === 0) return null;
   const name = file === undefined ? '' : files.length === 1 ? placeOf(file).name : `${files.length} files`;
+  const where = `${done < count ? `${done} of ` : ''}${count} ${count === 1 ? 'host' : 'hosts'}`;
+  const taken = `${name && ' on '}${where}${done < count && failed.length === 0 ? ' so far' : ''}`;
   return (
     <span title={files.slice(0, 20).join('\n')}>
       {name}
-      {hosts.value.length > 1 && (
-        <>
-          {name !== '' && ' on '}
-          {done < count && `${done} of `}
-          {count} {count === 1 ? 'host' : 'hosts'}
-          {done < count && failed.length === 0 && ' so far'}
-        </>
-      )}
+      {hosts.value.length > 1 && (isReplaced ? `${name && ', '}replaced since` : taken)}
       {failed.length > 0 && (
         <>
           , <span class="bad">failed{hosts.value.length > 1 && ` on ${few(failed)}`}</span>
