@@ -10,7 +10,7 @@ export function contextFor(language: 'handlebars' | 'go', world: World = {}): Fu
     language,
     keys,
     env,
-    nowMs,
+    nowMs: () => nowMs,
     lookups: new LookupTracker(world.answers),
     maxSize: Number.POSITIVE_INFINITY,
     include: (name) => `<${name}>`,
