@@ -53,13 +53,18 @@ export async function put(
   await ask(daemon, 'kv/put', base64, token);
 }
 
+interface Answer {
+  readonly token?: string;
+  readonly header?: { readonly revision: string };
+}
+
 /** Any request over the JSON gateway. */
 export async function ask(
   daemon: Daemon,
   path: string,
-  request: Readonly<Record<string, string>>,
+  request: Readonly<Record<string, unknown>>,
   token = '',
-): Promise<{ readonly token?: string }> {
+): Promise<Answer> {
   const headers = token === '' ? undefined : { authorization: token };
   const body = JSON.stringify(request);
   const response = await fetch(`${daemon.url}/v3/${path}`, {
@@ -68,5 +73,5 @@ export async function ask(
     ...(headers && { headers }),
   });
   if (!response.ok) throw new Error(await response.text());
-  return (await response.json()) as { readonly token?: string };
+  return (await response.json()) as Answer;
 }
