@@ -28,6 +28,7 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
   const pending = pendingOf(target, around);
   const current = stateOf(target, pending);
   const settled = target.phase === 'in_sync' && target.unsettledFrom === undefined;
+  const rendered = target.appliedRevision || (state.applied?.revision ?? 0);
   return {
     name: resource.name,
     src: resource.src,
@@ -35,7 +36,9 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     state: current,
     waiting: current === 'pending' ? waitingOf(target, around) : '',
     // Nothing that it reads has changed since its render, so the file matches the newest revision.
-    appliedRevision: settled ? around.revision : target.appliedRevision || (state.applied?.revision ?? 0),
+    appliedRevision: settled
+      ? around.revision
+      : Math.max(rendered, current === 'pending' ? target.matchedRevision : 0),
     wantedRevision: around.revision,
     check: commandStatus(state.check),
     reload: commandStatus(state.lastReload),
@@ -57,12 +60,8 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     subtrees: [...resource.subtrees],
     service: serviceStatus(state.service),
     lines: target.lines,
-    cause: hasTrouble(target) ? causeOf(target.history.blamed) : undefined,
+    cause: current === 'failed' || current === 'held' ? causeOf(target.history.blamed) : undefined,
   };
-}
-
-function hasTrouble({ phase }: Target): boolean {
-  return phase === 'failed' || phase === 'held';
 }
 
 export function causeOf(cause: Cause | undefined): RenderCause | undefined {

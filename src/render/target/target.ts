@@ -64,6 +64,8 @@ export class Target {
   waitsFor = '';
   /** The revision of the newest applied render. */
   appliedRevision = 0;
+  /** The file is known to have matched the keys up to this revision, although it was rendered earlier. */
+  matchedRevision = 0;
   renders = 0;
   /** Total time spent rendering. */
   renderMs = 0;
@@ -121,6 +123,8 @@ export class Target {
     const names: string[] = [];
     for (const name of keys.names ?? []) if (this.#touchedBy(name)) names.push(name);
     if (names.length === 0) return false;
+    if (this.phase === 'in_sync' && this.unsettledFrom === undefined)
+      this.matchedRevision = keys.range.from - 1;
     this.#due.change(keys, names);
     return true;
   }

@@ -68,6 +68,16 @@ it('a file that was held says that it waits for its turn, and no longer when it 
   expect([during, rig.status('x').waiting]).toEqual(['is being rendered, checked or reloaded', '']);
 });
 
+it('a file that waits has the revision before its change, so nobody waits for it because of an earlier one', async () => {
+  const turns = new Turns();
+  const rig = await started(turns);
+  const earlier = await rig.put({ '/b': '2' });
+  turns.answer = WAIT;
+  await rig.put({ '/a': '2' });
+  await rig.put({ '/a': '3' });
+  expect(rig.status('x').appliedRevision).toBe(earlier);
+});
+
 it.each([
   ['waits until its keys are quiet (wait)', { wait: { minMs: 1_000, maxMs: 5_000 } }],
   ['waits for min_reload_interval', { reloadCmd: 'reload', minReloadIntervalMs: 60_000 }],
