@@ -74,15 +74,10 @@ export function troublesOf(hosts: readonly Host[]): readonly Trouble[] {
   const found = new Map<string, Omit<Trouble, 'hosts' | 'others'> & { readonly hosts: string[] }>();
   for (const { name, report } of hosts) {
     if (report === undefined) continue;
-    const own = [
-      ...report.errors.map((reason) => ({
-        dest: undefined,
-        state: 'failed' as const,
-        reason,
-        cause: undefined,
-      })),
+    const own: readonly (Pick<Trouble, 'state' | 'reason'> & Partial<Trouble>)[] = [
+      ...report.errors.map((reason) => ({ state: 'failed' as const, reason })),
       ...report.files,
-      ...report.waiting.map((file) => ({ ...file, state: 'waiting' as const, cause: undefined })),
+      ...report.waiting.map((file) => ({ ...file, state: 'waiting' as const })),
     ];
     for (const { dest, state, reason, cause } of own) {
       const key = JSON.stringify([dest, state, withoutVolatile(reason)]);

@@ -76,16 +76,14 @@ export function reportOf(status: ReportedStatus, revision: number): HostReport {
     revision,
     total: status.resources.length,
     subtrees: atMost(MAX_SUBTREES, subtrees),
-    files: troubled
-      .slice(0, MAX_FILES)
-      .map(({ dest, state, appliedRevision, lastError, cause, ...more }) => ({
-        dest,
-        state: state === 'held' ? 'held' : 'failed',
-        revision: appliedRevision,
-        reason: short(lastError),
-        ...summaryOf(cause),
-        subtrees: atMost(MAX_FILE_SUBTREES, more.subtrees),
-      })),
+    files: troubled.slice(0, MAX_FILES).map((file) => ({
+      dest: file.dest,
+      state: file.state === 'held' ? 'held' : 'failed',
+      revision: file.appliedRevision,
+      reason: short(file.lastError),
+      ...summaryOf(file.cause),
+      subtrees: atMost(MAX_FILE_SUBTREES, file.subtrees),
+    })),
     troubled: troubled.length,
     waiting: fitting(MAX_WAITING, waiting),
     pending: waiting.length,

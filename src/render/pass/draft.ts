@@ -50,16 +50,18 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
 
 /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
 export function warnIfUnsteady(target: Target, context: PassContext): void {
-  const { resource, inputs, unsteady } = target;
+  const { inputs, unsteady } = target;
+  const { src, dest } = target.resource;
   const types = [...new Set(inputs.lookups.map(({ type }) => type))].join(', ');
-  const start = `${resource.src} renders differently each time`;
-  if (unsteady > 1 && types !== '') {
-    const warning = `${start}, because what it looks up (${types}) keeps changing, so the file is replaced although no key has changed: see confetctl render why ${resource.dest}`;
-    warnOnce(target, 'unsteady', warning, context);
-  } else if (inputs.time !== '') {
-    const warning = `${start}, because it calls ${inputs.time}: hosts get different files, and each put of one of its keys replaces the file, even with the same value. Remove the call, or take the time from a key`;
-    warnOnce(target, 'unsteady', warning, context);
-  } else target.warn('unsteady', '');
+  const warn = (why: string) =>
+    warnOnce(target, 'unsteady', `${src} renders differently each time, because ${why}`, context);
+  if (unsteady > 1 && types !== '')
+    warn(`what it looks up (${types}) keeps changing: see confetctl render why ${dest}`);
+  else if (inputs.time !== '')
+    warn(
+      `it calls ${inputs.time}: hosts get different files, and a put of the same value replaces them too. Take the time from a key instead`,
+    );
+  else target.warn('unsteady', '');
 }
 
 /** Renders the same keys once more, but with another revision or time. Fails like a render. */

@@ -28,6 +28,7 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
   const pending = pendingOf(target, around);
   const current = stateOf(target, pending);
   const settled = target.phase === 'in_sync' && target.unsettledFrom === undefined;
+  const matched = current === 'pending' ? target.matchedRevision : 0;
   const rendered = target.appliedRevision || (state.applied?.revision ?? 0);
   return {
     name: resource.name,
@@ -36,9 +37,7 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     state: current,
     waiting: current === 'pending' ? waitingOf(target, around) : '',
     // Nothing that it reads has changed since its render, so the file matches the newest revision.
-    appliedRevision: settled
-      ? around.revision
-      : Math.max(rendered, current === 'pending' ? target.matchedRevision : 0),
+    appliedRevision: settled ? around.revision : Math.max(rendered, matched),
     wantedRevision: around.revision,
     check: commandStatus(state.check),
     reload: commandStatus(state.lastReload),

@@ -21,7 +21,6 @@ export function worst(marks: Iterable<Mark>): Mark {
 const BY_HAND = /^(?:it was )?edited by hand/;
 
 export function markOf({ state, reason }: { readonly state: string; readonly reason: string }): Mark {
-  if (state === 'failed') return 'bad';
   if (state === 'held') return BY_HAND.test(reason) ? 'hand' : 'held';
-  return reason === '' ? 'ok' : 'bad';
+  return state === 'failed' || reason !== '' ? 'bad' : 'ok';
 }

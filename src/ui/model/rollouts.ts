@@ -1,3 +1,4 @@
+import type { WaitingFile } from '../../fleet/report.js';
 import type { Rollout } from '../../fleet/rollout-record.js';
 import type { HostView } from './host.js';
 
@@ -14,14 +15,11 @@ export function coursesOf(rollouts: readonly Rollout[], views: readonly HostView
   return rollouts.flatMap((rollout) => {
     const { state, revision, holders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
+    // A host that the rollout has held has reported its revision already.
+    const isKept = (file: WaitingFile) => file.revision < revision && file.reason.includes('the rollout ');
     const late = alive.filter(
       ({ host: { report } }) =>
-        report === undefined ||
-        report.revision < revision ||
-        // A host that was held by the rollout has reported its revision already.
-        [...report.waiting, ...report.files].some(
-          (file) => file.revision < revision && file.reason.includes('the rollout '),
-        ),
+        !report || report.revision < revision || [...report.waiting, ...report.files].some(isKept),
     );
     const isMoving = holders.length > 0 || late.some(({ isBehind }) => isBehind);
     if (state === 'open' || (state === 'running' && !isMoving)) return [];

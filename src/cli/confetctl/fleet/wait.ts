@@ -109,9 +109,7 @@ function words({ host: { report }, behind, progress }: Found): string {
     }
     case 'waiting':
       if (error !== undefined) return `still at revision ${report?.revision}: ${error}`;
-      return first === undefined
-        ? `still working, at revision ${report?.revision ?? 0}`
-        : `${first.dest}: ${first.reason}`;
+      return first ? `${first.dest}: ${first.reason}` : `still working, at revision ${report?.revision ?? 0}`;
     case 'silent':
       return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
   }

@@ -57,7 +57,7 @@ function describe(trouble: Trouble): string {
 function advice({ dest, state, hosts, others }: Trouble): string {
   const [host = ''] = hosts;
   if (dest === undefined) return `to do: correct conf.d or the template on ${few(hosts)}`;
-  if (state === 'waiting') return 'to do: nothing; `confetctl fleet wait` returns when it is applied';
+  if (state === 'waiting') return 'to do: `confetctl fleet wait` returns when it is applied';
   if (state === 'held') return `to do: \`confetctl render status\` on ${host} says how to release it`;
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${few(hosts)}`;
@@ -67,11 +67,6 @@ function advice({ dest, state, hosts, others }: Trouble): string {
 function json(troubles: readonly Trouble[], silent: readonly Host[]): string {
   return jsonLine({
     silent: silent.map(({ name }) => name),
-    troubles: troubles.map(({ dest, state, reason, hosts }) => ({
-      dest: dest ?? null,
-      state,
-      reason,
-      hosts,
-    })),
+    troubles: troubles.map(({ dest = null, state, reason, hosts }) => ({ dest, state, reason, hosts })),
   });
 }

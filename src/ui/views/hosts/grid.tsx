@@ -132,8 +132,8 @@ function Line({ row, columns }: { readonly row: Row; readonly columns: readonly 
 
 /** What there is to say about a host beside its name. */
 function noteOf({ hosts, mark }: Row, member: string | undefined): string {
-  if (hosts.length > 1) return mark === 'wait' ? 'waiting' : 'alike';
   if (mark === 'wait') return 'waiting';
+  if (hosts.length > 1) return 'alike';
   if (mark === 'bad') return 'error';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';
