@@ -79,13 +79,8 @@ export class HostRequests {
   async #ask(host: string, request: HostRequest): Promise<unknown> {
     const { store, leases, clock } = this.#ports;
     const alive = await store.read(ALIVE + host);
-    if (alive === undefined) {
-      const remedy = 'see `confetctl fleet status`';
-      throw new ConfetdError(
-        'unavailable',
-        `confetd: no host ${host} reports to this cluster now: ${remedy}`,
-      );
-    }
+    const absence = `confetd: no host ${host} reports to this cluster now: see \`confetctl fleet status\``;
+    if (alive === undefined) throw new ConfetdError('unavailable', absence);
     const lease = leases.next();
     const key = `${REQUESTS}${host}/${lease}`;
     await store.grant(lease, TTL);
@@ -136,7 +131,7 @@ export class RequestServer {
 
   constructor(host: string, ports: RequestServerPorts) {
     this.#ports = ports;
-    this.#watching = ports.store.watch(`${REQUESTS}${host}/`, (key, value) => {
+    this.#watching = ports.store.watch(REQUESTS + host, (key, value) => {
       if (this.#open >= MAX_OPEN || parse(value)?.state !== 'asked') return;
       this.#open++;
       // If the store can't be reached, the other host gets no answer, and says so.
@@ -152,13 +147,16 @@ export class RequestServer {
 
   async #serve(key: string): Promise<void> {
     const { store, sealer } = this.#ports;
+    // The key tells whose name it is: a second host of the same name reports as `NAME~2`.
+    const alive = await store.read(ALIVE + key.slice(REQUESTS.length, key.lastIndexOf('/')));
+    if (String(alive?.value) !== sealer.publicKey) return;
     const asked = await store.read(key);
     const message = parse(String(asked?.value ?? ''));
     if (asked === undefined || message?.state !== 'asked') return;
     if (!(await store.isByMember(key, asked.modRevision))) return;
     const write = (value: Message, modRevision: number) =>
       store.put({ key, value: JSON.stringify(value), ttl: 0 }, asked.lease, modRevision);
-    // Fails if the request has expired meanwhile, or if another host of the same name has taken it.
+    // Fails if the request has expired meanwhile.
     if (!(await write({ state: 'taken' }, asked.modRevision))) return;
     const taken = await store.read(key);
     if (taken === undefined) return;

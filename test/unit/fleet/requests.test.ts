@@ -63,6 +63,15 @@ test('a host executes a request once, and its answer leaves nothing in the store
   for (const server of servers) server.close();
 });
 
+test('of two hosts of one name, each executes only the requests to the name under which it reports', async () => {
+  const second = new Sealer();
+  store.set('/_confetd/alive/web1~2', second.publicKey);
+  new RequestServer('web1', { store, sealer: second, perform: async () => 'second' });
+  new RequestServer('web1', { store, sealer, perform: async () => 'first' });
+  expect(await clock.until(requests.ask('web1', REQUEST))).toBe('first');
+  expect(await clock.until(requests.ask('web1~2', REQUEST))).toBe('second');
+});
+
 test('only the member that has asked can read the answer', async () => {
   const values: string[] = [];
   store.watch('/_confetd/requests/', (_key, value) => values.push(value));
