@@ -186,7 +186,11 @@ export class WordEngine implements Engine {
   }
 }
 
-function wordOf(word: string, { keys, nowMs, readTime, answers, env }: RenderContext, path: string): string {
+function wordOf(
+  word: string,
+  { keys, nowMs, readTime, answers, asked, env }: RenderContext,
+  path: string,
+): string {
   const rest = word.slice(1);
   if (word === '@rev') return String(keys.revision);
   if (word.startsWith('#')) return env[`CONFETD_${rest}`] ?? '';
@@ -201,6 +205,7 @@ function wordOf(word: string, { keys, nowMs, readTime, answers, env }: RenderCon
       .join(',');
   if (word.startsWith('!')) {
     const lookup = { type: 'address', host: rest } as const;
+    asked?.(lookup);
     const answer = answers?.get(lookup);
     if (answer === undefined) throw new MissingLookups([lookup]);
     return 'value' in answer ? JSON.stringify(answer.value) : answer.failure;
