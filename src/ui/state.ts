@@ -42,4 +42,5 @@ export const hosts = computed((): readonly HostView[] => {
 });
 export const rollouts = computed(() => rolloutsIn(reports.value));
 export const problems = computed(() => problemsOf(hosts.value));
-export const heading = computed(() => headingOf(hosts.value, problems.value));
+const isRolling = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));
+export const heading = computed(() => headingOf(hosts.value, problems.value, isRolling.value));

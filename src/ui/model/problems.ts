@@ -38,7 +38,7 @@ export function problemsOf(views: readonly HostView[]): readonly Problem[] {
   }
   return [...groups.values()]
     .map((group) => problemOf(group, views))
-    .sort((a, b) => urgency(a) - urgency(b) || b.hosts.length - a.hosts.length);
+    .sort((a, b) => Number(b.mark === 'bad') - Number(a.mark === 'bad') || b.hosts.length - a.hosts.length);
 }
 
 const BY_ROLLOUT = /^the rollout (?:was halted|is paused)/;
@@ -50,10 +50,6 @@ export function withoutExplained(problems: readonly Problem[]): readonly Problem
       !BY_ROLLOUT.test(output) ||
       !problems.some((other) => other.mark === 'bad' && dests.every((dest) => other.dests.includes(dest))),
   );
-}
-
-function urgency({ mark }: Problem): number {
-  return mark === 'bad' ? 0 : 1;
 }
 
 function problemOf(group: readonly Trouble[], views: readonly HostView[]): Problem {
@@ -107,8 +103,12 @@ export function few(names: readonly string[]): string {
   return parts.length < 2 ? parts.join('') : `${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`;
 }
 
-/** The state of everything in one sentence. */
-export function headingOf(views: readonly HostView[], problems: readonly Problem[]): string {
+/** The state of everything in one sentence. `isRolling`: a host has its turn, which is known a second before its report. */
+export function headingOf(
+  views: readonly HostView[],
+  problems: readonly Problem[],
+  isRolling = false,
+): string {
   const silent = views.filter(({ host }) => !host.isAlive).map(({ host }) => host.name);
   const shown = withoutExplained(problems);
   const parts: string[] = [];
@@ -129,7 +129,7 @@ export function headingOf(views: readonly HostView[], problems: readonly Problem
   if (files === 0) return 'No files yet';
   const place = views.length === 1 ? (views[0]?.host.name ?? '') : `${views.length} hosts`;
   const count = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
-  return views.some(({ isBehind }) => isBehind)
+  return isRolling || views.some(({ isBehind }) => isBehind)
     ? `A change is being applied on ${place}`
     : `${count} in sync on ${place}`;
 }

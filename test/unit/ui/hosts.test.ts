@@ -53,6 +53,10 @@ test.each([
   expect(headingFor(...views)).toBe(heading);
 });
 
+test('files aren’t in sync while a host has its turn, although no report says so yet', () => {
+  expect(headingOf([host('a', ['/x'])], [], true)).toBe('A change is being applied on a');
+});
+
 test('what to do depends on whether other hosts have the problem', () => {
   const reason = 'Config check failed: exit 1: no such file\nsecond line';
   const [one] = problemsOf([host('a', ['/x']), host('b', ['/x'], [failed('/x', reason)])]);

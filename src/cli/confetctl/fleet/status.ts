@@ -83,8 +83,9 @@ function summary({ isAlive, report, wanted }: Shown): string {
   const { total, troubled, pending, revision } = report;
   const files = `${total} ${total === 1 ? 'file' : 'files'}`;
   const state = troubled + pending === 0 ? files : `${troubled + pending} of ${files} not in sync`;
+  const reached = wanted !== undefined && pending > 0 ? '' : `, rev ${revision}`;
   const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
-  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}, rev ${revision}${lag}`;
+  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
 }
 
 function details({ report }: Host): string[] {
