@@ -49,8 +49,8 @@ export default defineConfig({
     // As many processes as workers for all files, which halves the time of the unit tests. A module that files share must
     // register no hooks when it is imported: that happens once per process.
     isolate: false,
-    // More workers pay off only for tests that wait for other processes.
-    maxWorkers: Number(process.env.TEST_WORKERS ?? 2),
+    // Many tests wait for sockets, disks or other processes, so three workers are needed to keep two cores busy.
+    maxWorkers: Number(process.env.TEST_WORKERS ?? 3),
     reporters: process.env.CI === undefined ? ['default'] : ['default', 'json'],
     outputFile: { json: 'out/vitest.json' },
     projects: [

@@ -5,14 +5,13 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, run } from '../child.js';
 import { PATIENCE_MS } from '../cluster.js';
 import { scratch } from '../daemon.js';
-import { NIGHTLY } from '../nightly.js';
 import { goCompiler, pythonWith } from '../peers.js';
 import { PASSWORD, SecuredStore, USER } from './secured-store.js';
 
-const python = NIGHTLY ? pythonWith('etcd3') : undefined;
-const go = NIGHTLY ? goCompiler() : undefined;
+const python = pythonWith('etcd3');
+const go = goCompiler();
 
-describe.skipIf(!NIGHTLY)('with a certificate and a password,', () => {
+describe('with a certificate and a password,', () => {
   let store: SecuredStore;
   beforeAll(async () => {
     store = await SecuredStore.start();

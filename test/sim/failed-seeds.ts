@@ -6,7 +6,7 @@ export interface FailedSeed {
 }
 
 /**
- * Every change runs one for each bug again, every night all of them. If the simulator draws random numbers differently, a
+ * They run again every night. If the simulator draws random numbers differently, a
  * seed produces another run; keep the seeds anyway.
  */
 export const FAILED_SEEDS: readonly FailedSeed[] = [

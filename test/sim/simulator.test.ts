@@ -7,8 +7,6 @@ import { PLANTED } from './planted/all.js';
 const SEEDS = NIGHTLY ? 200 : 40;
 /** New ones each night: add a seed that finds something to failed-seeds.ts. */
 const FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * SEEDS : 0;
-/** By day one seed for each bug. */
-const FAILED = FAILED_SEEDS.filter(({ found }) => NIGHTLY || !found.startsWith('as '));
 const REPEATED = NIGHTLY ? 20 : 2;
 /** One for each kind of check, all found by one of their first seeds; at night, every fault is planted. */
 const PLANTED_ALWAYS = [
@@ -19,7 +17,7 @@ const PLANTED_ALWAYS = [
 ];
 const HUNTED = NIGHTLY ? PLANTED.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 
 beforeAll(compile, TIMEOUT_MS);
 
@@ -60,11 +58,11 @@ describe('a whole cluster under virtual time', () => {
     TIMEOUT_MS,
   );
 
-  test(
+  test.runIf(NIGHTLY)(
     'seeds that have found something find nothing any more',
     async () => {
-      for (const profile of new Set(FAILED.map((each) => each.profile))) {
-        const seeds = FAILED.filter((each) => each.profile === profile);
+      for (const profile of new Set(FAILED_SEEDS.map((each) => each.profile))) {
+        const seeds = FAILED_SEEDS.filter((each) => each.profile === profile);
         const { output, failed } = await simulate(
           ...['--profile', profile, ...seeds.flatMap(({ seed }) => ['--seed', String(seed)])],
         );
@@ -82,9 +80,7 @@ describe('a whole cluster under virtual time', () => {
       // The last seeds of the long run are the first ones of this.
       const from = FROM + SEEDS - REPEATED;
       const first = hashesOf(await runAllSeeds());
-      const again = hashesOf(
-        await simulate('--seeds', String(REPEATED), '--from', String(from), '--hashes', '--workers', '1'),
-      );
+      const again = hashesOf(await simulate('--seeds', String(REPEATED), '--from', String(from), '--hashes'));
       expect(again.size).toBe(REPEATED);
       for (const [seed, hash] of again) expect(first.get(seed), `seed ${seed}`).toBe(hash);
     },

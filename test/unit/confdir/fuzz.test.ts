@@ -91,7 +91,7 @@ describe('broken TOML', () => {
   it('reads as a second parser does where both take it', () => {
     const random = new Prng(7);
     let compared = 0;
-    for (let round = 0; round < 3_000; round++) {
+    for (let round = 0; round < repeats(3_000); round++) {
       const text = mutate(seeds[round % seeds.length] ?? '', random);
       const { table } = parseToml(text);
       if (table === undefined) continue;
@@ -104,7 +104,7 @@ describe('broken TOML', () => {
       compared++;
       expect(normal(table), text).toEqual(normal(other));
     }
-    expect(compared).toBeGreaterThan(300);
+    expect(compared).toBeGreaterThan(repeats(300));
   });
 });
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { repeats } from '../../nightly.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { SimHost } from '../../sim/host.js';
 
@@ -28,7 +29,7 @@ async function survives(step: number, seed: number): Promise<boolean> {
 
 test('what a killed start has left counts as durable only once it is: the next life makes it so', async () => {
   for (let step = 1; ; step++) {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= repeats(8); seed++) {
       if (await survives(step, seed)) continue;
       expect(step).toBeGreaterThan(20);
       return;

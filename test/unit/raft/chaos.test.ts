@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { messageOf } from '../../../src/base/errors.js';
+import { repeats } from '../../nightly.js';
 import { Chaos, type Faults } from './chaos.js';
 
 const NETWORK: Faults = {
@@ -27,7 +28,7 @@ interface Totals {
 /** Runs one cluster a seed; what happened in all of them, so that a test can show that it tested something. */
 function runSeeds(seeds: number, steps: number, size: number, faults: Faults, spares = 0): Totals {
   const totals: Totals = { committed: 0, reads: 0, crashes: 0, snapshots: 0, confChanges: 0, onDisk: 0 };
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (let seed = 1; seed <= repeats(seeds); seed++) {
     const chaos = new Chaos(seed, size, faults, spares);
     try {
       chaos.run(steps);
@@ -52,42 +53,42 @@ function runSeeds(seeds: number, steps: number, size: number, faults: Faults, sp
 describe('a cluster under faults keeps the promises of figure 3', () => {
   it('three members; messages lost, doubled, reordered, cut off', () => {
     const { committed, reads } = runSeeds(100, 2000, 3, NETWORK);
-    expect(committed).toBeGreaterThan(1000);
-    expect(reads).toBeGreaterThan(100);
+    expect(committed).toBeGreaterThan(repeats(1000));
+    expect(reads).toBeGreaterThan(repeats(100));
   });
 
   it('three members that crash, losing or tearing what was being written', () => {
     const { committed, crashes, snapshots } = runSeeds(150, 2000, 3, CRASHES);
-    expect(committed).toBeGreaterThan(1000);
-    expect(crashes).toBeGreaterThan(100);
-    expect(snapshots).toBeGreaterThan(10);
+    expect(committed).toBeGreaterThan(repeats(1000));
+    expect(crashes).toBeGreaterThan(repeats(100));
+    expect(snapshots).toBeGreaterThan(repeats(10));
   });
 
   it('five members that crash', () => {
     const { committed, crashes } = runSeeds(60, 3000, 5, CRASHES);
-    expect(committed).toBeGreaterThan(500);
-    expect(crashes).toBeGreaterThan(100);
+    expect(committed).toBeGreaterThan(repeats(500));
+    expect(crashes).toBeGreaterThan(repeats(100));
   });
 
   it('members whose followers wait for entries read back from the disk', () => {
     const { committed, crashes, snapshots, onDisk } = runSeeds(100, 2000, 3, ON_DISK);
-    expect(committed).toBeGreaterThan(1000);
-    expect(crashes).toBeGreaterThan(100);
-    expect(snapshots).toBeGreaterThan(10);
-    expect(onDisk).toBeGreaterThan(500);
+    expect(committed).toBeGreaterThan(repeats(1000));
+    expect(crashes).toBeGreaterThan(repeats(100));
+    expect(snapshots).toBeGreaterThan(repeats(10));
+    expect(onDisk).toBeGreaterThan(repeats(500));
   });
 
   it('three to five members that come and go while they crash', () => {
     const { committed, confChanges, snapshots } = runSeeds(100, 3000, 3, MEMBERSHIP, 2);
-    expect(committed).toBeGreaterThan(500);
-    expect(confChanges).toBeGreaterThan(100);
-    expect(snapshots).toBeGreaterThan(10);
+    expect(committed).toBeGreaterThan(repeats(500));
+    expect(confChanges).toBeGreaterThan(repeats(100));
+    expect(snapshots).toBeGreaterThan(repeats(10));
   });
 
   it('one member alone', () => {
     const { committed, crashes, reads } = runSeeds(50, 1000, 1, CRASHES);
-    expect(committed).toBeGreaterThan(500);
-    expect(crashes).toBeGreaterThan(50);
-    expect(reads).toBeGreaterThan(50);
+    expect(committed).toBeGreaterThan(repeats(500));
+    expect(crashes).toBeGreaterThan(repeats(50));
+    expect(reads).toBeGreaterThan(repeats(50));
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NIGHTLY } from '../../nightly.js';
 import { MemoryFiles, type Survivors } from './memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from './rig.js';
 import { SimulatedService, SPEC } from './simulated-service.js';
@@ -17,7 +18,8 @@ const rigOf = (files: MemoryFiles, source: ManualSource, service: SimulatedServi
 
 const both = (rig: Rig): string => `${rig.out('x')} ${rig.out('y')}`;
 
-describe.each(SURVIVORS)('a service when %s', (_name, survivors) => {
+// Each takes seconds.
+describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', (_name, survivors) => {
   it.each([
     ['that it takes', 'new', 'new', 'new'],
     ['that it refuses', 'bad', 'bad', 'old'],

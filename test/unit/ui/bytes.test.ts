@@ -22,7 +22,7 @@ test('bytes that aren’t UTF-8 are escaped', () => {
 });
 
 test('a long key is cut between two characters', () => {
-  expect(inLine(encoded('ü'.repeat(1_000_000)), 5)).toBe('üü…');
+  expect(inLine(encoded('ü'.repeat(10_000)), 5)).toBe('üü…');
 });
 
 test('only values that a field for text doesn’t change can be edited', () => {

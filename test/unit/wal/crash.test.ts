@@ -3,6 +3,7 @@ import { Prng } from '../../../src/base/prng.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../../src/proto/generated/raft.js';
 import type { WalContents } from '../../../src/wal/types.js';
 import type { Wal } from '../../../src/wal/wal.js';
+import { repeats } from '../../nightly.js';
 import type { SimDisk } from '../../sim/disk.js';
 import { createLog, entries, machine, openLog, state } from './log.js';
 
@@ -197,7 +198,7 @@ async function crashAndRecover(seed: number, step: number, kind: 'power' | 'proc
 for (const kind of ['power', 'process'] as const) {
   describe(`a log after the ${kind} was lost`, () => {
     it('at any disk operation holds all that was acknowledged, in order, and nothing that was never written', async () => {
-      const rounds = kind === 'power' ? 3 : 2;
+      const rounds = repeats(kind === 'power' ? 4 : 2);
       for (let seed = 1; seed <= rounds; seed++) {
         let step = 1;
         while (await crashAndRecover(seed, step, kind)) step++;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../src/base/prng.js';
+import { repeats } from '../../../nightly.js';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('state directory', () => {
@@ -26,7 +27,7 @@ describe('state directory', () => {
     'holds a whole state, never older than the log’s record, after any number of crashes (%s)',
     async (crash) => {
       let crashes = 0;
-      for (let seed = 1; seed <= 200; seed++) {
+      for (let seed = 1; seed <= repeats(200); seed++) {
         const prng = new Prng(seed);
         const machine = await new Machine(seed).setUp();
         let reached = 5;
@@ -55,7 +56,7 @@ describe('state directory', () => {
           machine.disk = crash === 'losePower' ? disk.losePower() : disk.crashProcess();
         }
       }
-      expect(crashes).toBeGreaterThan(500);
+      expect(crashes).toBeGreaterThan(repeats(500));
     },
   );
 

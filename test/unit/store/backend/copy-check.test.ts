@@ -7,6 +7,7 @@ import { NodeDisk } from '../../../../src/io/node/disk.js';
 import { TABLES } from '../../../../src/store/backend/backend.js';
 import { CopyCheck } from '../../../../src/store/backend/copy-check.js';
 import { LmdbBackend } from '../../../../src/store/backend/lmdb.js';
+import { repeats } from '../../../nightly.js';
 import { makePlace, type Place, removePlace } from '../backends.js';
 
 const PAGE_BYTES = 4096;
@@ -91,7 +92,7 @@ describe('check of a copy', () => {
   it('keeps from LMDB what would end the process: damaged copies are refused, or can be read', async () => {
     const draw = new Prng(7);
     let refused = 0;
-    for (let round = 0; round < 120; round++) {
+    for (let round = 0; round < repeats(120); round++) {
       let bytes = Buffer.from(copy);
       if (round % 3 === 0) bytes = bytes.subarray(0, draw.below(bytes.length));
       else {
@@ -113,7 +114,7 @@ describe('check of a copy', () => {
         expect(error).toBeInstanceOf(ConfetdError);
       }
     }
-    expect(refused).toBeGreaterThan(40);
-    expect(refused).toBeLessThan(120);
+    expect(refused).toBeGreaterThan(repeats(40));
+    expect(refused).toBeLessThan(repeats(120));
   });
 });
