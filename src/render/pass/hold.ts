@@ -3,6 +3,7 @@ import type { Resource } from '../../confdir/types.js';
 import type { Mirror } from '../../source/mirror.js';
 import { beginningOf, inSubtrees, outermost } from '../../source/subtree.js';
 import type { FileNow } from '../ports/files.js';
+import { namesReadBy, overlaps, subtreesReadBy } from '../target/read-names.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
 
@@ -86,21 +87,12 @@ export function countEntries(
 export function refuseWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
   if (now === undefined || !mayHold(target, context)) return;
   const { state, resource } = target;
-  state.lostKeys ||= target.isRenewed && isMadeFromKeys(target) && target.dependencies?.found === false;
-  if (state.lostKeys && !target.dependencies?.found) {
-    target.heldByKeys = 'none';
-    const fault = foundNone(target)
-      ? 'finds none of the keys that it reads: check the names of the keys'
-      : 'reads no keys, although the previous one did: check that it is complete';
-    throw new Hold(
-      `the new version of its template or resource ${fault}, or run confetctl render accept ${resource.dest} to write the file without them`,
-    );
-  }
-  const dropped = droppedLookup(target);
-  if (dropped !== undefined) {
+  const loss = target.isRenewed || state.lostKeys ? lossOf(target, context.mirror) : undefined;
+  if (loss !== undefined) {
+    state.lostKeys = true;
     target.heldByKeys = 'none';
     throw new Hold(
-      `its template still reads ${dropped}, which is no longer in the resource's keys: check them, or run confetctl render accept ${resource.dest} to write the file without it`,
+      `the new version of its template or resource ${loss}, or run confetctl render accept ${resource.dest} to write the file without them`,
     );
   }
   if (!foundNone(target)) {
@@ -123,20 +115,23 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
 }
 
-/** A key or directory that the template reads, and that was in the resource's `keys` when the file was made, but isn't now. */
-function droppedLookup({ state, resource, dependencies }: Target): string | undefined {
-  if (dependencies === undefined || state.scope === '' || state.scope === scopeOf(resource)) return undefined;
-  const [, , before] = JSON.parse(state.scope) as [string, string, string[]];
-  const { prefix, subtrees } = resource;
-  const searched = [...dependencies.patterns].map(
-    (pattern) => prefix + pattern.replace(/\/[^/]*[*?[].*/, ''),
+/** Which keys of the file a new template or resource has lost, and what to check; undefined if it has lost none. */
+function lossOf(target: Target, mirror: Mirror): string | undefined {
+  const { state, resource, dependencies } = target;
+  if (dependencies?.found === false && isMadeFromKeys(target)) {
+    return foundNone(target)
+      ? 'finds none of the keys that it reads: check the names of the keys'
+      : 'reads no keys, although the previous one did: check that it is complete';
+  }
+  for (const name of namesReadBy(target)) {
+    if (inSubtrees(state.read, name) && !resource.subtrees.some((subtree) => overlaps(subtree, name)))
+      return `still reads ${name}, but that is no longer in its keys: check them`;
+  }
+  const read = subtreesReadBy(target);
+  const unread = resource.subtrees.find(
+    (subtree) => state.read.includes(subtree) && !read.includes(subtree) && hasEntries(mirror, subtree),
   );
-  return [...dependencies.keys, ...dependencies.directories, ...searched].find(
-    (name) =>
-      inSubtrees(before, name) &&
-      !inSubtrees(subtrees, name) &&
-      !subtrees.some((subtree) => subtree.startsWith(`${name}/`)),
-  );
+  return unread && `no longer reads ${unread}: check the names of the keys, take it out of keys`;
 }
 
 /** Whether a render failed in a store without any key for it, which may be the wrong store. */

@@ -4,6 +4,7 @@ import { reloaderOf } from '../schedule/owed-reload.js';
 import type { Due } from '../target/due.js';
 import { excerptOf } from '../target/excerpt.js';
 import type { PassOutcome } from '../target/history.js';
+import { subtreesReadBy } from '../target/read-names.js';
 import type { DestinationState } from '../target/record.js';
 import type { Target } from '../target/target.js';
 import { askedAttributes, differences, isHidden, type Look, reasonToKeep } from './compare.js';
@@ -167,6 +168,7 @@ async function settleInSync(
   }
   const asked = askedAttributes(resource);
   const scope = scopeOf(resource);
+  const read = subtreesReadBy(target);
   if (
     !state.lostKeys &&
     state.madeFromKeys === draft.madeFromKeys &&
@@ -174,6 +176,7 @@ async function settleInSync(
     state.origin === draft.origin &&
     state.asked === asked &&
     state.scope === scope &&
+    state.read.join() === read.join() &&
     state.item?.key === resource.item?.key &&
     state.item?.of === resource.item?.of
   ) {
@@ -192,6 +195,7 @@ async function settleInSync(
   state.origin = draft.origin;
   state.asked = asked;
   state.scope = scope;
+  state.read = read;
   state.item = resource.item;
   await states.save(state);
 }

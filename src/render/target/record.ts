@@ -98,14 +98,16 @@ const STATE = {
    */
   lostRevision: flag,
   /**
-   * A new version of the template or resource finds none of its keys, although the previous one did, probably because
-   * of a typing error. Holds the file until there is a key or an operator accepts that.
+   * A new version of the template or resource has lost keys that the previous one read, probably because of a typing
+   * error. Holds the file until it finds them or an operator accepts that.
    */
   lostKeys: flag,
   /** The text of `applied` was rendered from at least one key. */
   madeFromKeys: flag,
   /** Where the resource looked for the keys of `applied`; '' if that isn't known. */
   scope: text,
+  /** The entries of `keys` that the template read for `applied`. */
+  read: list(text),
   applied: object(STAMP),
   /** The mode and owner that the resource requested when the file was written. */
   asked: text,

@@ -198,7 +198,6 @@ export class Target {
     this.state.lostKeys = false;
     this.isRenewed = false;
     this.state.origin = '';
-    this.state.scope = '';
     if (this.state.swap !== undefined) this.state.swap = { ...this.state.swap, origin: '' };
     this.stamp = undefined;
   }

@@ -114,6 +114,31 @@ describe('a new template that finds none of its keys, although the previous one 
     },
   );
 
+  it('leaves the file as it is if the template stops reading one entry of keys, until that is removed too', async () => {
+    const subtrees = ['/name', '/never-read', '/s'];
+    const rig = await new Rig({ source: sourceOf({ '/s/a': '1', '/name': 'n', '/never-read': 'x' }) })
+      .template('x', '$/name */s/*')
+      .start(resource('x', { subtrees }));
+    await rig.template('x', '$/name and */s/*').adopt(resource('x', { subtrees }));
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('n and 1');
+    await rig.template('x', '$/name */typo/*').adopt(resource('x', { subtrees }));
+    await rig.renderer.idle();
+    await rig.renderer.shutdown();
+
+    const again = await new Rig({ source: rig.source, files: rig.files }).start(resource('x', { subtrees }));
+    expect(again.out('x')).toBe('n and 1');
+    expect(again.status('x')).toMatchObject({
+      state: 'held',
+      lastError: expect.stringContaining('no longer reads /s:'),
+    });
+    await again.renderer.shutdown();
+    const third = await new Rig({ source: rig.source, files: rig.files }).start(
+      resource('x', { subtrees: ['/name'] }),
+    );
+    expect(third.out('x')).toBe('n ');
+  });
+
   describe('if only one entry of keys is changed', () => {
     async function withKeys(...subtrees: string[]): Promise<Rig> {
       const rig = await new Rig({ source: sourceOf({ '/s/a': '1', '/s/b': '2', '/name': 'n' }) })

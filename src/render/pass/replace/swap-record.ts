@@ -1,6 +1,7 @@
 import { messageOf } from '../../../base/errors.js';
 import type { Resource } from '../../../confdir/types.js';
 import { reloaderOf } from '../../schedule/owed-reload.js';
+import { subtreesReadBy } from '../../target/read-names.js';
 import type { BegunSwap, DestinationState } from '../../target/record.js';
 import type { Target } from '../../target/target.js';
 import { askedAttributes, type Look } from '../compare.js';
@@ -77,7 +78,7 @@ export async function recordSwap(
 export type Before = ReadonlyMap<Target, Adopted>;
 type Adopted = Pick<
   DestinationState,
-  'swap' | 'applied' | 'origin' | 'madeFromKeys' | 'scope' | 'asked' | 'made'
+  'swap' | 'applied' | 'origin' | 'madeFromKeys' | 'scope' | 'read' | 'asked' | 'made'
 >;
 
 /** Makes the recorded swaps final. Returns what the states contained before, so that they can still be undone. */
@@ -85,13 +86,14 @@ export function adopt(targets: readonly Target[]): Before {
   const before = new Map<Target, Adopted>();
   for (const target of targets) {
     const { state, resource } = target;
-    const { swap, applied, origin, madeFromKeys, scope, asked, made } = state;
+    const { swap, applied, origin, madeFromKeys, scope, read, asked, made } = state;
     if (swap === undefined) continue;
-    before.set(target, { swap, applied, origin, madeFromKeys, scope, asked, made });
+    before.set(target, { swap, applied, origin, madeFromKeys, scope, read, asked, made });
     state.applied = { revision: swap.revision, nowMs: swap.nowMs, sha256: swap.sha256 };
     state.origin = swap.origin;
     state.madeFromKeys = swap.madeFromKeys;
     state.scope = scopeOf(resource);
+    state.read = subtreesReadBy(target);
     state.asked = askedAttributes(resource);
     state.made ||= swap.former === 'none';
     state.swap = undefined;
