@@ -5,6 +5,9 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 process.env.TEST_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 
+// A hash with the default cost can take longer on a busy machine than clients wait for a log-in.
+process.env.CONFETD_BCRYPT_COST = '4';
+
 // The global setup is imported in this process.
 await import(new URL('test/runner/register.mjs', import.meta.url).href);
 

@@ -1,9 +1,10 @@
 # Sourced by .ci/run and .ci/nightly. Every step runs, whatever became of the ones before it.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export CI=1
-failed_steps=()
 rm -rf out/ci
 mkdir -p out/ci
+: >out/ci/failed-steps
+: >out/ci/background.log
 
 # step NAME COMMAND…
 step() {
@@ -14,7 +15,7 @@ step() {
     echo "::: $name: passed in $((SECONDS - start)) s"
   else
     echo "::: $name: FAILED after $((SECONDS - start)) s"
-    failed_steps+=("$name")
+    echo "$name" >>out/ci/failed-steps
   fi
 }
 
@@ -25,15 +26,18 @@ tests() {
   step "$name" npx vitest run --outputFile.json="out/ci/$name.json" "$@"
 }
 
+# Runs a step beside the following ones. `finish` waits for it and prints its output.
+in_background() {
+  "$@" >>out/ci/background.log 2>&1 &
+}
+
 # Programs that the tests use, as far as they are missing. Each step that needs one fails without it.
 install_peers() {
   export TEST_REQUIRE_PEERS=1
-  local packages=() sudo=()
+  local packages=() sudo=() package
   [ "$(id -u)" -eq 0 ] || sudo=(sudo)
   command -v nginx >/dev/null || packages+=(nginx-light)
   command -v haproxy >/dev/null || packages+=(haproxy)
-  command -v redis-server >/dev/null || packages+=(redis-server)
-  command -v java >/dev/null && [ -x /usr/share/zookeeper/bin/zkServer.sh ] || packages+=(zookeeper)
   # A current etcd needs Go; without it, Debian's has to do.
   local built
   if command -v go >/dev/null && built=$(test/peers/build.sh); then
@@ -43,7 +47,9 @@ install_peers() {
     command -v etcd >/dev/null || packages+=(etcd-server)
     command -v etcdctl >/dev/null || packages+=(etcd-client)
   fi
-  packages+=("$@")
+  for package in "$@"; do
+    [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || packages+=("$package")
+  done
   [ ${#packages[@]} -eq 0 ] && return
   # The tests start the services themselves.
   local policy=/usr/sbin/policy-rc.d
@@ -54,6 +60,10 @@ install_peers() {
 
 # Prints the total of all reports as the last line, and exits.
 finish() {
+  wait
+  cat out/ci/background.log
+  local failed_steps
+  mapfile -t failed_steps <out/ci/failed-steps
   echo "::: $SECONDS s in all"
   node .ci/report.mjs "${failed_steps[@]}"
   [ ${#failed_steps[@]} -eq 0 ]

@@ -7,7 +7,7 @@ import { PLANTED } from './planted/all.js';
 const SEEDS = NIGHTLY ? 200 : 40;
 /** New ones each night: add a seed that finds something to failed-seeds.ts. */
 const FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * SEEDS : 0;
-const REPEATED = NIGHTLY ? 20 : 2;
+const REPEATED = 20;
 /** One for each kind of check, all found by one of their first seeds; at night, every fault is planted. */
 const PLANTED_ALWAYS = [
   'acknowledge before sync',
@@ -74,7 +74,7 @@ describe('a whole cluster under virtual time', () => {
     TIMEOUT_MS,
   );
 
-  test(
+  test.runIf(NIGHTLY)(
     `${REPEATED} seeds have the same trace again, whatever ran before them`,
     async () => {
       // The last seeds of the long run are the first ones of this.
