@@ -149,8 +149,14 @@ test('exec-watch runs a command for each change', async () => {
   await running.printed('expire /k  13\n');
   running.interrupt();
   expect(await running.result).toMatchObject({ exitCode: 0, stderr: 'Ignored dir /k change\n' });
+});
 
-  changes.push(event('set'));
+test('exec-watch ends if its command can’t be started', async () => {
+  const changes = [event('set')];
+  const server = await serveV2((_request, response) => {
+    const change = changes.shift();
+    if (change !== undefined) response.end(change);
+  });
   const missing = await confetctl(['exec-watch', 'k', '-C', server.url, '--', './missing'], '', API_2);
   expect(missing).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('ENOENT') });
 });
