@@ -95,19 +95,25 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
       `the new version of its template or resource ${loss}, or run confetctl render accept ${resource.dest} to write the file without them`,
     );
   }
-  if (!foundNone(target)) {
-    if (!isUnknown(target) || !foundOnlyOwn(target, context)) return;
-    target.heldByKeys = 'none';
-    throw new Hold(
-      `its template finds only keys that this host registers, and this daemon has no record of writing the file: it is kept until there is another key, or until confetctl render accept ${resource.dest}`,
-    );
-  }
-  if (!isUnknown(target)) return;
+  const lack = isUnknown(target) ? lackOf(target, context) : undefined;
+  if (lack === undefined) return;
+  state.lostKeys = true;
   // Callers that wait for a key that the template may read are then notified of the hold.
   target.heldByKeys = 'none';
   throw new Hold(
-    `none of the keys that its template reads exists, and this daemon has no record of writing the file: it is kept until there is a key, or until confetctl render accept ${target.resource.dest}`,
+    `${lack.what}, and this daemon has no record of writing the file: it is kept until there is ${lack.until}, or until confetctl render accept ${resource.dest}`,
   );
+}
+
+/** What suggests that the store isn't the one from which an unknown file was made. */
+function lackOf(target: Target, context: PassContext): { what: string; until: string } | undefined {
+  if (foundNone(target)) return { what: 'none of the keys that its template reads exists', until: 'a key' };
+  if (foundOnlyOwn(target, context))
+    return { what: 'its template finds only keys that this host registers', until: 'another key' };
+  if (!target.state.lostKeys) return undefined;
+  // The store was empty a moment ago, and is being filled.
+  const empty = subtreesReadBy(target).find((subtree) => !hasEntries(context.mirror, subtree));
+  return empty === undefined ? undefined : { what: `there is no key under ${empty} yet`, until: 'one' };
 }
 
 /** The settings that decide which keys a resource finds, to notice that they were changed while confetd was stopped. */

@@ -99,7 +99,7 @@ const STATE = {
   lostRevision: flag,
   /**
    * A new version of the template or resource has lost keys that the previous one read, probably because of a typing
-   * error. Holds the file until it finds them or an operator accepts that.
+   * error, or the store had none for an unknown file. Holds the file until it finds them or an operator accepts that.
    */
   lostKeys: flag,
   /** The text of `applied` was rendered from at least one key. */

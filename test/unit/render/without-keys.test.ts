@@ -100,6 +100,22 @@ describe('a file without keys is written', () => {
     expect(rig.out('x')).toBe('servers: ');
   });
 
+  it('but not before each entry of keys has a key, if it was held in an empty store; also after a restart', async () => {
+    const both = resource('x', { subtrees: ['/name', '/s'] });
+    const rig = await wiped({}).template('x', '*/name */s/*').start(both);
+    const before = rig.out('x');
+    await rig.put({ '/name': 'n' });
+    await rig.renderer.shutdown();
+    const again = await new Rig({ source: rig.source, files: rig.files }).start(both);
+    expect(again.out('x')).toBe(before);
+    expect(again.status('x')).toMatchObject({
+      state: 'held',
+      lastError: expect.stringContaining('no key under /s'),
+    });
+    await again.put({ '/s/a': '1' });
+    expect(again.out('x')).toMatch(/ 1$/);
+  });
+
   it('with one warning, once the last key that it was made from is gone; also after a restart', async () => {
     const rig = await wiped({ '/s/a': '1', '/s/b': '2' }).start(resource('x'));
     await rig.put({ '/s/a': null });
