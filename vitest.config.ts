@@ -40,7 +40,7 @@ export default defineConfig({
     hookTimeout: 60_000,
     expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
-    // Node.js imports the tests itself. A larger young generation saves a tenth of the time.
+    // Node.js imports the tests itself. Many of them make much garbage, hence the large young generation.
     execArgv: [
       '--import',
       './test/runner/register.mjs',

@@ -1,5 +1,5 @@
-// Module hooks that let Node.js import TypeScript itself. Vitest's own loader turns each use of an import into a call of
-// a getter, and passes all modules through one process, which makes the unit tests take a third longer.
+// Module hooks that let Node.js import TypeScript itself. The benchmark needs no build then, and the unit tests take 5 %
+// less processor time than with Vitest's loader.
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';

@@ -2,10 +2,11 @@ import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../../src/base/prng.js';
 import { KVService, PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { repeats } from '../../nightly.js';
 import { Harness } from './harness.js';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
-const CONNECTIONS = 3_000;
+const CONNECTIONS = repeats(6_000);
 /** Names in requests to the JSON gateway. */
 const JSON_FIELDS = ['"key"', '"lease"', '"success"', '"request_put"', '"createRequest"', '"ID"', '"', 'x'];
 /** Open at a time. */
@@ -286,7 +287,6 @@ describe('broken input', () => {
   let harness: Harness;
   /** Watchers of the v2 API. */
   const waiting = new Set<unknown>();
-  let waited = 0;
   beforeAll(async () => {
     process.on('uncaughtException', note);
     process.on('unhandledRejection', note);
@@ -307,7 +307,6 @@ describe('broken input', () => {
           cancel: () => waiting.delete(watcher),
         };
         waiting.add(watcher);
-        waited++;
         return watcher;
       },
     });
@@ -334,8 +333,11 @@ describe('broken input', () => {
     const good = PutRequest.fromPartial({ key: Buffer.from('good'), value: Buffer.from('call') });
     expect((await harness.call(KVService.put, good)).header?.revision).toBe(harness.member.revision);
     expect((await fetch(`${harness.url}/health`)).status).toBe(200);
-    expect(harness.member.watchers.size).toBe(0);
-    expect(waited).toBeGreaterThan(0);
-    expect(waiting.size).toBe(0);
+    await expect.poll(() => [harness.member.watchers.size, waiting.size]).toEqual([0, 0]);
+    // Few of the connections above get as far as a watch of the v2 API, and on a busy machine none.
+    const watcher = await fetch(`${harness.url}/v2/keys/a?wait=true`);
+    expect(waiting.size).toBe(1);
+    await watcher.body?.cancel();
+    await expect.poll(() => waiting.size).toBe(0);
   });
 });
