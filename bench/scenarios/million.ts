@@ -27,16 +27,6 @@ function* pairs(keys: number): Generator<readonly [string, Buffer]> {
 export async function million(bench: Bench): Promise<void> {
   const keys = bench.quick ? 50_000 : 1_000_000;
   const named = (what: string) => `${keys.toLocaleString('en')} keys: ${what}`;
-  await bench.interleaved('million', (kind) => run(bench, kind, keys, named));
-}
-
-async function run(
-  bench: Bench,
-  kind: Server['kind'],
-  keys: number,
-  named: (what: string) => string,
-): Promise<void> {
-  const { report } = bench;
   const memory = (what: string): Figure => ({
     name: named(what),
     unit: 'MiB',
@@ -49,33 +39,45 @@ async function run(
     better: 'lower',
     mark: below(1000, 'ms'),
   });
-  const afterCrash = start('start after kill -9 among writes');
+  const figures: Figures = {
+    loading: { name: named('loaded, 100 a txn'), unit: '1/s', better: 'higher' },
+    memoryAfterLoad: { ...memory('anonymous memory after the load'), isMain: true },
+    memoryAfterStart: memory('anonymous memory after a start'),
+    afterStop: { ...start('start after a clean stop'), isMain: true },
+    afterCrash: start('start after kill -9 among writes'),
+  };
+  if (Object.values(figures).some(bench.wants))
+    await bench.interleaved('million', (kind) => run(bench, kind, keys, figures));
+}
+
+type Figures = Readonly<
+  Record<'loading' | 'memoryAfterLoad' | 'memoryAfterStart' | 'afterStop' | 'afterCrash', Figure>
+>;
+
+async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Figures): Promise<void> {
+  const { report } = bench;
   const server = await Server.start(kind);
   try {
     const seconds = await load(server, keys);
-    report.add({ name: named('loaded, 100 a txn'), unit: '1/s', better: 'higher' }, kind, keys / seconds);
+    report.add(figures.loading, kind, keys / seconds);
     // Wait until flushes and garbage collection have finished, to measure only what the keys need.
     await sleep(bench.quick ? 500 : 5000);
-    report.add(
-      { ...memory('anonymous memory after the load'), isMain: true },
-      kind,
-      server.anonymousBytes() / MiB,
-    );
+    report.add(figures.memoryAfterLoad, kind, server.anonymousBytes() / MiB);
 
     const starts: number[] = [];
     while (starts.length < (bench.quick ? 1 : 3)) {
       await server.stop('SIGTERM');
       starts.push(await server.run());
     }
-    report.add({ ...start('start after a clean stop'), isMain: true }, kind, median(starts));
+    report.add(figures.afterStop, kind, median(starts));
     await expectKeys(server, keys);
-    if (!bench.wants(afterCrash)) return;
+    if (!bench.wants(figures.afterCrash)) return;
     await sleep(bench.quick ? 500 : 5000);
-    report.add(memory('anonymous memory after a start'), kind, server.anonymousBytes() / MiB);
+    report.add(figures.memoryAfterStart, kind, server.anonymousBytes() / MiB);
 
     await writeHard(server, keys, bench.quick ? 500 : 8000);
     await server.stop('SIGKILL');
-    report.add(afterCrash, kind, await server.run());
+    report.add(figures.afterCrash, kind, await server.run());
     await expectKeys(server, keys);
   } finally {
     await server.remove();

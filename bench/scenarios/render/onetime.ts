@@ -54,7 +54,7 @@ export async function onetime(bench: Bench): Promise<void> {
   const programs = renderers(bench);
   const measured = (language: keyof typeof TEMPLATES, from: string, source?: string, isMain?: true) => {
     const name = `one-shot of ${keys}, .${language}, from ${from}`;
-    const more = isMain ? { isMain, mark: below(0.2, 's') } : {};
+    const more = isMain ? { isMain, ...(bench.quick ? {} : { mark: below(0.2, 's') }) } : {};
     const figure: Figure = { name, unit: 's', better: 'lower', ...more };
     const run = async ({ endpoint }: Server, program: string): Promise<void> => {
       if (programs.get(program) !== undefined && language === 'hbs') return;
