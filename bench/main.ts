@@ -49,6 +49,9 @@ const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
   cluster: [puts],
 };
 
+/** With this, the main figures take less than a minute on two slow cores. */
+const FIRST_LOOK = { rounds: 3, warmUpCalls: 7_000 };
+
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
        npm run bench -- quick [PART…] [--record]
 
@@ -107,7 +110,7 @@ async function main(args: readonly string[]): Promise<void> {
   const options = {
     kinds: readKinds(etcd),
     quick: isQuick || onlyMain,
-    rounds: positive('BENCH_ROUNDS', isQuick ? 1 : onlyMain ? 3 : 5),
+    rounds: positive('BENCH_ROUNDS', isQuick ? 1 : 5),
     longRounds: positive('BENCH_LONG_ROUNDS', 1),
   };
   if (options.kinds.includes('etcd')) process.stdout.write(`The reference is etcd ${etcd}\n`);
@@ -116,8 +119,10 @@ async function main(args: readonly string[]): Promise<void> {
       const rows: MainRow[] = [];
       const wants = ({ name, isMain }: { name: string; isMain?: true }) =>
         names?.has(name) ?? isMain === true;
+      // What seems to have fallen is measured again more thoroughly.
+      const effort = names === undefined ? FIRST_LOOK : {};
       for (const part of parts) {
-        const { report } = await run(MAIN[part] ?? [], part, { ...options, wants });
+        const { report } = await run(MAIN[part] ?? [], part, { ...options, ...effort, wants });
         rows.push(...report.rows().flatMap((row) => (row.isMain ? [{ ...row, part }] : [])));
       }
       return rows;

@@ -2,7 +2,7 @@ import { closedLoop, type Load, type LoadResult } from './closed-loop.js';
 import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
 import type { Kind } from './servers.js';
 
-const WARM_UP = { calls: 12_000, stepMs: 1_000, mostSteps: 10 };
+const WARM_UP = { calls: 12_000, stepMs: 500, mostSteps: 20 };
 
 export interface BenchResults {
   readonly quick: boolean;
@@ -22,6 +22,8 @@ export interface Options {
   readonly longRounds: number;
   /** Uses smaller loads: less exact, but much faster. */
   readonly quick: boolean;
+  /** Requests before the first measurement. */
+  readonly warmUpCalls?: number;
   /** Figures to measure, as far as they can be measured separately; by default all. */
   readonly wants?: (figure: Figure) => boolean;
 }
@@ -44,13 +46,22 @@ export class Bench {
   readonly longRounds: number;
   readonly wants: (figure: Figure) => boolean;
   readonly #rounds: number;
+  readonly #warmUpCalls: number;
 
-  constructor({ kinds, quick, rounds, longRounds, wants = () => true }: Options) {
+  constructor({
+    kinds,
+    quick,
+    rounds,
+    longRounds,
+    wants = () => true,
+    warmUpCalls = WARM_UP.calls,
+  }: Options) {
     this.kinds = kinds;
     this.quick = quick;
     this.longRounds = longRounds;
     this.wants = wants;
     this.#rounds = rounds;
+    this.#warmUpCalls = warmUpCalls;
   }
 
   /**
@@ -98,7 +109,7 @@ export class Bench {
   /** Adds the requests per second that are answered under this load, and the 99th percentile of their times. */
   async rate(figure: Figure, kind: string, load: Requests): Promise<LoadResult> {
     // With 1,000 clients, a single request may take 200 ms.
-    const measureMs = this.quick ? Math.max(120, 0.3 * load.clients) : 1000;
+    const measureMs = this.quick ? Math.max(120, 0.25 * load.clients) : 1000;
     const result = await closedLoop({ ...load, warmUpMs: measureMs / 5, measureMs }).finally(() =>
       load.client.close(),
     );
@@ -110,7 +121,7 @@ export class Bench {
   /** Lets V8 compile what matters. That takes a number of requests, for which a slower machine needs more time. */
   async warmUp(load: Requests): Promise<void> {
     try {
-      for (let calls = 0, step = 0; calls < WARM_UP.calls && step < WARM_UP.mostSteps; step++)
+      for (let calls = 0, step = 0; calls < this.#warmUpCalls && step < WARM_UP.mostSteps; step++)
         calls += (await closedLoop({ ...load, warmUpMs: 0, measureMs: WARM_UP.stepMs })).calls;
     } finally {
       load.client.close();

@@ -8,7 +8,8 @@ import { BenchCluster } from './bench-cluster.js';
 
 /** Puts to three members, from clients that are spread over all of them and from clients of the leader only. */
 export async function puts(bench: Bench): Promise<void> {
-  const measurements = [1, 100, 1000].flatMap((clients) =>
+  // After a short warm-up, the heavy loads come first: V8 goes on compiling during them.
+  const measurements = (bench.quick ? [1000, 100, 1] : [1, 100, 1000]).flatMap((clients) =>
     [true, false].map((toAll) => {
       const count = `${clients.toLocaleString('en')} client${clients === 1 ? '' : 's'}`;
       const figure: Figure = {

@@ -25,7 +25,7 @@ function* pairs(keys: number): Generator<readonly [string, Buffer]> {
  * one.
  */
 export async function million(bench: Bench): Promise<void> {
-  const keys = bench.quick ? 50_000 : 1_000_000;
+  const keys = bench.quick ? 20_000 : 1_000_000;
   const named = (what: string) => `${keys.toLocaleString('en')} keys: ${what}`;
   const memory = (what: string): Figure => ({
     name: named(what),

@@ -26,6 +26,12 @@ function request(method: string, sequence: number, rest: readonly string[]): Buf
   return Buffer.from([`${method} ${path} HTTP/1.1`, 'Host: bench', ...rest].join('\r\n'));
 }
 
+/** Creates the keys, and then alternates between puts and gets. */
+function warmingUp(): () => Buffer {
+  let sent = 0;
+  return () => REQUESTS[sent > 2 * KEYS && sent % 2 === 0 ? 'gets' : 'puts'](sent++);
+}
+
 /** Puts and gets through etcd's v2 API, compared with the last etcd that has it. */
 export async function v2(bench: Bench): Promise<void> {
   const etcd = bench.kinds.includes('etcd') ? etcdWithV2() : undefined;
@@ -45,8 +51,7 @@ export async function v2(bench: Bench): Promise<void> {
       ? Server.start('confetd')
       : Server.start('etcd', ['--enable-v2'], etcd));
     const client = await HttpClients.connect(server.endpoint, CLIENTS);
-    // This also creates the keys that are read later.
-    await bench.warmUp({ client, clients: CLIENTS, path: '', message: REQUESTS.puts });
+    await bench.warmUp({ client, clients: CLIENTS, path: '', message: warmingUp() });
     return server;
   };
   await bench.paired(kinds, start, measurements);
