@@ -82,7 +82,8 @@ export function countEntries(
 
 /**
  * Holds an existing file if the store has none of the keys that its template reads, and there is no evidence that it
- * ever had them: the data directory may have been lost, or this may be another store.
+ * ever had them: the data directory may have been lost, or this may be another store. Also holds it if a new
+ * version of its template or resource has lost keys.
  */
 export function refuseWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
   if (now === undefined || !mayHold(target, context)) return;
