@@ -1,26 +1,9 @@
 import net, { type Socket } from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Refusal } from '../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
-import { append, eventually, helloOf, message, type NodeOptions, PeerNode, Port } from './harness.js';
-
-const closing: (() => Promise<void>)[] = [];
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
-
-async function start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
-  const node = await PeerNode.start(id, options);
-  closing.push(() => node.close());
-  return node;
-}
-
-async function pair(options?: NodeOptions): Promise<[PeerNode, PeerNode]> {
-  const nodes = [await start(1n, options), await start(2n, options)] as [PeerNode, PeerNode];
-  nodes[0].transport.setPeers([{ id: 2n, peerUrls: [nodes[1].port.url] }]);
-  nodes[1].transport.setPeers([{ id: 1n, peerUrls: [nodes[0].port.url] }]);
-  return nodes;
-}
+import { append, eventually, helloOf, message, PeerNode, Port } from './harness.js';
+import { pair, start } from './nodes.js';
 
 /** What tells messages apart, without comparing megabytes. */
 function indexes(messages: readonly Message[]): string[] {
@@ -201,7 +184,7 @@ describe('a peer that does not read', () => {
   it('costs the others nothing, holds no more than its queue, and is reported', async () => {
     const [one, two] = await pair({ limits: { unconnectedBytes: 1_000_000, handshakeMs: 60_000 } });
     const dead = await Port.open((socket) => socket.pause());
-    closing.push(() => dead.close());
+    onTestFinished(() => dead.close());
     one.transport.setPeers([
       { id: 2n, peerUrls: [two.port.url] },
       { id: 3n, peerUrls: [dead.url] },
@@ -225,7 +208,7 @@ describe('a peer that does not read', () => {
       socket.pipe(onward).pipe(socket);
       pairs.push({ socket, onward });
     });
-    closing.push(() => link.close());
+    onTestFinished(() => link.close());
     one.transport.setPeers([{ id: 2n, peerUrls: [link.url] }]);
     await eventually(() => one.transport.activeSince(2n) !== undefined);
     for (const { socket, onward } of pairs) {
@@ -290,7 +273,7 @@ describe('the meeting of two members', () => {
   it('waits for a member that starts', async () => {
     const one = await start(1n);
     const two = await PeerNode.listen(2n);
-    closing.push(() => two.close());
+    onTestFinished(() => two.close());
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
     await one.host.until(() => one.host.refusals.some(([, refusal]) => refusal === Refusal.STARTING));
     two.connect();
@@ -361,9 +344,9 @@ describe('calls', () => {
   it('fail where nobody listens, the answer is late, the member is unknown or starts', async () => {
     const one = await start(1n);
     const starting = await PeerNode.listen(2n);
-    closing.push(() => starting.close());
+    onTestFinished(() => starting.close());
     const silent = await Port.open((socket) => socket.pause());
-    closing.push(() => silent.close());
+    onTestFinished(() => silent.close());
     const slow = await start(3n);
     slow.host.reply = () => new Promise(() => {});
     const gone = await Port.open(() => {});
