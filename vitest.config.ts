@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
@@ -8,13 +9,12 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 // A hash with the default cost can take longer on a busy machine than clients wait for a log-in.
 process.env.CONFETD_BCRYPT_COST = '4';
 
-// The global setup is imported in this process.
-await import(new URL('test/runner/register.mjs', import.meta.url).href);
-
 const UNIT = 'test/unit/**/*.test.ts';
 
 /** The files that take longest. */
 const SLOW = [
+  '/test/unit/render/service-crash.test.ts',
+  '/test/e2e/samples.test.ts',
   '/test/e2e/cluster/',
   '/test/e2e/package.test.ts',
   '/test/e2e/register.test.ts',
@@ -35,19 +35,14 @@ class SlowFirst extends BaseSequencer {
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowFirst },
+    alias: { 'fast-check': fileURLToPath(new URL('test/runner/fast-check.ts', import.meta.url)) },
     // Bounds for what hangs, not for what is slow: the machine may be busy.
     testTimeout: 60_000,
     hookTimeout: 60_000,
     expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
-    // Node.js imports the tests itself. Many of them make much garbage, hence the large young generation.
-    execArgv: [
-      '--import',
-      './test/runner/register.mjs',
-      '--min-semi-space-size=32',
-      '--max-semi-space-size=32',
-    ],
-    experimental: { viteModuleRunner: false, nodeLoader: false },
+    // Many tests make much garbage.
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
     setupFiles: ['test/runner/before-file.ts'],
     // As many processes as workers for all files, which halves the time of the unit tests. A module that files share must
     // register no hooks when it is imported: that happens once per process.

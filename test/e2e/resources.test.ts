@@ -122,15 +122,15 @@ describe('one pass over files of every kind', () => {
       'templates/a.tmpl': '{{getv "/a"}}',
       'conf.d/a.toml': template([
         'src = "a.tmpl"',
-        `dest = "${directory}/\${NAME}.out"`,
+        `dest = "${directory}/\${APP_FILE}.out"`,
         'prefix = "/app"',
         'prefix_mode = "join"',
       ]),
     });
-    const joined = await once(directory, ['--prefix', '/prod'], { NAME: 'x' });
+    const joined = await once(directory, ['--prefix', '/prod'], { APP_FILE: 'x' });
     expect([joined.code, readFileSync(join(directory, 'x.out'), 'utf8')]).toEqual([0, 'joined']);
     const unset = await once(directory);
-    expect(unset.stderr).toMatch(/a\.toml:3:8: dest: the environment variable NAME isn't set/);
+    expect(unset.stderr).toMatch(/a\.toml:3:8: dest: the environment variable APP_FILE isn't set/);
   });
 
   test.skipIf(!isRoot)('writes through a file that is mounted over its name', async () => {

@@ -14,7 +14,7 @@ function assert(
 }
 
 /**
- * fast-check with the seed of this run: typescript.mjs puts this module in its place. The same seed makes the same inputs
+ * fast-check with the seed of this run: vitest.config.ts puts this module in its place. The same seed makes the same inputs
  * again, so that only nightly runs, which have new ones, try all that a test asks for.
  */
 export default { ...fc, assert };

@@ -1,13 +1,9 @@
-// Module hooks that let Node.js import TypeScript itself. The benchmark needs no build then, and the unit tests take 5 %
-// less processor time than with Vitest's loader.
+// Module hooks that let Node.js import TypeScript, so that the benchmark starts without a build.
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';
 
-const SEEDED_FAST_CHECK = new URL('fast-check.ts', import.meta.url).href;
-
 export function resolve(specifier, context, next) {
-  if (specifier === 'fast-check') return { url: SEEDED_FAST_CHECK, shortCircuit: true };
   if (specifier.startsWith('.') && context.parentURL?.includes('.ts')) {
     const source = new URL(specifier.replace(/\.js$/, '.ts'), context.parentURL);
     if (existsSync(source)) return { url: source.href, shortCircuit: true };

@@ -1,4 +1,4 @@
-// Loaded first in each process that runs tests or the benchmark.
+// Loaded before the benchmark.
 import { register } from 'node:module';
 
 process.setSourceMapsEnabled(true);
