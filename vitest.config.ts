@@ -11,6 +11,13 @@ process.env.CONFETD_BCRYPT_COST = '4';
 
 const UNIT = 'test/unit/**/*.test.ts';
 
+/** Unit tests that try thousands of crashes, histories or broken inputs. `npm test` leaves them to CI and `test:all`. */
+const EXHAUSTIVE = [
+  'test/unit/**/{*crash,*fuzz,chaos,malformed,histories,store-model}.test.ts',
+  'test/unit/member/{durability,kill-then-power,long-entries,directory/state-directory}.test.ts',
+  'test/unit/{render/groups,store/backend/copy-check,store/backend/full-disk,io/directory-lock}.test.ts',
+];
+
 /** The files that take longest. */
 const SLOW = [
   '/test/unit/render/service-crash.test.ts',
@@ -52,7 +59,8 @@ export default defineConfig({
     reporters: process.env.CI === undefined ? ['default'] : ['default', 'json'],
     outputFile: { json: 'out/vitest.json' },
     projects: [
-      { extends: true, test: { name: 'unit', include: [UNIT] } },
+      { extends: true, test: { name: 'unit', include: [UNIT], exclude: EXHAUSTIVE } },
+      { extends: true, test: { name: 'exhaustive', include: EXHAUSTIVE } },
       {
         extends: true,
         test: {

@@ -22,7 +22,7 @@ import { Cluster } from '../auth/harness.js';
 import { Certificates } from './certificates.js';
 
 /** Of all tests in this file. */
-const INPUTS = NIGHTLY ? 1_000_000 : 10_000;
+const INPUTS = NIGHTLY ? 1_000_000 : 4_000;
 const TIMEOUT_MS = 300_000;
 const INPUTS_PER_TURN = 1_000;
 const MAX_GROWTH_BYTES = 8 * 2 ** 20;

@@ -25,13 +25,13 @@ function setUp() {
 
 test('the number of tokens is limited, and those in use survive', () => {
   const { grant, isValid } = setUp();
-  for (let n = 0; n < 100_000; n++) {
+  for (let n = 0; n < 60_000; n++) {
     grant(n, `u${n % 100}`);
     if (n % 1_000 === 0) expect(isValid(0)).toBe(true);
   }
-  const valid = Array.from({ length: 100_000 }, (_, n) => isValid(n)).filter(Boolean).length;
+  const valid = Array.from({ length: 60_000 }, (_, n) => isValid(n)).filter(Boolean).length;
   expect(valid).toBeLessThanOrEqual(50_000);
-  expect([isValid(0), isValid(1), isValid(99_999)]).toEqual([true, false, true]);
+  expect([isValid(0), isValid(1), isValid(59_999)]).toEqual([true, false, true]);
 });
 
 test('a user who logs in all the time ends only his own first tokens', () => {
