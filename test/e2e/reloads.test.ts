@@ -3,9 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, fileThat, scratch, writeFiles } from '../daemon.js';
 
-/** The default of --shutdown-timeout: a shutdown that takes this long has waited for something. */
-const DEFAULT_SHUTDOWN_MS = 10_000;
-
 /** A resource whose reload says that it began, then waits until the file `go` is there. */
 function slowReload(): string {
   const directory = scratch();
@@ -92,7 +89,7 @@ describe('reloads', () => {
     const began = Date.now();
     expect((await daemon.stop()).code).toBe(0);
     expect(Date.now() - began).toBeGreaterThan(700);
-    expect(Date.now() - began).toBeLessThan(DEFAULT_SHUTDOWN_MS);
+    expect(Date.now() - began).toBeLessThan(4_000);
 
     const other = slowReload();
     const patient = await Daemon.start({ cwd: other, args: ['--confdir', other] });
@@ -102,7 +99,7 @@ describe('reloads', () => {
     const second = Date.now();
     const exit = await patient.process.end('SIGINT');
     expect(exit.code ?? exit.signal).not.toBe(0);
-    expect(Date.now() - second).toBeLessThan(DEFAULT_SHUTDOWN_MS);
+    expect(Date.now() - second).toBeLessThan(2_000);
     // Now it may end by itself.
     for (const place of [directory, other]) writeFiles(place, { go: '' });
     await fileThat(join(other, 'reloads'), (text) => text.includes('done'));
@@ -113,7 +110,7 @@ describe('reloads', () => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       const began = Date.now();
       expect(await daemon.process.end(signal)).toEqual({ code: 0, signal: null });
-      expect(Date.now() - began).toBeLessThan(DEFAULT_SHUTDOWN_MS);
+      expect(Date.now() - began).toBeLessThan(2_000);
       await daemon.restart();
     }
     await daemon.stop();

@@ -61,7 +61,7 @@ describe.skipIf(!canEnterMachine())(
       await lan.each(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
       for (const step of ['restore on each host', 'start on each host'])
         await lan.each(HOSTS, restore.block(step));
-      for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf 2>&1 || true', /^1 \n$/);
+      for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', /^1 \n$/);
       expect(await lan.type('c', 'confetctl history /app/a')).toMatch(
         /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,
       );
@@ -87,7 +87,7 @@ describe.skipIf(!canEnterMachine())(
           );
         }),
       );
-      for (const host of HOSTS) await lan.shows(host, 'etcdctl get /app/a || true', /^\/app\/a\n1\n$/);
+      for (const host of HOSTS) await lan.shows(host, 'etcdctl get /app/a', /^\/app\/a\n1\n$/);
       await lan.each(HOSTS, 'pkill -x etcd');
     });
   },

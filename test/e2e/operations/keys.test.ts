@@ -16,7 +16,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: PATIE
     const section = page.section('## Find out who changed a key');
     await lan.cluster(['a']);
     await lan.type('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
-    await lan.shows('a', 'cat /etc/app.conf 2>&1 || true', /^2 \n$/);
+    await lan.shows('a', 'cat /etc/app.conf', /^2 \n$/);
     const here = (script: string): string =>
       script
         .replace('/etc/nginx/nginx.conf', '/etc/app.conf')
@@ -75,7 +75,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: PATIE
         `setsid ${here(section.block('copy the keys')).trim()} >/home/mirror 2>&1 </dev/null &`,
       );
       const get = `etcdctl --endpoints ${url} get --prefix /app --print-value-only`;
-      await lan.shows('etcd', `${get} || true`, /^1\n$/);
+      await lan.shows('etcd', get, /^1\n$/);
       await lan.type('a', 'confetctl put --wait /app/b 2');
       await lan.shows('etcd', get, /^1\n2\n$/);
       for (const host of hosts) {

@@ -76,7 +76,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: PATIENCE_MS }
     }
     for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
       await lan.each(MEMBERS, restore.block(step));
-    await lan.shows('c', 'confetctl --user web:w get /web/a || true', /^\/web\/a\n1\n$/);
+    await lan.shows('c', 'confetctl --user web:w get /web/a', /^\/web\/a\n1\n$/);
     const withCertificates = new Page('operations.md').block('with certificates');
     const health = 'confetctl --user root:second endpoint health --cluster';
     expect((await lan.type('c', `${withCertificates}${health}`)).match(/is healthy/g)).toHaveLength(3);
