@@ -1,85 +1,41 @@
-import { ElectionService } from '../../../proto/generated/etcd_election.js';
-import { LockService } from '../../../proto/generated/etcd_lock.js';
+import { ElectionService as Election } from '../../../proto/generated/etcd_election.js';
 import {
-  AlarmRequest_AlarmAction,
-  ClusterService,
-  KVService,
-  LeaseService,
-  MaintenanceService,
+  AlarmRequest,
+  AlarmRequest_AlarmAction as AlarmAction,
+  AuthService as Auth,
+  ClusterService as Cluster,
+  KVService as KV,
+  LeaseService as Lease,
+  MaintenanceService as Maintenance,
   type RequestOp,
-  type TxnRequest,
-  WatchService,
+  TxnRequest,
+  WatchService as Watch,
 } from '../../../proto/generated/etcd_rpc.js';
+import { HealthService as Health } from '../../../proto/generated/grpc_health.js';
+import { HistoryService as History } from '../../../proto/generated/history.js';
+import { RenderService as Render } from '../../../proto/generated/render.js';
 
 type Effect = 'read' | 'write';
 
-/** The effect of each method, or a function if it depends on the request. A new method needs an entry to compile. */
-type Effects<Service> = {
-  readonly [Name in keyof Service]: Service[Name] extends { requestDeserialize(bytes: Buffer): infer Request }
-    ? Effect | ((request: Request) => Effect)
-    : never;
-};
-
-/** Methods of other services of etcd that change nothing. */
-const FOREIGN_READS = [
-  ...['Authenticate', 'AuthStatus', 'UserGet', 'UserList', 'RoleGet', 'RoleList'].map(
-    (name) => `/etcdserverpb.Auth/${name}`,
-  ),
-  '/grpc.health.v1.Health/Check',
-  '/grpc.health.v1.Health/Watch',
+/** The methods that change nothing, whatever the request. */
+const READS: readonly { readonly path: string }[] = [
+  ...[KV.range, KV.rangeStream, Watch.watch, History.changes],
+  ...[Lease.leaseTimeToLive, Lease.leaseLeases, Election.leader, Election.observe],
+  ...[Cluster.memberList, Maintenance.status, Maintenance.hash, Maintenance.hashKv, Maintenance.snapshot],
+  ...[Auth.authenticate, Auth.authStatus, Auth.userGet, Auth.userList, Auth.roleGet, Auth.roleList],
+  ...[Health.check, Health.watch, Render.status, Render.wait, Render.why],
 ];
-
-const BY_PATH: ReadonlyMap<string, Effect | ((message: Buffer) => Effect)> = new Map([
-  ...FOREIGN_READS.map((path) => [path, 'read'] as const),
-  ...entriesOf(KVService, {
-    range: 'read',
-    rangeStream: 'read',
-    put: 'write',
-    deleteRange: 'write',
-    txn: (request) => (hasChange(request) ? 'write' : 'read'),
-    compact: 'write',
-  }),
-  ...entriesOf(WatchService, { watch: 'read' }),
-  ...entriesOf(LeaseService, {
-    leaseGrant: 'write',
-    leaseRevoke: 'write',
-    leaseKeepAlive: 'write',
-    leaseTimeToLive: 'read',
-    leaseLeases: 'read',
-  }),
-  ...entriesOf(ClusterService, {
-    memberAdd: 'write',
-    memberRemove: 'write',
-    memberUpdate: 'write',
-    memberPromote: 'write',
-    memberList: 'read',
-  }),
-  ...entriesOf(MaintenanceService, {
-    alarm: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'read' : 'write'),
-    status: 'read',
-    defragment: 'write',
-    hash: 'read',
-    hashKv: 'read',
-    snapshot: 'read',
-    moveLeader: 'write',
-    downgrade: 'write',
-  }),
-  ...entriesOf(LockService, { lock: 'write', unlock: 'write' }),
-  ...entriesOf(ElectionService, {
-    campaign: 'write',
-    proclaim: 'write',
-    leader: 'read',
-    observe: 'read',
-    resign: 'write',
-  }),
-]);
+const REFLECTION = '/grpc.reflection.';
 
 /**
  * Whether a gRPC method changes anything. If that depends on the request, returns a function of the encoded message,
  * which throws if the message is invalid. An unknown method counts as `write`.
  */
 export function effectOf(path: string): Effect | ((message: Buffer) => Effect) {
-  return BY_PATH.get(path) ?? 'write';
+  if (path === KV.txn.path) return (message) => (hasChange(TxnRequest.decode(message)) ? 'write' : 'read');
+  if (path === Maintenance.alarm.path)
+    return (message) => (AlarmRequest.decode(message).action === AlarmAction.Get ? 'read' : 'write');
+  return path.startsWith(REFLECTION) || READS.some((method) => method.path === path) ? 'read' : 'write';
 }
 
 function hasChange({ success, failure }: TxnRequest): boolean {
@@ -89,21 +45,4 @@ function hasChange({ success, failure }: TxnRequest): boolean {
 function changes({ request }: RequestOp): boolean {
   if (request?.$case === 'requestTxn') return hasChange(request.value);
   return request?.$case !== 'requestRange';
-}
-
-interface Definition {
-  readonly path: string;
-  readonly requestDeserialize: (bytes: Buffer) => unknown;
-}
-
-function entriesOf<Service extends object>(
-  service: Service,
-  effects: Effects<Service>,
-): (readonly [string, Effect | ((message: Buffer) => Effect)])[] {
-  return Object.entries(service as Readonly<Record<string, Definition>>).map(
-    ([name, { path, requestDeserialize }]) => {
-      const effect = effects[name as keyof Service] as Effect | ((request: unknown) => Effect);
-      return [path, typeof effect === 'string' ? effect : (message) => effect(requestDeserialize(message))];
-    },
-  );
 }

@@ -1,12 +1,26 @@
 import { expect, test } from 'vitest';
 import { effectOf } from '../../../../../src/api/methods/checks/effects.js';
 import { KVService, MaintenanceService, TxnRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
+import { ServerReflectionService } from '../../../../../src/proto/generated/grpc_reflection.js';
+import { HistoryService } from '../../../../../src/proto/generated/history.js';
+import { RenderService } from '../../../../../src/proto/generated/render.js';
 
 test('a method that isn’t known to only read counts as a write', () => {
   expect(effectOf(KVService.range.path)).toBe('read');
   expect(effectOf('/etcdserverpb.Auth/UserList')).toBe('read');
   expect(effectOf('/etcdserverpb.Auth/UserAdd')).toBe('write');
   expect(effectOf('/v3lockpb.Lock/Lock')).toBe('write');
+});
+
+test.each([
+  HistoryService.changes.path,
+  RenderService.status.path,
+  RenderService.wait.path,
+  RenderService.why.path,
+  ServerReflectionService.serverReflectionInfo.path,
+  '/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo',
+])('%s only reads', (path) => {
+  expect(effectOf(path)).toBe('read');
 });
 
 test('the effect of a transaction depends on its operations, whichever branch is taken', () => {
