@@ -1,6 +1,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { RenderControl } from '../api/methods/render/render-control.js';
 import { registerRenderMetrics } from '../api/metrics/render-metrics.js';
+import { registerSeries } from '../api/metrics/series.js';
 import type { ListenerTls } from '../api/port/tls.js';
 import type { Clock } from '../io/clock.js';
 import type { SendHttp } from '../io/http.js';
@@ -142,24 +143,19 @@ export class ClusterProxy {
   }
 
   #registerMetrics(): Counter<'protocol'> {
-    const registers = [this.registry];
     const endpoints = this.#endpoints;
     collectDefaultMetrics({ register: this.registry });
-    new Gauge({
-      name: 'confetd_proxy_members',
-      help: 'Client URLs of members, by whether requests are passed on to them.',
-      labelNames: ['state'],
-      registers,
-      collect() {
-        this.set({ state: 'available' }, endpoints.available.length);
-        this.set({ state: 'failed' }, endpoints.all.length - endpoints.available.length);
-      },
-    });
+    const name = 'confetd_proxy_members';
+    const help = 'Client URLs of members, by whether requests are passed on to them.';
+    registerSeries(this.registry, Gauge, { name, help, labelNames: ['state'] }, () => [
+      [endpoints.available.length, { state: 'available' }],
+      [endpoints.all.length - endpoints.available.length, { state: 'failed' }],
+    ]);
     return new Counter({
       name: 'confetd_proxy_requests_dropped_total',
       help: 'Requests that the proxy refused or could not pass on.',
       labelNames: ['protocol'],
-      registers,
+      registers: [this.registry],
     });
   }
 }

@@ -3,8 +3,7 @@ import { Histogram } from '../../base/histogram.js';
 import type { Clock } from '../../io/clock.js';
 import type { Definition } from '../grpc/call.js';
 import { codeName } from '../grpc/status.js';
-import { registerSeries } from './metrics.js';
-import { TalliedHistogram } from './tallied-histogram.js';
+import { registerHistogram, registerSeries } from './series.js';
 
 /** Upper bounds in seconds, as in etcd. */
 const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -72,17 +71,13 @@ export class CallCounts {
         ),
       ),
     );
-    new TalliedHistogram(
-      {
-        name: 'grpc_server_handling_seconds',
-        help: 'Time from the start of a call to its end, in seconds.',
-        labelNames,
-        registers: [registry],
-      },
-      () =>
-        [...methods.values()]
-          .filter(({ started }) => started > 0)
-          .map(({ labels, durations }) => ({ labels, histogram: durations })),
+    const handling = {
+      name: 'grpc_server_handling_seconds',
+      help: 'Time from the start of a call to its end, in seconds.',
+      labelNames,
+    };
+    registerHistogram(registry, handling, () =>
+      [...methods.values()].filter(({ started }) => started > 0).map((one) => [one.durations, one.labels]),
     );
   }
 

@@ -1,26 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
 import type { MemberService } from '../../member/types.js';
-
-/** A value of a metric, and its labels. */
-type Sample = readonly [value: number, labels?: Readonly<Record<string, string>>];
-
-/** Registers a metric whose values are kept elsewhere and read at each scrape. Series that are gone disappear. */
-export function registerSeries(
-  registry: Registry,
-  Metric: typeof Gauge | typeof Counter,
-  config: { readonly name: string; readonly help: string; readonly labelNames?: readonly string[] },
-  read: () => readonly Sample[] | Promise<readonly Sample[]>,
-): void {
-  new Metric({
-    ...config,
-    registers: [registry],
-    async collect(this: Gauge | Counter) {
-      const samples = await read();
-      this.reset();
-      for (const [value, labels = {}] of samples) this.inc(labels, value);
-    },
-  });
-}
+import { registerSeries } from './series.js';
 
 /** Measurements that only the member can take; it reports them here. */
 export interface MemberMeters {

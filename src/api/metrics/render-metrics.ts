@@ -3,8 +3,7 @@ import type { Clock } from '../../io/clock.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
 import { LatestStatus } from '../methods/render/latest-status.js';
 import type { RenderControl } from '../methods/render/render-control.js';
-import { registerSeries } from './metrics.js';
-import { TalliedHistogram } from './tallied-histogram.js';
+import { registerHistogram, registerSeries } from './series.js';
 
 const STATES = ['in_sync', 'pending', 'failed', 'held'];
 
@@ -125,29 +124,19 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
 function registerDurations(registry: Registry, latest: LatestStatus): void {
   const named = async (...names: readonly string[]) =>
     (await latest.get()).histograms.filter(({ name }) => names.includes(name));
-  const histogram = (name: string, help: string, meter: string): void => {
-    const config = { name: `confetd_render_${name}_seconds`, help, registers: [registry] };
-    new TalliedHistogram(config, async () =>
-      (await named(meter)).map((one) => ({ labels: {}, histogram: one })),
+  const histogram = (name: string, help: string, meter: string): void =>
+    registerHistogram(registry, { name: `confetd_render_${name}_seconds`, help }, async () =>
+      (await named(meter)).map((one) => [one]),
     );
-  };
   histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
   histogram(
     'latency',
     'Time from the commit of a change to the replacement of an affected file in seconds.',
     'latency',
   );
-  new TalliedHistogram(
-    {
-      name: 'confetd_render_command_duration_seconds',
-      help: 'Duration of check, verify and reload commands in seconds.',
-      labelNames: ['command'],
-      registers: [registry],
-    },
-    async () =>
-      (await named('check', 'verify', 'reload')).map((one) => ({
-        labels: { command: one.name },
-        histogram: one,
-      })),
+  const name = 'confetd_render_command_duration_seconds';
+  const help = 'Duration of check, verify and reload commands in seconds.';
+  registerHistogram(registry, { name, help, labelNames: ['command'] }, async () =>
+    (await named('check', 'verify', 'reload')).map((one) => [one, { command: one.name }]),
   );
 }

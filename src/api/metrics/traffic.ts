@@ -1,7 +1,6 @@
 import { Counter, type Registry } from 'prom-client';
 import type { PeerCounts } from '../../transport/peer-traffic.js';
-import { registerSeries } from './metrics.js';
-import { TalliedHistogram } from './tallied-histogram.js';
+import { registerHistogram, registerSeries } from './series.js';
 
 /** Registers the traffic of gRPC clients, with the framing of HTTP/2. */
 export function registerClientTraffic(
@@ -34,14 +33,9 @@ export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigin
     'To',
     ({ sendFailures }) => sendFailures,
   );
-  new TalliedHistogram(
-    {
-      name: 'etcd_network_peer_round_trip_time_seconds',
-      help: 'Time until a member answers a ping, in seconds.',
-      labelNames: ['To'],
-      registers: [registry],
-    },
-    () =>
-      [...peers].map(([id, { roundTrips }]) => ({ labels: { To: id.toString(16) }, histogram: roundTrips })),
+  const name = 'etcd_network_peer_round_trip_time_seconds';
+  const help = 'Time until a member answers a ping, in seconds.';
+  registerHistogram(registry, { name, help, labelNames: ['To'] }, () =>
+    [...peers].map(([id, { roundTrips }]) => [roundTrips, { To: id.toString(16) }]),
   );
 }

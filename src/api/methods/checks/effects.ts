@@ -1,7 +1,7 @@
 import { ElectionService as Election } from '../../../proto/generated/etcd_election.js';
 import {
-  AlarmRequest,
   AlarmRequest_AlarmAction as AlarmAction,
+  AlarmRequest,
   AuthService as Auth,
   ClusterService as Cluster,
   KVService as KV,
