@@ -105,9 +105,8 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
     }
     const renderFlags = proxy === undefined ? flags : throughProxy(flags);
     if (!flags['no-render']) {
-      const exec =
+      supervision =
         config.exec && new Supervision(config.exec, { clock, log, ended: (code) => ending.reach(code) });
-      supervision = exec;
       const show = person
         ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
         : () => undefined;
@@ -116,12 +115,11 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         store: ownStore,
         noop: flags.noop,
         runsService: config.exec !== undefined,
-        clock,
         log,
       });
       const name = nameOfHost(flags);
-      turns = new FleetTurns({ name: () => reports?.name ?? name, store: ownStore, clock, log });
-      const renders = new Rendering({
+      turns = new FleetTurns({ name: () => reports?.name ?? name, store: ownStore, log });
+      rendering = new Rendering({
         flags: renderFlags,
         dataDirectory: member?.directory ?? asProxy?.directory,
         feed: host && memberFeed(host.member),
@@ -135,7 +133,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         turns,
         onEvent: (event) => {
           show(event);
-          exec?.take(event);
+          supervision?.take(event);
           reports?.take(event);
           if (event.type !== 'ready') return;
           progress.rendered();
@@ -146,17 +144,8 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
           }
         },
       });
-      rendering = renders;
-      if (flags.report && !flags.noop) {
-        reports = new FleetReports({
-          name,
-          store: ownStore,
-          member: host?.member,
-          render: renders,
-          clock,
-          log,
-        });
-      }
+      if (flags.report && !flags.noop)
+        reports = new FleetReports({ name, store: ownStore, member: host?.member, render: rendering, log });
     }
     const server = host ?? proxy;
     const tls = server === undefined ? await clientTls(flags, dataDirectory(flags), network) : server.tls;
@@ -176,8 +165,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
     progress.serving(host?.member, rendering && sourceSpec(renderFlags));
     const subjects = { render: rendering, registry: server?.registry, member: host?.member, clock, log };
     metrics = await openMetrics(flags, subjects, tls);
-    const renderer = rendering;
-    notify.watch(() => isWell(renderer));
+    notify.watch(() => isWell(rendering));
     if (rendering === undefined) void notify.ready('serving clients');
     const trouble = await rendering?.start();
     // The member already serves clients. A service manager that waited for the first render would kill it.

@@ -192,9 +192,7 @@ export async function startMemberHost(
         keepaliveTimeoutMs: flags['grpc-keepalive-timeout'],
         maxConcurrentStreams: flags['max-concurrent-streams'],
         progressIntervalMs: flags['experimental-watch-progress-notify-interval'] || 600_000,
-        ...(render === undefined
-          ? {}
-          : { render, otherHosts: otherHosts({ name: nameOfHost(flags), render, member, clock, random }) }),
+        ...(render && { render, otherHosts: otherHosts(nameOfHost(flags), render, member, clock) }),
       });
       for (const url of flags['listen-client-urls'])
         exposure.add('clients', url, await clients.listen(url, instead));

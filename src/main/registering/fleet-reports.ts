@@ -5,16 +5,11 @@ import { ALIVE } from '../../fleet/keys.js';
 import { FleetReporter } from '../../fleet/reporter.js';
 import { RequestServer } from '../../fleet/requests.js';
 import { Sealer } from '../../fleet/sealed.js';
-import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { NodeRandom } from '../../io/node/random.js';
 import type { MemberService } from '../../member/types.js';
 import { MemberListRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
-import { registerStore } from '../../register/store.js';
 import type { RenderEvent } from '../../render/report/events.js';
 import { perform } from './other-hosts.js';
-import { requestStore } from './own-keys.js';
 import type { OwnStore } from './own-store.js';
 
 export interface FleetReportsOptions {
@@ -23,7 +18,6 @@ export interface FleetReportsOptions {
   readonly store: OwnStore;
   readonly member: MemberService | undefined;
   readonly render: FileControl & Pick<RenderControl, 'status'>;
-  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -46,7 +40,6 @@ export class FleetReports {
   }
 
   take(event: RenderEvent): void {
-    if (this.#options.store.unsuitable !== undefined) return;
     if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
     if (!this.#isOpen) void this.#open();
     if (event.type === 'unsettled') this.#reporter?.expectChange();
@@ -61,24 +54,20 @@ export class FleetReports {
 
   async #open(): Promise<void> {
     this.#isOpen = true;
-    const { store, name, member, render, clock, log } = this.#options;
-    const api = await store.open();
-    if (api === undefined || this.#closed) return;
-    const random = new NodeRandom();
+    const { store, name, member, render, log } = this.#options;
+    const ports = await store.open();
+    if (ports === undefined || this.#closed) return;
     const sealer = new Sealer();
     this.#reporter = new FleetReporter(name, {
+      ...ports,
       publicKey: sealer.publicKey,
-      store: registerStore(api),
       status: () => render.status(),
       isAlone: async () => member !== undefined && (await isAlone(member)),
-      leases: new ProcessLeases(thisProcess(), random.uint32()),
-      clock,
-      random,
       log,
     });
     this.#reporter.changed(this.#revision);
     this.#requests = new RequestServer(name, {
-      store: requestStore(api),
+      store: ports.store,
       sealer,
       perform: (request) => perform(render, request, member !== undefined),
     });

@@ -1,11 +1,7 @@
 import { hostname } from 'node:os';
-import { turnStore } from '../../fleet/turn-store.js';
 import { Turns } from '../../fleet/turns.js';
 import type { Admission, RolloutTurns, TurnRequest } from '../../fleet/types.js';
-import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { NodeRandom } from '../../io/node/random.js';
-import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { OwnStore } from './own-store.js';
 
@@ -13,7 +9,6 @@ export interface FleetTurnsOptions {
   /** The name under which this host reports, or else {@link nameOfHost}. */
   readonly name: () => string;
   readonly store: OwnStore;
-  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -62,17 +57,15 @@ export class FleetTurns implements RolloutTurns {
   }
 
   async #openNow(): Promise<Turns | undefined> {
-    const { name, store, clock, log } = this.#options;
+    const { name, store, log } = this.#options;
     if (store.unsuitable !== undefined) {
       const message = `rollout needs a store with etcd's API, so it has no effect with --backend ${store.unsuitable}`;
       log.error({}, message);
       return undefined;
     }
-    const api = await store.open();
-    if (api === undefined) return undefined;
-    const random = new NodeRandom();
-    const leases = new ProcessLeases(thisProcess(), random.uint32());
-    this.#turns = new Turns(name, { store: turnStore(api), leases, clock, random });
+    const ports = await store.open();
+    if (ports === undefined) return undefined;
+    this.#turns = new Turns(name, ports);
     this.#turns.onFree((rollout) => this.#listener(rollout));
     return this.#turns;
   }

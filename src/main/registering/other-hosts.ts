@@ -3,28 +3,18 @@ import type { FileControl } from '../../api/methods/render/render-control.js';
 import { ConfetdError } from '../../base/errors.js';
 import { type HostRequest, HostRequests } from '../../fleet/requests.js';
 import type { Clock } from '../../io/clock.js';
-import type { Random } from '../../io/random.js';
 import type { MemberService } from '../../member/types.js';
 import { RenderWhyResponse } from '../../proto/generated/render.js';
-import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
-import { memberKeys, requestStore } from './own-keys.js';
+import { memberKeys, ownPorts } from './own-keys.js';
 
-export interface OtherHostsOptions {
-  /** This host. */
-  readonly name: string;
-  readonly render: FileControl;
-  readonly member: MemberService;
-  readonly clock: Clock;
-  readonly random: Random;
-}
-
-/** The renderers of all hosts that report to the cluster. */
-export function otherHosts({ name: own, render, member, clock, random }: OtherHostsOptions): OtherHosts {
-  const requests = new HostRequests({
-    store: requestStore(memberKeys(member)),
-    leases: new ProcessLeases(thisProcess(), random.uint32()),
-    clock,
-  });
+/** The renderers of all hosts that report to the cluster. `own` is the name of this host. */
+export function otherHosts(
+  own: string,
+  render: FileControl,
+  member: MemberService,
+  clock: Clock,
+): OtherHosts {
+  const requests = new HostRequests(ownPorts(memberKeys(member), clock));
   return (host) => {
     if (host === own) return render;
     let subtrees: readonly string[] | undefined;

@@ -4,11 +4,15 @@ import { bytesOf, byteText } from '../../base/text/byte-text.js';
 import type { Client } from '../../client/client.js';
 import type { Watching } from '../../client/watch.js';
 import type { RequestStore } from '../../fleet/requests.js';
+import { type TurnStore, turnStore } from '../../fleet/turn-store.js';
+import type { TurnPorts } from '../../fleet/turns.js';
 import type { Clock, Timer } from '../../io/clock.js';
+import { NodeRandom } from '../../io/node/random.js';
 import type { MemberService } from '../../member/types.js';
 import { Event_EventType } from '../../proto/generated/etcd_kv.js';
 import { ChangesRequest, type ChangesResponse, HistoryService } from '../../proto/generated/history.js';
-import { type KeysAndLeases, registerStore, remoteKeys } from '../../register/store.js';
+import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
+import { type KeysAndLeases, remoteKeys } from '../../register/store.js';
 import type { Watcher } from '../../store/types.js';
 
 /** What the daemon's own keys need from the store. */
@@ -82,15 +86,18 @@ export function clientKeys(client: Client, clock: Clock): OwnKeys {
   };
 }
 
-/** The store for requests between hosts. */
-export function requestStore(keys: OwnKeys): RequestStore {
-  return {
-    ...registerStore(keys),
-    watch: (prefix, changed) => keys.watch(prefix, changed),
-    async isByMember(key, revision) {
-      const request = ChangesRequest.fromPartial({ key: bytesOf(key), revision, limit: 1 });
-      const [change] = (await keys.changes(request)).changes;
-      return change?.revision === revision && change.origin?.byMember === true;
-    },
+/** What registrations, reports, turns and requests between hosts all work with. */
+export interface OwnPorts extends TurnPorts {
+  readonly store: TurnStore & RequestStore;
+}
+
+export function ownPorts(keys: OwnKeys, clock: Clock): OwnPorts {
+  const isByMember = async (key: string, revision: number) => {
+    const request = ChangesRequest.fromPartial({ key: bytesOf(key), revision, limit: 1 });
+    const [change] = (await keys.changes(request)).changes;
+    return change?.revision === revision && change.origin?.byMember === true;
   };
+  const random = new NodeRandom();
+  const leases = new ProcessLeases(thisProcess(), random.uint32());
+  return { store: { ...turnStore(keys), isByMember }, leases, clock, random };
 }

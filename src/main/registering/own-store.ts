@@ -7,7 +7,7 @@ import { NodeRandom } from '../../io/node/random.js';
 import type { MemberService } from '../../member/types.js';
 import type { SourceSpec } from '../../source/spec.js';
 import { openTls } from '../../source/tls.js';
-import { clientKeys, memberKeys, type OwnKeys } from './own-keys.js';
+import { clientKeys, memberKeys, type OwnPorts, ownPorts } from './own-keys.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_MS = 2_000;
@@ -29,7 +29,7 @@ export class OwnStore {
   readonly #options: OwnStoreOptions;
   readonly #random = new NodeRandom();
   readonly #stop = new AbortController();
-  #opening: Promise<OwnKeys | undefined> | undefined;
+  #opening: Promise<OwnPorts | undefined> | undefined;
   #client: Client | undefined;
 
   constructor(options: OwnStoreOptions) {
@@ -46,7 +46,7 @@ export class OwnStore {
    * Opens the store, and tries again if that fails, for example because a certificate can't be read yet. Resolves with
    * undefined if there is none, or if it is closed before.
    */
-  open(): Promise<OwnKeys | undefined> {
+  open(): Promise<OwnPorts | undefined> {
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -57,10 +57,10 @@ export class OwnStore {
     this.#client?.close();
   }
 
-  async #open(): Promise<OwnKeys | undefined> {
+  async #open(): Promise<OwnPorts | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#stop;
-    if (member !== undefined) return memberKeys(member);
+    if (member !== undefined) return ownPorts(memberKeys(member), clock);
     if (source.type !== 'etcdv3') return undefined;
     let told = '';
     for (let failures = 0; !signal.aborted; failures++) {
@@ -74,7 +74,7 @@ export class OwnStore {
           ...(login === undefined ? {} : { login }),
           ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
         });
-        return clientKeys(this.#client, clock);
+        return ownPorts(clientKeys(this.#client, clock), clock);
       } catch (error) {
         const message = messageOf(error);
         if (message !== told)

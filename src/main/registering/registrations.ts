@@ -1,12 +1,8 @@
 import type { Register } from '../../confdir/types.js';
-import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { NodeRandom } from '../../io/node/random.js';
 import type { RegistrationStatus } from '../../proto/generated/render.js';
-import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
 import { RegisterSet } from '../../register/register-set.js';
 import { stateText } from '../../register/state-text.js';
-import { registerStore } from '../../register/store.js';
 import { checks } from './checks.js';
 import type { OwnStore } from './own-store.js';
 
@@ -16,7 +12,6 @@ export interface RegistrationsOptions {
   readonly noop: boolean;
   /** Whether the daemon runs the service, which then ends with it. */
   readonly runsService: boolean;
-  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -57,7 +52,7 @@ export class Registrations {
   }
 
   async #open(): Promise<void> {
-    const { clock, log, store } = this.#options;
+    const { log, store } = this.#options;
     const { unsuitable } = store;
     if (unsuitable !== undefined) {
       log.error(
@@ -66,18 +61,9 @@ export class Registrations {
       );
       return;
     }
-    const api = await store.open();
-    if (api === undefined || this.#closed) return;
-    const random = new NodeRandom();
-    const leases = new ProcessLeases(thisProcess(), random.uint32());
-    this.#running = new RegisterSet({
-      store: registerStore(api),
-      leases,
-      clock,
-      random,
-      log,
-      check: checks(clock),
-    });
+    const ports = await store.open();
+    if (ports === undefined || this.#closed) return;
+    this.#running = new RegisterSet({ ...ports, log, check: checks(ports.clock) });
     this.#running.set(this.#wanted);
   }
 }

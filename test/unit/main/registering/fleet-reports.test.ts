@@ -32,7 +32,6 @@ test('a single member reports to hosts without one, also if authentication is en
     store: new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog }),
     member,
     render: { status: async () => RenderStatusResponse.fromPartial({}) } as RenderControl,
-    clock,
     log: silentLog,
   });
   reports.take({ type: 'settled', revision: 5 });

@@ -16,7 +16,7 @@ test('a turn from before the start can be ended although none was asked for', as
     },
   } as unknown as MemberService;
   const store = new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
-  const turns = new FleetTurns({ name: () => 'm1', store, clock, log: silentLog });
+  const turns = new FleetTurns({ name: () => 'm1', store, log: silentLog });
   await turns.end('web', 'refused');
   expect(read).toEqual(['/_confetd/turns/web/m1']);
   await clock.until(turns.close());
