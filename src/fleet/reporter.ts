@@ -145,7 +145,7 @@ export class FleetReporter {
     if (this.#written.get(key) === gist) return;
     const stored = await store.read(key);
     const isSame = stored?.value.toString() === value;
-    if (!isSame && !(await store.put({ key, value, ttl: 0 }, NO_LEASE, stored?.modRevision ?? 0)))
+    if (!isSame && !(await store.put(key, value, NO_LEASE, stored?.modRevision ?? 0)))
       throw new ConfetdError('unavailable', `${key} was changed at the same time`);
     this.#written.set(key, gist);
   }

@@ -98,7 +98,7 @@ export class HostRequests {
     });
     try {
       const message: Message = { state: 'asked', request, publicKey: this.#sealer.publicKey };
-      await store.put({ key, value: JSON.stringify(message), ttl: 0 }, lease, 0);
+      await store.put(key, JSON.stringify(message), lease, 0);
       await sleep(clock, PATIENCE_MS, ended.signal);
     } finally {
       watching.close();
@@ -155,7 +155,7 @@ export class RequestServer {
     if (asked === undefined || message?.state !== 'asked') return;
     if (!(await store.isByMember(key, asked.modRevision))) return;
     const write = (value: Message, modRevision: number) =>
-      store.put({ key, value: JSON.stringify(value), ttl: 0 }, asked.lease, modRevision);
+      store.put(key, JSON.stringify(value), asked.lease, modRevision);
     // Fails if the request has expired meanwhile.
     if (!(await write({ state: 'taken' }, asked.modRevision))) return;
     const taken = await store.read(key);

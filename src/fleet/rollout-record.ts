@@ -1,5 +1,4 @@
 import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
-import type { Registered } from '../register/types.js';
 
 /** The state of a rollout, which all hosts share. */
 export interface RolloutRecord {
@@ -74,13 +73,9 @@ export type RolloutOrder = keyof typeof ROLLOUT_ORDERS;
 
 /** The part of a store that changes of a rollout need; a RegisterStore has it. */
 export interface RolloutStore {
-  read(
-    key: string,
-  ): Promise<
-    { readonly value: { toString(encoding: 'utf8'): string }; readonly modRevision: number } | undefined
-  >;
+  read(key: string): Promise<{ readonly value: Buffer | string; readonly modRevision: number } | undefined>;
   /** Returns false if the key has another `modRevision`; 0 means that it must not exist. */
-  put(registered: Registered, lease: bigint, modRevision: number): Promise<boolean>;
+  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean>;
 }
 
 /** Resolves with the record afterwards; undefined if there is no such rollout. */
@@ -111,11 +106,10 @@ export async function updateRollout(
   const key = ROLLOUTS + name;
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const stored = await store.read(key);
-    const record = stored && parseRollout(stored.value.toString('utf8'));
+    const record = stored && parseRollout(String(stored.value));
     const next = change(record);
     if (next === undefined) return record;
-    const registered = { key, value: JSON.stringify(next), ttl: 0 };
-    if (await store.put(registered, NO_LEASE, stored?.modRevision ?? 0)) return next;
+    if (await store.put(key, JSON.stringify(next), NO_LEASE, stored?.modRevision ?? 0)) return next;
   }
   throw new Error(`${key} changes all the time`);
 }

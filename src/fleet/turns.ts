@@ -159,7 +159,7 @@ export class Turns implements RolloutTurns {
     const lease = leases.next();
     await store.grant(lease, Math.ceil(limitMs / 1_000));
     try {
-      if (!(await store.put({ key, value: String(revision), ttl: 0 }, lease, mine?.modRevision ?? 0)))
+      if (!(await store.put(key, String(revision), lease, mine?.modRevision ?? 0)))
         throw new Error(`another host is named ${host} too`);
       let isMine = false;
       await updateRollout(store, rollout, (now) => {

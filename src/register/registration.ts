@@ -5,9 +5,14 @@ import { type Clock, within } from '../io/clock.js';
 import type { Random } from '../io/random.js';
 import { watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
-import type { Check, Registered, RegisterStore, RegistrationState, StoredKey } from './types.js';
+import type { Check, RegisterStore, RegistrationState, StoredKey } from './types.js';
 
-export interface RegistrationOptions extends Registered {
+/** What is registered: a key that exists as long as its service is well. */
+export interface RegistrationOptions {
+  readonly key: string;
+  readonly value: string;
+  /** Seconds after which the key disappears if this process or its host does. */
+  readonly ttl: number;
   /** Without a check, the service counts as well. */
   readonly check: Check | undefined;
   readonly checkIntervalMs: number;
@@ -156,8 +161,9 @@ export class Registration {
   }
 
   async #put(lease: bigint, modRevision: number): Promise<boolean> {
+    const { key, value } = this.#options;
     try {
-      const isPut = await this.#ports.store.put(this.#options, lease, modRevision);
+      const isPut = await this.#ports.store.put(key, value, lease, modRevision);
       this.#mayExist ||= isPut;
       return isPut;
     } catch (error) {

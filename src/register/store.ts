@@ -38,7 +38,7 @@ export function registerStore(api: KeysAndLeases): RegisterStore {
     async revoke(lease) {
       return (await api.leaseRevoke({ ID: lease })).header?.revision ?? 0;
     },
-    async put({ key, value }, lease, modRevision) {
+    async put(key, value, lease, modRevision) {
       const put = PutRequest.fromPartial({ key: bytesOf(key), value: bytesOf(value), lease });
       const { succeeded } = await api.txn({
         compare: [

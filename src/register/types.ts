@@ -1,11 +1,3 @@
-/** What is registered: a key that exists as long as its service is well. */
-export interface Registered {
-  readonly key: string;
-  readonly value: string;
-  /** Seconds after which the key disappears if this process or its host does. */
-  readonly ttl: number;
-}
-
 /** A key as the store has it. */
 export interface StoredKey {
   readonly value: Buffer;
@@ -29,7 +21,7 @@ export interface RegisterStore {
    * Puts the key with a lease, or without one if it is 0, if it still has the given `modRevision`; 0 means that it must
    * not exist. Returns false if it has changed. Fails with `not_found` if there is no such lease.
    */
-  put(registered: Registered, lease: bigint, modRevision: number): Promise<boolean>;
+  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean>;
 }
 
 /** Checks the service once. Returns undefined if it is well, otherwise what is wrong. */

@@ -59,9 +59,9 @@ test.runIf(NIGHTLY)(
       grant: (lease, ttl) => request(store.grant(lease, ttl)),
       renew: (lease) => request(store.renew(lease)),
       revoke: (lease) => request(store.revoke(lease)),
-      put: (key, lease, modRevision) => {
+      put: (key, value, lease, modRevision) => {
         writes++;
-        return request(store.put(key, lease, modRevision));
+        return request(store.put(key, value, lease, modRevision));
       },
     };
     /** Requests take no time by this clock. */

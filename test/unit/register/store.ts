@@ -103,11 +103,7 @@ export class SimulatedStore implements RegisterStore {
     });
   }
 
-  put(
-    { key, value }: { readonly key: string; readonly value: string },
-    lease: bigint,
-    modRevision: number,
-  ): Promise<boolean> {
+  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean> {
     return this.#request('put', () => {
       if ((this.#state.keys.get(key)?.modRevision ?? 0) !== modRevision) return false;
       if (lease !== 0n && !this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
