@@ -48,8 +48,8 @@ export async function discover(
   signal: AbortSignal,
 ): Promise<Discovered> {
   const token = new DiscoveryToken(options.url, ports.send, signal);
-  const registration = new Registration(options, token, ports, signal);
-  return await persist(() => registration.next(), token, ports, signal);
+  const registration = new Registration(options, token, ports);
+  return await follow((found) => registration.next(found), token, ports, signal);
 }
 
 /**
@@ -62,19 +62,20 @@ export async function findRegistered(
   signal: AbortSignal,
 ): Promise<readonly RegisteredMember[]> {
   const token = new DiscoveryToken(url, ports.send, signal);
-  const next = async (): Promise<'listed' | readonly RegisteredMember[]> => {
-    const { size, members, index } = await token.read();
+  const next = async ({ size, members }: Registrations) => {
     if (members.length >= size) return members;
     ports.waiting?.(members.length, size);
-    if (!(await token.changed(index))) await sleep(ports.clock, FIRST_RETRY_MS, signal);
-    return 'listed';
+    return 'wait';
   };
-  return await persist(next, token, ports, signal);
+  return await follow(next, token, ports, signal);
 }
 
-/** Repeats `next` until it has a result, and while the service can't be reached. */
-async function persist<Result>(
-  next: () => Promise<'registered' | 'listed' | Result>,
+/**
+ * Reads the registrations until `next` has a result: at once after `registered`, and after `wait` when another member may
+ * have joined. Retries while the service can't be reached.
+ */
+async function follow<Result>(
+  next: (found: Registrations) => Promise<'registered' | 'wait' | Result>,
   token: DiscoveryToken,
   ports: DiscoveryPorts,
   signal: AbortSignal,
@@ -83,9 +84,12 @@ async function persist<Result>(
   for (;;) {
     signal.throwIfAborted();
     try {
-      const step = await next();
-      if (step === 'listed') failures = 0;
-      else if (step !== 'registered') return step;
+      const found = await token.read();
+      const step = await next(found);
+      if (step === 'registered') continue;
+      if (step !== 'wait') return step;
+      if (!(await token.changed(found.index))) await sleep(ports.clock, FIRST_RETRY_MS, signal);
+      failures = 0;
     } catch (error) {
       if (!(error instanceof TemporaryFailure)) throw error;
       if (failures === MAX_RETRIES) {
@@ -111,26 +115,18 @@ class Registration {
   readonly #self: RegisteredMember;
   readonly #token: DiscoveryToken;
   readonly #ports: DiscoveryPorts;
-  readonly #signal: AbortSignal;
   #hasRegistered = false;
   #found = 0;
 
-  constructor(
-    { url, name, peerUrls }: DiscoveryOptions,
-    token: DiscoveryToken,
-    ports: DiscoveryPorts,
-    signal: AbortSignal,
-  ) {
+  constructor({ url, name, peerUrls }: DiscoveryOptions, token: DiscoveryToken, ports: DiscoveryPorts) {
     this.#self = { id: formatId(memberId(peerUrls, url)), name, peerUrls };
     this.#token = token;
     this.#ports = ports;
-    this.#signal = signal;
   }
 
-  /** `registered`: this member has registered; `listed`: it was among the members, and another one may have joined. */
-  async next(): Promise<'registered' | 'listed' | Discovered> {
-    const registrations = await this.#token.read();
-    const { size, members, index } = registrations;
+  /** `registered`: this member has registered; `wait`: it is among the members, but others are missing. */
+  async next(registrations: Registrations): Promise<'registered' | 'wait' | Discovered> {
+    const { size, members } = registrations;
     const own = members.find(({ id }) => id === this.#self.id);
     if (own === undefined) {
       if (members.length >= size) return { kind: 'full', members };
@@ -143,8 +139,7 @@ class Registration {
       return { kind: 'cluster', initialCluster: members.map(entryOf).join() };
     }
     this.#tell(registrations);
-    if (!(await this.#token.changed(index))) await sleep(this.#ports.clock, FIRST_RETRY_MS, this.#signal);
-    return 'listed';
+    return 'wait';
   }
 
   async #register(members: readonly RegisteredMember[]): Promise<void> {

@@ -74,7 +74,7 @@ export class DiscoveryToken {
 
   async read(): Promise<Registrations> {
     const plain = 'quorum=false&recursive=false&sorted=false';
-    const found = await this.#ask('GET', `/_config/size?${plain}`);
+    const found = await this.#ask(`/_config/size?${plain}`);
     if ('errorCode' in found) throw this.#withoutSize(found);
     const size = /^\d+$/.test(found.node.value) ? Number(found.node.value) : 0;
     if (size < 1 || size > MAX_SIZE) {
@@ -83,7 +83,7 @@ export class DiscoveryToken {
         `discovery: ${this.shown}/_config/size is ${JSON.stringify(found.node.value.slice(0, 100))}: expected the number of members that the cluster begins with`,
       );
     }
-    const listed = await this.#ask('GET', `?${plain}`);
+    const listed = await this.#ask(`?${plain}`);
     if ('errorCode' in listed) throw this.#refused(listed.message);
     const entries = listed.children
       .filter(({ key }) => !idOf(key).startsWith('_'))
@@ -98,7 +98,7 @@ export class DiscoveryToken {
 
   /** Registers a member and waits until the service lists it. Does nothing if its entry exists. */
   async register(id: string, value: string): Promise<void> {
-    const answer = await this.#ask('PUT', `/${id}?prevExist=false`, { value });
+    const answer = await this.#ask(`/${id}?prevExist=false`, { method: 'PUT', form: { value } });
     if ('errorCode' in answer) {
       if (answer.errorCode === NODE_EXISTS) return;
       throw this.#refused(answer.message);
@@ -110,49 +110,40 @@ export class DiscoveryToken {
   /** Waits for a registration after the index, or for a limited time. Returns false if the service didn't wait. */
   async changed(index: number): Promise<boolean> {
     const answer = await this.#wait(`?recursive=true&wait=true&waitIndex=${index + 1}`);
-    return answer === 'nothing' || (typeof answer === 'object' && answer.node.modifiedIndex > index);
+    if (answer === undefined) return true;
+    return 'node' in answer && answer.node.modifiedIndex > index;
   }
 
   /** Not being able to wait is no failure: a proxy may end long requests. The next read tells whether there is one. */
-  async #wait(target: string): Promise<NodeAnswer | 'nothing' | 'failed'> {
+  async #wait(target: string): Promise<Answer | TemporaryFailure | undefined> {
     try {
-      const url = this.#target(target);
-      const response = await this.#exchange({ method: 'GET', url, timeoutMs: WAIT_TIMEOUT_MS });
-      const answer = response === undefined ? 'nothing' : this.#answerOf(response);
-      return answer === 'nothing' || 'node' in answer ? answer : 'failed';
+      return await this.#exchange(target, { method: 'GET', timeoutMs: WAIT_TIMEOUT_MS });
     } catch (error) {
-      if (error instanceof TemporaryFailure) return 'failed';
+      if (error instanceof TemporaryFailure) return error;
       throw error;
     }
   }
 
   async #ask(
-    method: 'GET' | 'PUT',
     target: string,
-    form?: Readonly<Record<string, string>>,
+    request: Pick<HttpRequest, 'method' | 'form'> = { method: 'GET' },
   ): Promise<Answer> {
-    const request = { method, url: this.#target(target), timeoutMs: REQUEST_TIMEOUT_MS };
-    const response = await this.#exchange(form === undefined ? request : { ...request, form });
-    if (response === undefined) throw new TemporaryFailure(`no response in ${REQUEST_TIMEOUT_MS / 1_000} s`);
-    return this.#answerOf(response);
+    const answer = await this.#exchange(target, { ...request, timeoutMs: REQUEST_TIMEOUT_MS });
+    if (answer === undefined) throw new TemporaryFailure(`no response in ${REQUEST_TIMEOUT_MS / 1_000} s`);
+    return answer;
   }
 
-  /** The URL of a path and query below the token. */
-  #target(target: string): URL {
+  /** `target` is a path and a query below the token. Resolves with undefined if the time is up. */
+  async #exchange(target: string, request: Omit<HttpRequest, 'url'>): Promise<Answer | undefined> {
     const url = new URL(this.#url);
     const [path = '', query = ''] = target.split('?');
     url.pathname += path;
     url.search = query;
-    return url;
-  }
-
-  async #exchange(request: HttpRequest): Promise<HttpResponse | undefined> {
-    try {
-      return await this.#send(request, this.#signal);
-    } catch (error) {
+    const response = await this.#send({ ...request, url }, this.#signal).catch((error) => {
       this.#signal.throwIfAborted();
       throw new TemporaryFailure(messageOf(error), { cause: error });
-    }
+    });
+    return response && this.#answerOf(response);
   }
 
   #answerOf({ status, headers, text }: HttpResponse): Answer {
