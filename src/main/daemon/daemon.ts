@@ -218,8 +218,8 @@ async function openMetrics(
   const address = flags['metrics-addr'];
   const urls = flags['listen-metrics-urls'].filter((url) => url !== '');
   if (address === '' && urls.length === 0) return [];
-  const { MetricsListener } = await import('./metrics-listener.js');
-  return await MetricsListener.openAll(address, urls, { ...subjects, logsIn: logsIn(flags) }, tls);
+  const { openListeners } = await import('./metrics-listener.js');
+  return await openListeners(address, urls, { ...subjects, logsIn: logsIn(flags) }, tls);
 }
 
 /** Closes the parts in order: a reload that is still running, or the supervised command, may still query the member. */

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -19,6 +20,7 @@ import {
 } from '../../api/methods/paths.js';
 import type { RenderControl } from '../../api/methods/render/render-control.js';
 import { registerRenderMetrics } from '../../api/metrics/render-metrics.js';
+import { hostPort } from '../../api/port/listen-url.js';
 import type { ListenerTls } from '../../api/port/tls.js';
 import { TlsRefusals } from '../../api/port/tls-refusals.js';
 import { guard, tlsServerOptions } from '../../api/port/tls-server.js';
@@ -51,77 +53,66 @@ const LIMITS = { headersTimeout: 10_000, requestTimeout: 30_000, maxHeaderSize: 
  * `--metrics-addr`, as in the active fork of confd: `/metrics`, `/health` (this process responds), `/ready` (the
  * backend responds), `/ready/detailed`, and `/readyz/render` (every file matches its keys).
  */
-export class MetricsListener {
-  readonly #server: http.Server | https.Server;
-
-  private constructor(server: http.Server | https.Server) {
-    this.#server = server;
-  }
-
-  /**
-   * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails as
-   * {@link open} does, and then listens on none of them.
-   */
-  static async openAll(
-    address: string,
-    urls: readonly string[],
-    subjects: MetricsSubjects,
-    tls?: () => Promise<ListenerTls>,
-  ): Promise<readonly MetricsListener[]> {
-    const opened: MetricsListener[] = [];
-    try {
-      if (address !== '') opened.push(await MetricsListener.open(address, subjects));
-      for (const url of urls) {
-        const secure = url.startsWith('https://') ? tls : undefined;
-        opened.push(await MetricsListener.open(addressOf(url), subjects, '--listen-metrics-urls', secure));
-      }
-      return opened;
-    } catch (error) {
-      await Promise.all(opened.map((listener) => listener.close()));
-      throw error;
-    }
-  }
-
-  /** Fails with `usage` for a bad address, or with `port_in_use`; `flag` is named in the message. */
-  static async open(
-    address: string,
-    subjects: MetricsSubjects,
-    flag = '--metrics-addr',
-    tls?: () => Promise<ListenerTls>,
-  ): Promise<MetricsListener> {
-    const { host, port } = parseAddress(address);
-    const { clock, log } = subjects;
-    const router = httpRouter(routesOf(subjects, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
-    const server =
-      tls === undefined
-        ? http.createServer(LIMITS, router)
-        : await secureServer(tls, router, new TlsRefusals(clock, log));
-    server.maxConnections = MAX_CONNECTIONS;
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', (error) => reject(refusal(`${flag} ${address}`, error)));
-      server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
-    });
-    server.on('error', (error) =>
-      subjects.log.error({ error: messageOf(error) }, 'the metrics listener failed'),
-    );
-    const listener = new MetricsListener(server);
-    subjects.log.info({ address: listener.address }, `Starting metrics server on ${listener.address}`);
-    return listener;
-  }
-
+export interface MetricsListener {
   /** The bound address. */
-  get address(): string {
-    const { address, port } = this.#server.address() as AddressInfo;
-    return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-  }
-
+  readonly address: string;
   /** Cuts off responses in progress: nobody needs the metrics of a daemon that has ended. */
-  async close(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeAllConnections();
-    });
+  close(): Promise<void>;
+}
+
+/**
+ * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails as
+ * {@link openListener} does, and then listens on none of them.
+ */
+export async function openListeners(
+  address: string,
+  urls: readonly string[],
+  subjects: MetricsSubjects,
+  tls?: () => Promise<ListenerTls>,
+): Promise<readonly MetricsListener[]> {
+  const opened: MetricsListener[] = [];
+  try {
+    if (address !== '') opened.push(await openListener(address, subjects));
+    for (const url of urls) {
+      const secure = url.startsWith('https://') ? tls : undefined;
+      opened.push(await openListener(addressOf(url), subjects, '--listen-metrics-urls', secure));
+    }
+    return opened;
+  } catch (error) {
+    await Promise.all(opened.map((listener) => listener.close()));
+    throw error;
   }
+}
+
+/** Fails with `usage` for a bad address, or with `port_in_use`; `flag` is named in the message. */
+export async function openListener(
+  wanted: string,
+  subjects: MetricsSubjects,
+  flag = '--metrics-addr',
+  tls?: () => Promise<ListenerTls>,
+): Promise<MetricsListener> {
+  const { host, port } = parseAddress(wanted);
+  const { clock, log } = subjects;
+  const router = httpRouter(routesOf(subjects, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
+  const server =
+    tls === undefined
+      ? http.createServer(LIMITS, router)
+      : await secureServer(tls, router, new TlsRefusals(clock, log));
+  server.maxConnections = MAX_CONNECTIONS;
+  server.listen({ port, ...(host === '' ? {} : { host }) });
+  await once(server, 'listening').catch((error) => {
+    throw refusal(`${flag} ${wanted}`, error);
+  });
+  server.on('error', (error) => log.error({ error: messageOf(error) }, 'the metrics listener failed'));
+  const bound = server.address() as AddressInfo;
+  const address = hostPort({ host: bound.address, port: bound.port });
+  log.info({ address }, `Starting metrics server on ${address}`);
+  const close = () =>
+    new Promise<void>((resolve) => {
+      server.close(() => resolve());
+      server.closeAllConnections();
+    });
+  return { address, close };
 }
 
 async function secureServer(

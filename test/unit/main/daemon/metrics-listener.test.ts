@@ -4,7 +4,12 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { RenderControl } from '../../../../src/api/methods/render/render-control.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { NodeClock } from '../../../../src/io/node/clock.js';
-import { MetricsListener, parseAddress } from '../../../../src/main/daemon/metrics-listener.js';
+import {
+  type MetricsListener,
+  openListener,
+  openListeners,
+  parseAddress,
+} from '../../../../src/main/daemon/metrics-listener.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { FakeMember } from '../../api/fake-member.js';
 
@@ -28,7 +33,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
 }
 
 async function open(render: RenderControl | undefined, registry?: Registry, logsIn = false) {
-  listener = await MetricsListener.open('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
+  listener = await openListener('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
   const url = `http://${listener.address}`;
   return async (path: string) => {
     const answer = await fetch(url + path);
@@ -118,11 +123,11 @@ describe('--metrics-addr', () => {
     });
     const { port } = other.address() as { port: number };
     const subjects = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
-    await expect(MetricsListener.open(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
+    await expect(openListener(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
     });
-    await expect(MetricsListener.open('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'usage' });
+    await expect(openListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'usage' });
     other.close();
   });
 
@@ -130,7 +135,7 @@ describe('--metrics-addr', () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
     const render = renderer(async () => ({ ...well, resources }));
-    listener = await MetricsListener.open('127.0.0.1:0', {
+    listener = await openListener('127.0.0.1:0', {
       render,
       registry: undefined,
       member,
@@ -154,7 +159,7 @@ describe('--metrics-addr', () => {
       log: silentLog,
       logsIn: false,
     };
-    const [fork, etcd] = await MetricsListener.openAll('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const [fork, etcd] = await openListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     const health = async (of: MetricsListener | undefined) =>
       (await fetch(`http://${of?.address}/health`)).text();
     expect([await health(fork), await health(etcd)]).toEqual(['ok', '{"health":"true"}']);
@@ -168,18 +173,18 @@ describe('--metrics-addr', () => {
 
   it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
     const subjects = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
-    const opened = await MetricsListener.openAll('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const opened = await openListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     for (const { address } of opened) expect((await fetch(`http://${address}/health`)).status).toBe(200);
     const [free = '', taken = ''] = opened.map(({ address }) => address);
     await opened[0]?.close();
-    await expect(MetricsListener.openAll(free, [`http://${taken}`], subjects)).rejects.toThrow(
+    await expect(openListeners(free, [`http://${taken}`], subjects)).rejects.toThrow(
       `--listen-metrics-urls ${taken}: the port is in use`,
     );
-    await expect(MetricsListener.openAll('', ['ftp://a:1'], subjects)).rejects.toThrow(
+    await expect(openListeners('', ['ftp://a:1'], subjects)).rejects.toThrow(
       '--listen-metrics-urls ftp://a:1: expected http://HOST:PORT or https://HOST:PORT',
     );
     // The first one was closed again.
-    listener = await MetricsListener.open(free, subjects);
+    listener = await openListener(free, subjects);
     await opened[1]?.close();
   });
 });
