@@ -1,4 +1,5 @@
-import { type ClientRequest, request as httpRequest } from 'node:http';
+import { once } from 'node:events';
+import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
@@ -111,28 +112,15 @@ export function exchange(
 }
 
 /** Asks the proxy for a connection to the URL's host, for TLS. */
-function tunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
+async function tunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
   const target = `${url.hostname}:${url.port || 443}`;
   const headers = { ...authorization(proxy), Host: target };
-  return new Promise((resolve, reject) => {
-    const request = open(proxy, { method: 'CONNECT', path: target, headers, signal, agent: false });
-    request.on('error', reject);
-    const refuse = (status: number | undefined): void =>
-      reject(new Error(`the proxy refused a connection to ${target} with status ${status}`));
-    request.on('response', ({ statusCode }) => {
-      request.destroy();
-      refuse(statusCode);
-    });
-    request.on('connect', ({ statusCode }, socket: Socket) => {
-      if (statusCode === 200) {
-        resolve(socket);
-        return;
-      }
-      socket.destroy();
-      refuse(statusCode);
-    });
-    request.end();
-  });
+  const request = open(proxy, { method: 'CONNECT', path: target, headers, signal, agent: false });
+  // Node.js reports each response to CONNECT with this event, whatever its status.
+  const [{ statusCode }, socket] = (await once(request.end(), 'connect')) as [IncomingMessage, Socket];
+  if (statusCode === 200) return socket;
+  socket.destroy();
+  throw new Error(`the proxy refused a connection to ${target} with status ${statusCode}`);
 }
 
 function authorization({ username, password }: URL): Readonly<Record<string, string>> {
