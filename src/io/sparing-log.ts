@@ -1,5 +1,5 @@
 import type { Clock } from './clock.js';
-import type { Log } from './log.js';
+import { type Log, logTo } from './log.js';
 
 const WINDOW_MS = 60_000;
 /** Number of identical lines per minute; the last one says that further ones are suppressed. */
@@ -14,7 +14,8 @@ const MOST_DIFFERENT = 1_000;
 export function sparingLog(log: Log, clock: Clock): Log {
   const counts = new Map<string, number>();
   let endMs = 0;
-  const write = (level: 'info' | 'warn' | 'error') => (fields: object, message: string) => {
+  return logTo((level, fields, message) => {
+    if (level === 'debug') return log.debug(fields, message);
     const nowMs = clock.monotonicMs();
     if (nowMs >= endMs) {
       counts.clear();
@@ -22,17 +23,8 @@ export function sparingLog(log: Log, clock: Clock): Log {
     }
     const line = [message, ...Object.values(fields)].join(' ');
     const count = (counts.get(line) ?? 0) + 1;
-    if (count > MOST || (count === 1 && counts.size >= MOST_DIFFERENT)) {
-      log.debug(fields, message);
-      return;
-    }
+    if (count > MOST || (count === 1 && counts.size >= MOST_DIFFERENT)) return log.debug(fields, message);
     counts.set(line, count);
     log[level](fields, count < MOST ? message : `${message} (repeated; suppressed for up to a minute)`);
-  };
-  return {
-    debug: (fields, message) => log.debug(fields, message),
-    info: write('info'),
-    warn: write('warn'),
-    error: write('error'),
-  };
+  });
 }
