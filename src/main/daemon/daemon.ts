@@ -2,8 +2,8 @@ import { closeSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import type { ListenerTls } from '../../api/port/tls.js';
-import { RenderApi, type RenderApiOptions } from '../../api/render-api.js';
-import { type ConfetdError, messageOf } from '../../base/errors.js';
+import { RenderApi } from '../../api/render-api.js';
+import { messageOf } from '../../base/errors.js';
 import { formatId } from '../../cluster/identity.js';
 import type { Log, LogLevel } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
@@ -25,9 +25,9 @@ import { daemonTextLog } from '../wiring/text-log.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { Exposure } from './exposure.js';
-import { memberConfig } from './member-config.js';
+import { dataDirectory, memberConfig } from './member-config.js';
 import { memberFeed } from './member-feed.js';
-import { type MemberHost, startMemberHost } from './member-host.js';
+import { type HostPorts, type MemberHost, startMemberHost } from './member-host.js';
 import type { MetricsListener, MetricsSubjects } from './metrics-listener.js';
 import { commandWithOtherPorts } from './other-ports.js';
 import { DaemonProgress, demoHint } from './progress.js';
@@ -99,8 +99,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         const peerUrls = found.members.flatMap((each) => each.peerUrls);
         proxy = await startProxyHost(flags, member.directory, async () => peerUrls, network);
       } else {
-        const halted = (reason: ConfetdError) => ending.fail(reason);
-        host = await startMemberHost(found.flags, found.member, { clock, log, halted, exposure });
+        host = await startMemberHost(found.flags, found.member, network, ending.fail);
       }
     }
     const renderFlags = proxy === undefined ? flags : throughProxy(flags);
@@ -148,7 +147,9 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         reports = new FleetReports({ name, store: ownStore, member: host?.member, render: rendering, log });
     }
     const server = host ?? proxy;
-    const tls = server === undefined ? await clientTls(flags, dataDirectory(flags), network) : server.tls;
+    // Where this daemon keeps what it needs after a restart.
+    const kept = resolve(flags['state-dir'] || dataDirectory(flags));
+    const tls = server === undefined ? await clientTls(flags, kept, network) : server.tls;
     // Bind the ports before the first file is written.
     if (host !== undefined) {
       await host.serve(rendering);
@@ -159,7 +160,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
       log.info({ clients }, 'serving clients as a proxy');
       if (person) progress.write(`proxy serves ${clients}\n`);
     } else if (rendering !== undefined) {
-      renderApi = await serveRenderState(rendering, config, { ...network, tls });
+      renderApi = await serveRenderState(rendering, config, network, tls);
     }
     for (const warning of exposure.warnings()) log.warn({}, warning);
     progress.serving(host?.member, rendering && sourceSpec(renderFlags));
@@ -233,12 +234,8 @@ async function end(parts: readonly ({ close(): Promise<void> } | undefined)[], l
 async function serveRenderState(
   rendering: Rendering,
   { flags, listens }: Config,
-  {
-    clock,
-    log,
-    tls,
-    exposure,
-  }: Omit<RenderApiOptions, 'render' | 'logsIn'> & { readonly exposure: Exposure },
+  { clock, log, exposure }: HostPorts,
+  tls: (() => Promise<ListenerTls>) | undefined,
 ): Promise<RenderApi | undefined> {
   if (flags['state-dir'] === '') {
     log.info(
@@ -266,11 +263,6 @@ async function serveRenderState(
   return api;
 }
 
-/** Where this daemon keeps what it needs after a restart. */
-function dataDirectory(flags: DaemonFlags): string {
-  return resolve(flags['state-dir'] || flags['data-dir'] || `${flags.name}.etcd`);
-}
-
 function announce(
   { member }: MemberHost,
   { flags }: Config,
@@ -285,7 +277,7 @@ function announce(
     cluster: formatId(clusterId),
     clients,
     peers: flags['listen-peer-urls'].join(', '),
-    data: resolve(flags['data-dir'] || `${flags.name}.etcd`),
+    data: dataDirectory(flags),
   };
   log.info(fields, 'serving clients');
   const data = relative(process.cwd(), fields.data);

@@ -19,6 +19,11 @@ export interface MemberConfig {
   readonly autoCompaction: CompactionPolicy;
 }
 
+/** Where a member or a proxy keeps its data. */
+export function dataDirectory(flags: DaemonFlags): string {
+  return resolve(flags['data-dir'] || `${flags.name}.etcd`);
+}
+
 /**
  * The member that the flags describe. As in etcd, --initial-cluster, its state and its token apply only to the first
  * start and are ignored once there is data. Separate from `readConfig`, so that a one-shot run doesn't spend 20 ms on
@@ -28,7 +33,7 @@ export function memberConfig(
   { flags, peerUrlsGiven }: Config,
   hasMember: (directory: string) => boolean = (directory) => existsSync(join(directory, 'member')),
 ): MemberConfig {
-  const directory = resolve(flags['data-dir'] || `${flags.name}.etcd`);
+  const directory = dataDirectory(flags);
   const isNew = !hasMember(directory);
   if (isNew && flags['force-new-cluster']) {
     throw new ConfetdError(

@@ -39,11 +39,10 @@ import { tokensOf } from './tokens.js';
 
 const MiB = 1024 * 1024;
 
-export interface MemberHostPorts {
+/** What everything that listens on ports needs. */
+export interface HostPorts {
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when the member can't continue; the process should exit. */
-  readonly halted: (reason: ConfetdError) => void;
   readonly exposure: Exposure;
 }
 
@@ -64,11 +63,13 @@ export interface MemberHost {
 
 /**
  * Locks the data directory, serves peers and starts this member. Fails as `startMember` does, or with `port_in_use`.
+ * `halted` is called when the member can't continue; the process should exit.
  */
 export async function startMemberHost(
   flags: DaemonFlags,
   config: MemberConfig,
-  { clock, log, halted, exposure }: MemberHostPorts,
+  { clock, log, exposure }: HostPorts,
+  halted: (reason: ConfetdError) => void,
 ): Promise<MemberHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, config.directory);

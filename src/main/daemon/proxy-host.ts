@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { registerCertificateMetrics } from '../../api/metrics/certificates.js';
 import { parseMembers } from '../../cluster/bootstrap.js';
 import { findRegistered } from '../../discovery/discover.js';
 import { findSrvUrls } from '../../discovery/srv.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
 import { acquire } from '../../io/node/directory-lock.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { httpClient } from '../../io/node/http.js';
@@ -17,8 +15,8 @@ import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { logsIn } from '../wiring/source-spec.js';
 import { type DiscoveryNetwork, discoveryProxy, refuseConflictingFlags } from './discovery.js';
-import type { Exposure } from './exposure.js';
-import type { MemberHost } from './member-host.js';
+import { dataDirectory } from './member-config.js';
+import type { HostPorts, MemberHost } from './member-host.js';
 import { commandWithOtherPorts } from './other-ports.js';
 import { clientTls, localUrl, memberTls, ownCertificate } from './tls/client-tls.js';
 import { peerTls } from './tls/peer-tls.js';
@@ -38,7 +36,7 @@ export function proxyConfig(
   exists: (path: string) => boolean = existsSync,
 ): ProxyConfig | undefined {
   if (flags.backend !== 'embedded') return undefined;
-  const directory = resolve(flags['data-dir'] || `${flags.name}.etcd`);
+  const directory = dataDirectory(flags);
   const [isMember, isProxy] = [exists(join(directory, 'member')), exists(join(directory, 'proxy'))];
   if (isMember || (flags.proxy === 'off' && !isProxy)) return undefined;
   if (flags.proxy !== 'off') return { directory, warnings: [] };
@@ -93,7 +91,7 @@ export async function startProxyHost(
   flags: DaemonFlags,
   directory: string,
   findPeers: () => Promise<readonly string[]>,
-  { clock, log, exposure }: { readonly clock: Clock; readonly log: Log; readonly exposure: Exposure },
+  { clock, log, exposure }: HostPorts,
 ): Promise<ProxyHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
