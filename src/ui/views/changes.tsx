@@ -6,9 +6,9 @@ import { inLine } from '../model/bytes.js';
 import { placeOf } from '../model/grid.js';
 import { few } from '../model/problems.js';
 import { type Reach, reachOf } from '../model/reach.js';
-import { linkTo } from '../route.js';
 import { hosts, local } from '../state.js';
 import { Toggle, useAction } from './action.js';
+import { KeyLink } from './key-link.js';
 import { PastEffect } from './keys/effect.js';
 import { UndoButton } from './keys/undo.js';
 import { Author, Time } from './time.js';
@@ -115,9 +115,7 @@ function Row({ change, list, showsKeys, children }: RowProps) {
         <td>
           {showsKeys && (
             <>
-              <a {...linkTo({ view: 'keys', key })}>
-                <code>{inLine(key)}</code>
-              </a>{' '}
+              <KeyLink name={key} />{' '}
             </>
           )}
           <Difference change={change} />

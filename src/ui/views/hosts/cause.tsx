@@ -1,7 +1,7 @@
 import type { ChangeSummary } from '../../../fleet/report.js';
-import { encoded, inLine } from '../../model/bytes.js';
-import { linkTo } from '../../route.js';
+import { encoded } from '../../model/bytes.js';
 import { changes } from '../../state.js';
+import { KeyLink } from '../key-link.js';
 import { Author, Time } from '../time.js';
 
 /** When and by which change something was caused. */
@@ -21,13 +21,8 @@ export function Cause({ cause }: { readonly cause: ChangeSummary }) {
 
 /** Names the change, its author and its key. */
 export function AfterChange({ cause }: { readonly cause: Omit<ChangeSummary, 'at'> }) {
-  const key = encoded(cause.key);
   const author = cause.author || recent(cause)?.author || '';
-  const link = (
-    <a {...linkTo({ view: 'keys', key })}>
-      <code>{inLine(key)}</code>
-    </a>
-  );
+  const link = <KeyLink name={encoded(cause.key)} />;
   if (author.endsWith('(lease ended)')) return <>after the lease of {link} ended</>;
   if (author === '' || author.startsWith('anonymous ')) return <>after a change of {link}</>;
   return (

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { selects } from '../../../source/ranges.js';
 import { type FileDetails, fileDetails } from '../../api/files.js';
+import { number } from '../../api/messages.js';
 import { decoded, shownOutput } from '../../model/bytes.js';
 import { linesOf } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
@@ -123,7 +124,7 @@ function Details({ view, dest }: { readonly view: HostView; readonly dest: strin
       {details !== undefined && (
         <aside>
           <MadeFrom details={details} />
-          <Passes name={name} list={details.passes} />
+          <Passes name={name} list={details.passes ?? []} />
         </aside>
       )}
     </div>
@@ -139,21 +140,22 @@ interface StateProps extends FileProps {
 
 function State({ name, dest, details, waiting, again }: StateProps) {
   const problem = problems.value.find((one) => one.hosts.includes(name) && one.dests.includes(dest));
+  const { state, pending, applied_revision: revision, service } = details?.status ?? {};
   if (problem === undefined) {
-    const mark = waiting !== undefined || details?.state === 'pending' ? 'wait' : 'ok';
+    const mark = waiting !== undefined || state === 'pending' ? 'wait' : 'ok';
     return (
       <section>
         <h2>
           <Marked mark={mark}>{mark === 'ok' ? 'In sync' : 'Waiting'}</Marked>{' '}
-          {details !== undefined && <small>revision {details.revision.toLocaleString('en')}</small>}
+          {details !== undefined && <small>revision {number(revision).toLocaleString('en')}</small>}
         </h2>
         {waiting !== undefined && <p>{capital(waiting)}</p>}
-        {waiting === undefined && details?.pending && <p>To do: {details.pending}</p>}
+        {waiting === undefined && pending && <p>To do: {pending}</p>}
       </section>
     );
   }
   const { mark, step, output, cause } = problem;
-  const said = details?.service?.output ?? '';
+  const said = service?.output ?? '';
   const [last] = details?.passes ?? [];
   return (
     <section>
@@ -164,7 +166,7 @@ function State({ name, dest, details, waiting, again }: StateProps) {
         ) : (
           last !== undefined && (
             <small>
-              <Time at={last.at} relative />
+              <Time at={number(last.at)} relative />
             </small>
           )
         )}
@@ -175,7 +177,7 @@ function State({ name, dest, details, waiting, again }: StateProps) {
       </pre>
       {said !== '' && !output.includes(said) && (
         <>
-          <p class="soft">{details?.service?.name} has written:</p>
+          <p class="soft">{service?.name} has written:</p>
           <pre class="out">{shownOutput(said)}</pre>
         </>
       )}
@@ -184,8 +186,9 @@ function State({ name, dest, details, waiting, again }: StateProps) {
   );
 }
 
-function LastChange({ details: { diff, isDiffPrivate, state, passes } }: { readonly details: FileDetails }) {
-  const isRefused = state === 'failed' || state === 'held';
+function LastChange({ details }: { readonly details: FileDetails }) {
+  const { diff = '', diff_is_private: isDiffPrivate, status, passes = [] } = details;
+  const isRefused = status?.state === 'failed' || status?.state === 'held';
   const title = isRefused ? 'What the change would do' : 'The last change';
   const written = passes.find(({ outcome }) => outcome === 'written');
   return (
@@ -193,7 +196,7 @@ function LastChange({ details: { diff, isDiffPrivate, state, passes } }: { reado
       <h2>
         {title}{' '}
         {!isRefused && written !== undefined && (
-          <small>revision {written.revision.toLocaleString('en')}</small>
+          <small>revision {number(written.revision).toLocaleString('en')}</small>
         )}
       </h2>
       {diff !== '' ? (

@@ -1,5 +1,6 @@
 import { TRIGGER_TEXT } from '../../../base/text/trigger-text.js';
 import type { Pass } from '../../api/files.js';
+import { changedKey, number } from '../../api/messages.js';
 import { shownOutput } from '../../model/bytes.js';
 import { Time } from '../time.js';
 import { AfterChange } from './cause.js';
@@ -21,18 +22,22 @@ export function Passes({ name, list }: { readonly name: string; readonly list: r
     <section>
       <h2>History on {name}</h2>
       <ul class="list">
-        {list.map(({ at, trigger, revision, outcome, reason, times, cause }) => (
+        {list.map(({ at, trigger = '', revision, outcome = '', reason = '', times, cause }) => (
           <li key={at} title={shownOutput(reason)}>
             <span class={outcome === 'failed' || outcome === 'refused' ? 'bad' : undefined}>
               {OUTCOMES[outcome] ?? outcome}
-              {times > 1 && ` ${times} times`}
+              {number(times) > 1 && ` ${times} times`}
             </span>
             <small>
-              {revision > 0 && `revision ${revision.toLocaleString('en')}, `}
-              <Time at={at} />
+              {number(revision) > 0 && `revision ${number(revision).toLocaleString('en')}, `}
+              <Time at={number(at)} />
             </small>
             <small class="why">
-              {cause === undefined ? (TRIGGERS[trigger] ?? trigger) : <AfterChange cause={cause} />}
+              {cause === undefined ? (
+                (TRIGGERS[trigger] ?? trigger)
+              ) : (
+                <AfterChange cause={changedKey(cause)} />
+              )}
             </small>
           </li>
         ))}

@@ -90,7 +90,7 @@ function Edit({ host, dest, reason }: { readonly [Name in 'host' | 'dest' | 'rea
   const address = hosts.value.find((view) => view.host.name === host)?.address ?? host;
   const { value: details, failure } = useLoaded(() => fileDetails(address, dest, 0), [reason]);
   if (details === undefined && failure === '') return <p class="soft">Asking {host} …</p>;
-  if (details?.state !== 'held' || details.diff === '') return <pre class="out">{shownOutput(reason)}</pre>;
+  if (details?.status?.state !== 'held' || !details.diff) return <pre class="out">{shownOutput(reason)}</pre>;
   return <Diff label="The edit" lines={reversed(linesOf(details.diff))} />;
 }
 

@@ -66,7 +66,7 @@ async function attempt(name: string, dest: string, { what, isForAll }: Solution)
   try {
     const pass = await remedy(address, dest, what, isForAll);
     if (pass === undefined) return `${name} is still working on it.`;
-    return `${AGAIN[pass.outcome] ?? 'The file is up to date'} on ${name}.`;
+    return `${AGAIN[pass.outcome ?? ''] ?? 'The file is up to date'} on ${name}.`;
   } catch (error) {
     return `${name}: ${messageOf(error)}`;
   }
