@@ -1,6 +1,6 @@
 import type { ByteString } from '../../../base/bytes.js';
 import { selects } from '../../../source/ranges.js';
-import type { Change } from '../../api/messages.js';
+import { type Change, number } from '../../api/messages.js';
 import { type Preview, type PreviewedFile, previewOf } from '../../api/preview.js';
 import { decoded, shownOutput } from '../../model/bytes.js';
 import { linesOf } from '../../model/diff.js';
@@ -38,14 +38,14 @@ export function PastEffect({ change: { key, revision } }: { readonly change: Cha
   const { value: preview, failure } = useLoaded(() => previewOf([{ key, value: undefined }], revision), []);
   if (failure !== '') return <p class="bad">{failure}</p>;
   if (preview === undefined) return <p class="soft">Rendering the files …</p>;
-  const { files, more } = preview;
+  const { files = [], more } = preview;
   return (
     <div class="preview">
       {files.map((file) => (
         <File key={file.dest} file={file} />
       ))}
       {files.length === 0 && <p class="soft">This change made no difference to the files.</p>}
-      {more > 0 && <p class="soft">and {more} more files</p>}
+      {number(more) > 0 && <p class="soft">and {more} more files</p>}
     </div>
   );
 }
@@ -54,10 +54,10 @@ interface FilesProps extends Pick<EffectProps, 'writes'> {
   readonly preview: Preview;
 }
 
-function Files({ preview: { files, more, errors }, writes }: FilesProps) {
+function Files({ preview: { files = [], more, errors = [] }, writes }: FilesProps) {
   const changing = files.filter(({ status }) => status !== 'failed' && status !== 'held');
   const stuck = files.length - changing.length;
-  const count = changing.length + more;
+  const count = changing.length + number(more);
   const where = hostsWith(changing);
   const elsewhere = hostsWithout(files, writes);
   return (
@@ -72,7 +72,7 @@ function Files({ preview: { files, more, errors }, writes }: FilesProps) {
       {files.map((file) => (
         <File key={file.dest} file={file} />
       ))}
-      {more > 0 && <p class="soft">and {more} more files</p>}
+      {number(more) > 0 && <p class="soft">and {more} more files</p>}
       {errors.map((error) => (
         <p key={error} class="bad">
           {shownOutput(error)}
@@ -95,7 +95,7 @@ function Files({ preview: { files, more, errors }, writes }: FilesProps) {
 }
 
 function File({ file }: { readonly file: PreviewedFile }) {
-  const { dest, status, reason, diff, diffIsPrivate } = file;
+  const { dest = '', status, reason = '', diff, diff_is_private: diffIsPrivate } = file;
   const where = hostsWith([file]);
   const refusing = hosts.value.filter(({ marks }) => marks.get(dest) === 'bad').map(({ host }) => host.name);
   return (
