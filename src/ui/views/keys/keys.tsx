@@ -42,58 +42,44 @@ export function Keys() {
 interface LevelProps {
   readonly folder: ByteString;
   readonly range: KeyRange;
+  /** The first key to list; by default, that of the range. */
+  readonly start?: ByteString;
 }
 
-/** What is directly in a folder. */
-function Level({ folder, range }: LevelProps) {
-  const starts = useSignal<readonly ByteString[]>([range.key]);
-  return (
-    <>
-      {starts.value.map((start, at) => (
-        <Part
-          key={start}
-          {...{ folder, range, start }}
-          isLast={at === starts.value.length - 1}
-          more={(next) => {
-            starts.value = [...starts.value, next];
-          }}
-        />
-      ))}
-    </>
-  );
-}
-
-interface PartProps extends LevelProps {
-  readonly start: ByteString;
-  readonly isLast: boolean;
-  readonly more: (next: ByteString) => void;
-}
-
-function Part({ folder, range, start, isLast, more }: PartProps) {
+/** What is directly in a folder: as much as is shown at once, and the rest when the user asks for it. */
+function Level({ folder, range, start }: LevelProps) {
+  const rest = useSignal<ByteString | undefined>(undefined);
   const newest = changes.value?.find(({ key }) => key.startsWith(folder))?.revision;
   const { value: listing, failure } = useLoaded(() => listFolder(folder, range, start), [newest]);
-  if (failure !== '') return <p class="bad">{failure}</p>;
-  if (listing === undefined) return <p class="soft">Loading …</p>;
-  const { entries, next } = listing;
+  if (listing === undefined && failure === '') return <p class="soft">Loading …</p>;
+  const { entries = [], next } = listing ?? {};
+  const showRest = () => {
+    rest.value = next;
+  };
   return (
     <>
-      <ul>
-        {entries.map((entry) =>
-          // Most keys begin with a slash, which makes no folder of its own.
-          entry.isFolder && entry.path === '/' ? (
-            <li key={entry.path}>
-              <Level folder={entry.path} range={inside(entry.path, range)} />
-            </li>
-          ) : entry.isFolder ? (
-            <Folder key={entry.path} entry={entry} parent={folder} range={range} />
-          ) : (
-            <Leaf key={entry.path} entry={entry} parent={folder} />
-          ),
-        )}
-        {entries.length === 0 && <li class="soft">No keys</li>}
-      </ul>
-      {isLast && next !== undefined && (
-        <button type="button" class="text" onClick={() => more(next)}>
+      {failure !== '' ? (
+        <p class="bad">{failure}</p>
+      ) : (
+        <ul>
+          {entries.map((entry) =>
+            // Most keys begin with a slash, which makes no folder of its own.
+            entry.isFolder && entry.path === '/' ? (
+              <li key={entry.path}>
+                <Level folder={entry.path} range={inside(entry.path, range)} />
+              </li>
+            ) : entry.isFolder ? (
+              <Folder key={entry.path} entry={entry} parent={folder} range={range} />
+            ) : (
+              <Leaf key={entry.path} entry={entry} parent={folder} />
+            ),
+          )}
+          {entries.length === 0 && <li class="soft">No keys</li>}
+        </ul>
+      )}
+      {rest.value !== undefined && <Level folder={folder} range={range} start={rest.value} />}
+      {rest.value === undefined && next !== undefined && failure === '' && (
+        <button type="button" class="text" onClick={showRest}>
           More keys
         </button>
       )}
