@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode, messageOf } from '../base/errors.js';
+import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../base/errors.js';
 import { fieldsOf, parseJson } from '../base/text/json.js';
 import { type Clock, sleep } from '../io/clock.js';
 import type { ProcessLeases } from '../register/process-leases.js';
@@ -170,8 +170,7 @@ export class RequestServer {
       if (JSON.stringify(answer ?? null).length <= MAX_ANSWER) return { answer };
       throw new ConfetdError('resource_exhausted', 'confetd: the answer is too long to be passed on');
     } catch (error) {
-      const code = error instanceof ConfetdError ? error.code : 'internal';
-      return { failure: { code, message: messageOf(error) } };
+      return { failure: { code: codeOf(error) ?? 'internal', message: messageOf(error) } };
     }
   }
 }

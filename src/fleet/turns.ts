@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../base/errors.js';
+import { codeOf, messageOf } from '../base/errors.js';
 import { backoffMs } from '../client/backoff.js';
 import { type Clock, sleep, within } from '../io/clock.js';
 import type { Random } from '../io/random.js';
@@ -23,7 +23,7 @@ const MAX_RETRY_MS = 10_000;
 const MAX_REASON = 1_000;
 const STOP_MS = 1_000;
 
-/** A turn of this host. */
+/** A turn of a host. */
 interface Turn {
   /** The host's name when it began. */
   readonly host: string;
@@ -71,8 +71,7 @@ export class Turns implements RolloutTurns {
     try {
       return await this.#ask(request);
     } catch (error) {
-      const isDenied = error instanceof ConfetdError && error.code === 'permission_denied';
-      const remedy = isDenied ? `; ${NEEDED_PERMISSION}` : '';
+      const remedy = codeOf(error) === 'permission_denied' ? `; ${NEEDED_PERMISSION}` : '';
       return this.#retry(
         `the store doesn't say whether it is this host's turn: ${messageOf(error)}${remedy}`,
       );
@@ -125,7 +124,7 @@ export class Turns implements RolloutTurns {
     try {
       if (await store.hasSameKeys(subtrees, { seen, count }, revision)) return undefined;
     } catch (error) {
-      if (!(error instanceof ConfetdError && error.code === 'out_of_range')) throw error;
+      if (codeOf(error) !== 'out_of_range') throw error;
       isCompacted = true;
     }
     if (isBehind) return this.#retry('a newer change is on its way');
@@ -228,9 +227,14 @@ export class Turns implements RolloutTurns {
   /** A turn from before confetd was started. Fails as long as it may be that of another host. */
   async #earlierTurn(rollout: string): Promise<Turn | undefined> {
     const host = this.#name();
-    const key = await this.#ports.store.read(turnKey(rollout, host));
-    if (key !== undefined && (await this.#hasNamesake(host)))
+    const turn = await this.#turnOf(host, rollout);
+    if (turn !== undefined && (await this.#hasNamesake(host)))
       throw new Error(`another host is named ${host} too`);
+    return turn;
+  }
+
+  async #turnOf(host: string, rollout: string): Promise<Turn | undefined> {
+    const key = await this.#ports.store.read(turnKey(rollout, host));
     return key && { host, lease: key.lease, revision: Number(key.value.toString()) };
   }
 
@@ -242,19 +246,10 @@ export class Turns implements RolloutTurns {
   }
 
   /** The other hosts that have their turn now, and with which revision. */
-  async #othersOf(
-    own: string,
-    rollout: string,
-    holders: readonly string[],
-  ): Promise<readonly { readonly host: string; readonly revision: number }[]> {
+  async #othersOf(own: string, rollout: string, holders: readonly string[]): Promise<readonly Turn[]> {
     const others = holders.filter((host) => host !== own);
-    const found = await Promise.all(
-      others.map(async (host) => {
-        const key = await this.#ports.store.read(turnKey(rollout, host));
-        return key === undefined ? [] : [{ host, revision: Number(key.value.toString()) }];
-      }),
-    );
-    return found.flat();
+    const turns = await Promise.all(others.map((host) => this.#turnOf(host, rollout)));
+    return turns.filter((turn) => turn !== undefined);
   }
 
   /** The host has to ask again soon, because nobody tells it when this has changed. */

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../base/errors.js';
+import { codeOf, messageOf } from '../base/errors.js';
 import { bytesOf, byteText, wellFormed } from '../base/text/byte-text.js';
 import { backoffMs } from '../client/backoff.js';
 import { type Clock, within } from '../io/clock.js';
@@ -178,7 +178,7 @@ export class Registration {
         const revision = await this.#ports.store.revoke(this.#lease);
         if (this.#mayExist) this.#removedAt = revision;
       } catch (error) {
-        if (!(error instanceof ConfetdError && error.code === 'not_found')) throw error;
+        if (codeOf(error) !== 'not_found') throw error;
       }
       this.#lease = undefined;
     }
@@ -227,7 +227,5 @@ export class Registration {
 
 /** Whether nobody has answered, as opposed to an answer such as "permission denied". */
 function isSilence(error: unknown): boolean {
-  return (
-    error instanceof ConfetdError && ['unavailable', 'deadline_exceeded', 'cancelled'].includes(error.code)
-  );
+  return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
 }
