@@ -11,6 +11,8 @@ export interface SdNotifyOptions {
    */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly pid: number;
+  /** The longest time between keep-alives, if it is positive. Never extends systemd's own timeout. */
+  readonly intervalMs?: number;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -39,13 +41,14 @@ export class SdNotify {
 
   /** The watchdog timeout in milliseconds; undefined if there is no watchdog. */
   get watchdogMs(): number | undefined {
-    const { env, pid } = this.#options;
+    const { env, pid, intervalMs = 0 } = this.#options;
     const microseconds = Number(env.WATCHDOG_USEC);
     const isOurs =
       env.WATCHDOG_PID === undefined || env.WATCHDOG_PID === '' || Number(env.WATCHDOG_PID) === pid;
-    return this.enabled && isOurs && Number.isSafeInteger(microseconds) && microseconds > 0
-      ? microseconds / 1000
-      : undefined;
+    if (!this.enabled || !isOurs || !Number.isSafeInteger(microseconds) || microseconds <= 0)
+      return undefined;
+    const timeoutMs = microseconds / 1000;
+    return intervalMs > 0 ? Math.min(timeoutMs, intervalMs / WATCHDOG_PART) : timeoutMs;
   }
 
   /** The first full pass is done: units that are ordered after this one can start. */

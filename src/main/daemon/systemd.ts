@@ -21,20 +21,15 @@ export function takeNotify(
   log: Log,
   watchdogIntervalMs: number,
 ): SdNotify {
-  const variables = { ...env, WATCHDOG_USEC: watchdogTime(env.WATCHDOG_USEC, watchdogIntervalMs) };
-  const notify = new SdNotify({ env: variables, pid: process.pid, clock, log });
+  const notify = new SdNotify({
+    env: { ...env },
+    pid: process.pid,
+    intervalMs: watchdogIntervalMs,
+    clock,
+    log,
+  });
   for (const name of VARIABLES) delete env[name];
   return notify;
-}
-
-/**
- * The watchdog timeout; a keep-alive is sent after each half of it. Twice --watchdog-interval, but never more than
- * systemd's own timeout.
- */
-function watchdogTime(microseconds: string | undefined, intervalMs: number): string | undefined {
-  if (microseconds === undefined || intervalMs <= 0) return microseconds;
-  const asked = Math.round(intervalMs * 2_000);
-  return String(Math.min(Number(microseconds), asked));
 }
 
 /** The status that `systemctl status` shows after the first full pass. */
