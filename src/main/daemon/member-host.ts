@@ -107,10 +107,8 @@ export async function startMemberHost(
     for (const url of flags['listen-peer-urls']) exposure.add('peers', url, await peers.listen(url, instead));
     return await startMember(
       {
-        directory: config.directory,
+        ...config,
         walDirectory: flags['wal-dir'] === '' ? undefined : resolve(flags['wal-dir']),
-        cluster: config.cluster,
-        peerUrlsGiven: config.peerUrlsGiven,
         clusterState: flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new',
         clusterToken: flags['initial-cluster-token'],
         peerUrls: flags['initial-advertise-peer-urls'],
@@ -121,8 +119,6 @@ export async function startMemberHost(
         heartbeatMs: flags['heartbeat-interval'],
         electionMs: flags['election-timeout'],
         maxRequestBytes: flags['max-request-bytes'],
-        quotaBytes,
-        autoCompaction: config.autoCompaction,
         catchUpEntries: flags['snapshot-count'],
         hashCheckMs: flags['corrupt-check-time'],
       },
