@@ -117,7 +117,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         log,
       });
       const name = nameOfHost(flags);
-      turns = new FleetTurns({ name: () => reports?.name ?? name, store: ownStore, log });
+      turns = new FleetTurns({ name: () => reports?.name ?? name, store: ownStore, clock, log });
       rendering = new Rendering({
         flags: renderFlags,
         dataDirectory: member?.directory ?? asProxy?.directory,

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { Turns } from '../../fleet/turns.js';
 import type { Admission, RolloutTurns, TurnRequest } from '../../fleet/types.js';
+import { type Clock, within } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { OwnStore } from './own-store.js';
@@ -9,6 +10,7 @@ export interface FleetTurnsOptions {
   /** The name under which this host reports, or else {@link nameOfHost}. */
   readonly name: () => string;
   readonly store: OwnStore;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -31,11 +33,10 @@ export class FleetTurns implements RolloutTurns {
   }
 
   async ask(request: TurnRequest): Promise<Admission> {
-    void this.#open();
-    if (this.#options.store.unsuitable !== undefined) return { status: 'go', revision: 0 };
-    return (
-      this.#turns?.ask(request) ?? { status: 'wait', reason: 'the store isn’t open yet', retryMs: RETRY_MS }
-    );
+    const { store, clock } = this.#options;
+    const turns = this.#turns ?? (await within(clock, RETRY_MS, this.#open()));
+    if (store.unsuitable !== undefined) return { status: 'go', revision: 0 };
+    return turns?.ask(request) ?? { status: 'wait', reason: 'the store isn’t open yet', retryMs: RETRY_MS };
   }
 
   async end(rollout: string, failure: string | undefined): Promise<void> {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { TurnRequest } from '../../../../src/fleet/types.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { FleetTurns } from '../../../../src/main/registering/fleet-turns.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
@@ -6,7 +7,8 @@ import type { MemberService } from '../../../../src/member/types.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
-test('a turn from before the start can be ended although none was asked for', async () => {
+/** The turns of a member whose store is empty, and the keys that they have read. */
+function turnsOfMember() {
   const clock = new VirtualClock();
   const read: string[] = [];
   const member = {
@@ -14,10 +16,22 @@ test('a turn from before the start can be ended although none was asked for', as
       read.push(key.toString());
       return RangeResponse.fromPartial({});
     },
+    watch: () => ({ cancel: () => {} }),
   } as unknown as MemberService;
   const store = new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
-  const turns = new FleetTurns({ name: () => 'm1', store, log: silentLog });
+  return { clock, read, turns: new FleetTurns({ name: () => 'm1', store, clock, log: silentLog }) };
+}
+
+test('a turn from before the start can be ended although none was asked for', async () => {
+  const { clock, read, turns } = turnsOfMember();
   await turns.end('web', 'refused');
   expect(read).toEqual(['/_confetd/turns/web/m1']);
+  await clock.until(turns.close());
+});
+
+test('the first request for a turn reaches the store', async () => {
+  const { clock, read, turns } = turnsOfMember();
+  await clock.until(turns.ask({ rollout: 'web', revision: 2, seen: 2 } as TurnRequest));
+  expect(read).toContain('/_confetd/rollouts/web');
   await clock.until(turns.close());
 });
