@@ -1,16 +1,10 @@
 import type { Author } from '../auth/types.js';
 import { toBytes } from '../base/bytes.js';
 import { etcdError } from '../base/etcd-errors.js';
-import type { Lessor } from '../lease/lessor.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
-import type { Store } from '../store/store.js';
 import { isTtlLease } from '../store/ttl-leases.js';
 import { revisionHeader } from './apply/convert.js';
-import type { RaftLoop } from './loop.js';
-import type { LeaderCalls } from './membership/leader-calls.js';
-import type { Leadership } from './membership/leadership.js';
-import type { Proposer } from './proposals/proposer.js';
-import type { ResponseHeaders } from './response-headers.js';
+import type { Serving } from './serving.js';
 
 const COUNTER_BITS = 48n;
 const COUNTER_MASK = (1n << COUNTER_BITS) - 1n;
@@ -20,7 +14,7 @@ const MAX_INT64 = 0x7fff_ffff_ffff_ffffn;
  * Lease IDs as etcd makes them: two bytes of the member ID, then a counter that starts at the start time in
  * milliseconds, shifted by eight bits. So members and restarts don't produce the same IDs.
  */
-export class LeaseIds {
+class LeaseIds {
   readonly #prefix: bigint;
   #counter: bigint;
 
@@ -39,29 +33,20 @@ export class LeaseIds {
   }
 }
 
-export interface LeasesParts {
-  readonly headers: ResponseHeaders;
-  readonly ids: LeaseIds;
-  readonly store: Store;
-  readonly lessor: Lessor;
-  readonly loop: RaftLoop;
-  readonly proposer: Proposer;
-  readonly leadership: Leadership;
-  readonly leaderCalls: LeaderCalls;
-}
-
 /** Handles client requests for leases. Only the leader knows their remaining time, so followers ask it. */
 export class Leases {
-  readonly #parts: LeasesParts;
+  readonly #parts: Serving;
+  readonly #ids: LeaseIds;
 
-  constructor(parts: LeasesParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
+    this.#ids = new LeaseIds(parts.self, parts.clock.wallMs());
   }
 
   async grant(request: rpc.LeaseGrantRequest, author: Author): Promise<rpc.LeaseGrantResponse> {
-    const { lessor, ids, proposer } = this.#parts;
+    const { lessor, proposer } = this.#parts;
     // ID and TTL are chosen before the request enters the log: apply uses no randomness and no local flag.
-    const ID = request.ID === 0n ? ids.next() : request.ID;
+    const ID = request.ID === 0n ? this.#ids.next() : request.ID;
     const TTL = lessor.proposedTtl(request.TTL);
     return await proposer.propose({ $case: 'leaseGrant', value: { ID, TTL } }, author);
   }

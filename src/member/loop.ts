@@ -1,52 +1,26 @@
 import { assert } from '../base/assert.js';
 import { messageOf } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
-import type { Clock, Timer } from '../io/clock.js';
+import type { Timer } from '../io/clock.js';
 import { MessageType, type SnapshotMetadata } from '../proto/generated/raft.js';
 import { LogLostError } from '../raft/log.js';
 import type { RawNode } from '../raft/rawnode.js';
 import type { ConfChange, ConfChangeRefusal, Entry, LogAppend, Message, SoftState } from '../raft/types.js';
-import type { Store } from '../store/store.js';
-import type { Transport } from '../transport/types.js';
-import type { Wal } from '../wal/wal.js';
 import type { Applied, EntryApplier } from './apply/entry.js';
 import { ApplyQueue } from './apply-queue.js';
+import type { Core } from './core.js';
 import { olderCopyError } from './directory/expulsion.js';
 import type { SnapshotInstall } from './directory/snapshot-install.js';
-import type { Halt } from './halt.js';
 import type { LogRetention } from './log/log-retention.js';
-import type { MemberLog } from './log/log-storage.js';
 import { ProposalForwarder } from './proposals/forwarder.js';
-import type { Proposals } from './proposals/proposals.js';
 import { Reads } from './reads.js';
-import type { Headed, ResponseHeaders } from './response-headers.js';
+import type { Headed } from './response-headers.js';
 import type { News } from './upkeep/duty.js';
-import type { Statistics } from './upkeep/statistics.js';
 
-export interface LoopParts {
-  readonly raft: RawNode;
-  /** The durable log as raft reads it. */
-  readonly storage: MemberLog;
-  readonly wal: Wal;
+export interface LoopParts extends Core {
   readonly retention: LogRetention;
-  readonly store: Store;
   readonly applier: EntryApplier;
   readonly install: SnapshotInstall;
-  readonly proposals: Proposals;
-  readonly headers: ResponseHeaders;
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly halt: Halt;
-  readonly statistics: Statistics;
-}
-
-export interface LoopSettings {
-  readonly member: bigint;
-  /** Counts the starts of this member. */
-  readonly boot: number;
-  readonly tickMs: number;
-  readonly requestTimeoutMs: number;
-  readonly electionTimeoutMs: number;
 }
 
 /**
@@ -56,7 +30,6 @@ export interface LoopSettings {
  */
 export class RaftLoop {
   readonly #parts: LoopParts;
-  readonly #settings: LoopSettings;
   readonly #reads: Reads;
   readonly #forwarder: ProposalForwarder;
   readonly #applyQueue: ApplyQueue;
@@ -67,11 +40,10 @@ export class RaftLoop {
   #tick: Timer | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(parts: LoopParts, settings: LoopSettings) {
+  constructor(parts: LoopParts) {
     this.#parts = parts;
-    this.#settings = settings;
     const { raft, proposals, clock, store, applier, transport } = parts;
-    const { member, boot, requestTimeoutMs, electionTimeoutMs } = settings;
+    const { memberId: member, boot } = parts.hello;
     this.#applyQueue = new ApplyQueue(
       {
         clock,
@@ -93,8 +65,8 @@ export class RaftLoop {
     this.#reads = new Reads({
       member,
       boot,
-      timeoutMs: requestTimeoutMs,
-      askAgainMs: electionTimeoutMs,
+      timeoutMs: parts.requestTimeoutMs,
+      askAgainMs: parts.options.electionMs,
       ask: (context) => raft.readIndex(context),
     });
   }
@@ -179,7 +151,7 @@ export class RaftLoop {
   }
 
   #scheduleTick(): void {
-    this.#tick = this.#parts.clock.schedule(this.#settings.tickMs, () => {
+    this.#tick = this.#parts.clock.schedule(this.#parts.options.heartbeatMs, () => {
       if (this.#ended) return;
       this.#scheduleTick();
       this.#guard(() => {
@@ -207,10 +179,8 @@ export class RaftLoop {
     if (this.#ended) return;
     const reason = error instanceof Error ? error : new Error(messageOf(error));
     this.#end(reason);
-    const { halt } = this.#parts;
-    halt.because(
-      reason instanceof LogLostError ? olderCopyError(this.#settings.member, reason.message) : reason,
-    );
+    const { halt, self } = this.#parts;
+    halt.because(reason instanceof LogLostError ? olderCopyError(self, reason.message) : reason);
   }
 
   #end(reason: Error): void {

@@ -5,63 +5,39 @@ import type { ByteString } from '../base/bytes.js';
 import { etcdError } from '../base/etcd-errors.js';
 import type { Eventual } from '../base/eventual.js';
 import { inSlices, Pace } from '../base/sliced.js';
-import { isRemoved, listMembers, memberName } from '../cluster/members.js';
-import type { Clock } from '../io/clock.js';
+import { memberName } from '../cluster/members.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import { AlarmRequest_AlarmAction } from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
-import type { RawNode } from '../raft/rawnode.js';
 import type { BackendCopy } from '../store/backend/backend.js';
 import { hasVersions } from '../store/changes.js';
-import type { Store } from '../store/store.js';
 import type { KeyRange, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
-import { type Alarms, alarmName } from './apply/alarms.js';
+import { alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
 import { downgradeTarget } from './apply/downgrade.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Defragmentation } from './directory/defragmentation.js';
-import type { LocalState } from './directory/local-state.js';
 import { keyHistory } from './history.js';
 import type { Leases } from './leases.js';
 import { DOWNGRADE_LOG_VERSION, requireLogVersion } from './log/log-version.js';
-import type { RaftLoop } from './loop.js';
-import type { Leadership } from './membership/leadership.js';
 import { type Membership, toRpcMember } from './membership/membership.js';
-import type { Proposals } from './proposals/proposals.js';
-import type { Proposer } from './proposals/proposer.js';
 import { readInParts } from './range-stream.js';
-import type { ResponseHeaders } from './response-headers.js';
+import type { Serving } from './serving.js';
 import type { Identity, MemberService, MemberStatistics, MemberStatus, UserService } from './types.js';
 import { hashKv } from './upkeep/hash-check.js';
-import type { Quota } from './upkeep/quota.js';
-import type { Statistics } from './upkeep/statistics.js';
 
 /** Rows converted into a response in one turn. */
 const RESPONSE_SLICE_ROWS = 500;
 
-export interface MemberParts {
-  readonly identity: Identity;
-  readonly headers: ResponseHeaders;
-  readonly clock: Clock;
-  readonly raft: RawNode;
-  readonly loop: RaftLoop;
-  readonly store: Store;
-  readonly alarms: Alarms;
-  readonly proposals: Proposals;
-  readonly proposer: Proposer;
-  readonly quota: Quota;
+export interface MemberParts extends Serving {
   readonly leases: Leases;
-  readonly rules: AuthRules;
   readonly authenticator: Authenticator;
   readonly users: UserService;
   readonly v2: V2Keys;
-  readonly leadership: Leadership;
   readonly membership: Membership;
-  readonly local: LocalState;
   readonly defragmentation: Defragmentation;
-  readonly statistics: Statistics;
   /** Releases what the member holds, in order. If `cleanly`, pending changes are first written to the state. */
   close(cleanly: boolean): Promise<void>;
 }
@@ -79,7 +55,7 @@ export class Member implements MemberService {
 
   constructor(parts: MemberParts) {
     this.identity = parts.identity;
-    this.rules = parts.rules;
+    this.rules = parts.auth;
     this.authenticator = parts.authenticator;
     this.users = parts.users;
     this.v2 = parts.v2;
@@ -147,8 +123,8 @@ export class Member implements MemberService {
   }
 
   statistics(): MemberStatistics {
-    const { statistics, store } = this.#parts;
-    return statistics.read(new Set(listMembers(store.table('members')).map(({ id }) => id)));
+    const { statistics, members } = this.#parts;
+    return statistics.read(new Set(members().map(({ id }) => id)));
   }
 
   range(request: rpc.RangeRequest, author = ANONYMOUS): Promise<rpc.RangeResponse> {
@@ -276,7 +252,7 @@ export class Member implements MemberService {
   }
 
   isRemoved(id: bigint): boolean {
-    return isRemoved(this.#parts.store.table('removedMembers'), id);
+    return this.#parts.isRemoved(id);
   }
 
   /** The member's ID if there is no such member, or if it has never been started. */
@@ -286,8 +262,7 @@ export class Member implements MemberService {
 
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     if (request.linearizable) await this.linearizable();
-    const { store } = this.#parts;
-    const members = listMembers(store.table('members')).map(toRpcMember);
+    const members = this.#parts.members().map(toRpcMember);
     return this.#parts.headers.complete({ header: revisionHeader(0), members });
   }
 

@@ -1,8 +1,6 @@
 import { unreachable } from '../base/assert.js';
 import { ConfetdError, codeOf, messageOf } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
-import { isRemoved, listMembers } from '../cluster/members.js';
-import type { Log } from '../io/log.js';
 import {
   type Description,
   type Hello,
@@ -11,36 +9,18 @@ import {
   Refusal,
 } from '../proto/generated/peer.js';
 import type { Message } from '../proto/generated/raft.js';
-import type { RawNode } from '../raft/rawnode.js';
-import type { Store } from '../store/store.js';
 import type { OutgoingSnapshot, PeerHost } from '../transport/types.js';
 import { expulsion } from './directory/expulsion.js';
 import type { KnownPeers } from './directory/known-peers.js';
-import type { LocalState } from './directory/local-state.js';
-import type { SnapshotInstall } from './directory/snapshot-install.js';
-import type { Halt } from './halt.js';
 import type { Leases } from './leases.js';
-import type { LogRetention } from './log/log-retention.js';
-import type { RaftLoop } from './loop.js';
 import type { Membership } from './membership/membership.js';
+import type { Serving } from './serving.js';
 import { hashKv } from './upkeep/hash-check.js';
 
-export interface PeersParts {
-  readonly hello: Hello;
-  /** For the log. */
-  readonly nameOf: (id: bigint) => string;
-  readonly log: Log;
-  readonly raft: RawNode;
-  readonly loop: RaftLoop;
-  readonly store: Store;
-  readonly local: LocalState;
+export interface PeersParts extends Serving {
   readonly knownPeers: KnownPeers;
   readonly membership: Membership;
-  readonly retention: LogRetention;
-  readonly install: SnapshotInstall;
   readonly leases: Leases;
-  readonly halt: Halt;
-  readonly reportedVersion: string;
 }
 
 /** Handles what the other members ask of this one. */
@@ -148,19 +128,18 @@ export class Peers implements PeerHost {
 
   /** Only the leader handles these requests, so that members don't forward them in circles. */
   #refuseUnlessLeading(): void {
-    const { raft, hello } = this.#parts;
-    if (raft.status.leader !== hello.memberId) throw etcdError('noLeader');
+    if (!this.#parts.leadership.isOurs) throw etcdError('noLeader');
   }
 
   #describe(about: bigint): Description {
-    const { hello, store, local } = this.#parts;
+    const { hello, options, store, local, members, isRemoved } = this.#parts;
     return {
       clusterId: hello.clusterId,
       memberId: hello.memberId,
-      members: listMembers(store.table('members')),
+      members: members(),
       instance: local.meetingWith(about)?.instance ?? 0n,
-      removed: isRemoved(store.table('removedMembers'), about),
-      version: this.#parts.reportedVersion,
+      removed: isRemoved(about),
+      version: options.reportedVersion,
       tokenDigest: hello.tokenDigest,
       applied: store.applied.index,
     };

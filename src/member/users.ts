@@ -1,27 +1,20 @@
 import type { MemberAuthenticator } from '../auth/authenticator.js';
 import { ROOT, type UserChange } from '../auth/changes.js';
-import type { Passwords } from '../auth/passwords.js';
 import { getRole } from '../auth/rows.js';
-import type { AuthState } from '../auth/state.js';
 import type { TokenLog } from '../auth/tokens.js';
 import { ANONYMOUS } from '../auth/types.js';
 import { byteStringToUtf8 } from '../base/bytes.js';
 import { ConfetdError } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
 import type { Sliced } from '../base/sliced.js';
-import type { Log } from '../io/log.js';
 import { Permission_Type } from '../proto/generated/etcd_auth.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
-import type { Store } from '../store/store.js';
 import { chunksOf } from '../store/table-access.js';
 import type { AppliedAuthChange } from './apply/apply.js';
 import { revisionHeader } from './apply/convert.js';
-import type { LocalState } from './directory/local-state.js';
 import { AUTH_LOG_VERSION, requireLogVersion } from './log/log-version.js';
 import type { RequestKind } from './log/request-codec.js';
-import type { RaftLoop } from './loop.js';
-import type { Proposer } from './proposals/proposer.js';
-import type { ResponseHeaders } from './response-headers.js';
+import type { Serving } from './serving.js';
 import type { UserService } from './types.js';
 
 /** Names read in one step of a listing. */
@@ -30,16 +23,8 @@ const CHUNK_ROWS = 250;
 /** What the role root permits, whatever permissions it was given. */
 const EVERYTHING = { permType: Permission_Type.Readwrite, key: Buffer.alloc(0), rangeEnd: Buffer.from([0]) };
 
-export interface UsersParts {
-  readonly headers: ResponseHeaders;
-  readonly state: AuthState;
-  readonly passwords: Passwords;
+export interface UsersParts extends Serving {
   readonly authenticator: MemberAuthenticator;
-  readonly store: Store;
-  readonly local: LocalState;
-  readonly loop: RaftLoop;
-  readonly proposer: Proposer;
-  readonly log: Log;
 }
 
 /** Handles requests that concern users and roles. */
@@ -80,15 +65,15 @@ export class Users implements UserService {
   }
 
   async status(): Promise<rpc.AuthStatusResponse> {
-    const { loop, state } = this.#parts;
+    const { loop, auth } = this.#parts;
     await loop.readIndex();
-    return this.#respond({ enabled: state.isEnabled, authRevision: state.revision });
+    return this.#respond({ enabled: auth.isEnabled, authRevision: auth.revision });
   }
 
   async user(name: string): Promise<rpc.AuthUserGetResponse> {
-    const { loop, state } = this.#parts;
+    const { loop, auth } = this.#parts;
     await loop.readIndex();
-    const user = state.user(name);
+    const user = auth.user(name);
     if (user === undefined) throw etcdError('userNotFound');
     return this.#respond({ roles: user.roles });
   }
@@ -125,7 +110,7 @@ export class Users implements UserService {
 
   /** Replaces a password by its hash, because the log must not contain passwords. */
   async #hashed(change: UserChange): Promise<UserChange> {
-    const { passwords } = this.#parts;
+    const { passwords } = this.#parts.logins;
     if (change.$case === 'userAdd') {
       const { name, password, options, hashedPassword } = change.value;
       const hashes = options?.noPassword !== true && (password !== '' || hashedPassword === '');
@@ -157,8 +142,7 @@ function reasonOf({ message }: ConfetdError, { $case }: UserChange): string {
 }
 
 /** Passes tokens through the log, so that they are valid on all members. */
-export function tokenLog(parts: Pick<UsersParts, 'store' | 'local' | 'loop' | 'proposer'>): TokenLog {
-  const { store, local, loop, proposer } = parts;
+export function tokenLog({ store, local, loop, proposer }: Serving): TokenLog {
   return {
     get appliedIndex() {
       return loop.appliedIndex;

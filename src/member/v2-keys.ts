@@ -2,54 +2,40 @@ import { ANONYMOUS } from '../auth/types.js';
 import { type ByteString, byteStringToUtf8, toByteString } from '../base/bytes.js';
 import { ConfetdError } from '../base/errors.js';
 import type { V2Request } from '../proto/generated/member.js';
-import type { Store } from '../store/store.js';
 import type { Watcher } from '../store/types.js';
-import type { V2Counts } from '../v2/counts.js';
 import { EventTranslator } from '../v2/events.js';
 import { readNode } from '../v2/list.js';
 import { isPath } from '../v2/paths.js';
 import type { V2Event, V2Keys, V2Outcomes, V2Query, V2WatchSink, V2WatchSpec } from '../v2/types.js';
 import { NodeWatcher } from '../v2/watch.js';
-import type { Alarms } from './apply/alarms.js';
-import type { LocalState } from './directory/local-state.js';
 import { requireLogVersion, V2_LOG_VERSION } from './log/log-version.js';
-import type { RaftLoop } from './loop.js';
-import type { Proposer } from './proposals/proposer.js';
-
-export interface V2KeysParts {
-  readonly store: Store;
-  readonly local: LocalState;
-  readonly alarms: Alarms;
-  readonly loop: RaftLoop;
-  readonly proposer: Proposer;
-  readonly counts: V2Counts;
-}
+import type { Serving } from './serving.js';
 
 /** A member's keys, as etcd's v2 API shows them. */
 export class MemberV2Keys implements V2Keys {
-  readonly #parts: V2KeysParts;
+  readonly #parts: Serving;
   readonly #events = new EventTranslator();
 
-  constructor(parts: V2KeysParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
   }
 
   async get({ path, recursive, quorum }: V2Query): Promise<V2Event> {
-    const { loop, alarms, store, counts } = this.#parts;
+    const { loop, alarms, store, v2Counts } = this.#parts;
     if (quorum) await loop.readIndex();
     alarms.refuseIfCorrupt();
     try {
       const event = await store.reading((view) => readNode(view, path, recursive));
-      counts.count('get', true);
+      v2Counts.count('get', true);
       return event;
     } catch (error) {
-      counts.count('get', false);
+      v2Counts.count('get', false);
       throw error;
     }
   }
 
   get outcomes(): V2Outcomes {
-    return this.#parts.counts.outcomes;
+    return this.#parts.v2Counts.outcomes;
   }
 
   async change(request: V2Request, author = ANONYMOUS): Promise<V2Event> {

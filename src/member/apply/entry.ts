@@ -1,35 +1,22 @@
-import type { AuthState } from '../../auth/state.js';
 import { ConfetdError } from '../../base/errors.js';
 import type { Sliced } from '../../base/sliced.js';
 import { listMembers } from '../../cluster/members.js';
-import type { Clock } from '../../io/clock.js';
-import type { Lessor } from '../../lease/lessor.js';
 import { MemberChange, type Request, type RequestId } from '../../proto/generated/member.js';
 import { ConfChange, ConfState, type Entry, EntryType } from '../../proto/generated/raft.js';
-import type { RawNode } from '../../raft/rawnode.js';
 import { CONF_STATE_ROW } from '../../store/meta.js';
-import type { Store } from '../../store/store.js';
 import { isTtlLease } from '../../store/ttl-leases.js';
 import type { Origin } from '../../store/types.js';
 import type { WriteTxn } from '../../store/write-txn.js';
 import { actionOf } from '../../v2/change.js';
-import type { V2Counts } from '../../v2/counts.js';
+import type { Core } from '../core.js';
 import { decodeRequest, type RequestKind } from '../log/request-codec.js';
-import type { Alarms } from './alarms.js';
 import { applyInSlices, applyRequest, type LongKind, mayBeLong } from './apply.js';
 import type { ApplyContext } from './context.js';
 import { applyMemberChange } from './membership.js';
 import type { AppliedPermissions } from './permissions.js';
 
-export interface EntryApplierParts {
-  readonly store: Store;
-  readonly lessor: Lessor;
-  readonly alarms: Alarms;
+export interface EntryApplierParts extends Core {
   readonly permissions: AppliedPermissions;
-  readonly auth: AuthState;
-  readonly raft: RawNode;
-  readonly clock: Clock;
-  readonly v2Counts: V2Counts;
 }
 
 /** The outcome of an entry, for the member that proposed it. */

@@ -1,24 +1,14 @@
-import type { Log } from '../../io/log.js';
-import type { Store } from '../../store/store.js';
-import type { Halt } from '../halt.js';
-import type { StateDirectory } from './state-directory.js';
-
-export interface DefragmentationParts {
-  readonly store: Store;
-  readonly states: StateDirectory;
-  readonly log: Log;
-  readonly halt: Halt;
-}
+import type { Core } from '../core.js';
 
 /**
  * Returns free space in the state's file to the disk by switching to a compact copy. The member keeps running
  * meanwhile.
  */
 export class Defragmentation {
-  readonly #parts: DefragmentationParts;
+  readonly #parts: Core;
   #running: Promise<void> | undefined;
 
-  constructor(parts: DefragmentationParts) {
+  constructor(parts: Core) {
     this.#parts = parts;
   }
 

@@ -1,20 +1,7 @@
-import type { AuthState } from '../../auth/state.js';
 import { assert } from '../../base/assert.js';
-import type { Lessor } from '../../lease/lessor.js';
 import type { SnapshotMetadata } from '../../proto/generated/raft.js';
-import type { RawNode } from '../../raft/rawnode.js';
-import type { Store } from '../../store/store.js';
-import type { Alarms } from '../apply/alarms.js';
-import type { Staged, StateDirectory } from './state-directory.js';
-
-export interface SnapshotInstallParts {
-  readonly raft: RawNode;
-  readonly states: StateDirectory;
-  readonly store: Store;
-  readonly lessor: Lessor;
-  readonly alarms: Alarms;
-  readonly auth: AuthState;
-}
+import type { Core } from '../core.js';
+import type { Staged } from './state-directory.js';
 
 /**
  * Replaces this member's state by the leader's, in steps that are each durable before the next: first the received
@@ -22,10 +9,10 @@ export interface SnapshotInstallParts {
  * state. After a crash in between, the next start completes or discards the install.
  */
 export class SnapshotInstall {
-  readonly #parts: SnapshotInstallParts;
+  readonly #parts: Core;
   #staged: Staged | undefined;
 
-  constructor(parts: SnapshotInstallParts) {
+  constructor(parts: Core) {
     this.#parts = parts;
   }
 

@@ -1,19 +1,8 @@
-import type { RawNode } from '../../raft/rawnode.js';
-import type { Store } from '../../store/store.js';
-import type { Wal } from '../../wal/wal.js';
-import type { MemberLog } from './log-storage.js';
+import { SEGMENT_BYTES } from '../../wal/segment.js';
+import type { Core } from '../core.js';
 
-export interface LogRetentionParts {
-  readonly raft: RawNode;
-  readonly wal: Wal;
-  readonly storage: MemberLog;
-  readonly store: Store;
-  /** Entries kept in the log although the state includes them, for members that lag. */
-  readonly catchUpEntries: number;
-  /** Beyond this size of the log, in bytes, entries are no longer kept for transfers in progress. */
-  readonly maxHeldBytes: number;
-  readonly walSegmentBytes: number;
-}
+/** Beyond this size of the log, in bytes, entries are no longer kept for transfers in progress. */
+const MAX_HELD_BYTES = 4 * 1024 * 1024 * 1024;
 
 /**
  * Releases log entries that the state on disk includes. Entries after a state that is being sent to another member stay
@@ -21,11 +10,11 @@ export interface LogRetentionParts {
  * never end.
  */
 export class LogRetention {
-  readonly #parts: LogRetentionParts;
+  readonly #parts: Core;
   /** Receiver → a lower bound of the index of the state being sent to it. */
   readonly #transfers = new Map<bigint, number>();
 
-  constructor(parts: LogRetentionParts) {
+  constructor(parts: Core) {
     this.#parts = parts;
   }
 
@@ -42,10 +31,10 @@ export class LogRetention {
   }
 
   release(): void {
-    const { wal, storage, store, catchUpEntries } = this.#parts;
+    const { wal, storage, store, options } = this.#parts;
     const applied = store.applied.index;
     this.#forgetArrived();
-    let index = Math.min(store.flushedIndex, applied) - catchUpEntries;
+    let index = Math.min(store.flushedIndex, applied) - options.catchUpEntries;
     for (const held of this.#transfers.values()) index = Math.min(index, held);
     // If the log has failed, its next write fails too and halts the member.
     void wal.release(index).catch(() => undefined);
@@ -55,9 +44,9 @@ export class LogRetention {
 
   #forgetArrived(): void {
     if (this.#transfers.size === 0) return;
-    const { raft, wal, walSegmentBytes, maxHeldBytes } = this.#parts;
+    const { raft, wal, options } = this.#parts;
     const { progress } = raft.status;
-    const tooMuch = wal.segments.length * walSegmentBytes > maxHeldBytes;
+    const tooMuch = wal.segments.length * (options.walSegmentBytes ?? SEGMENT_BYTES) > MAX_HELD_BYTES;
     for (const [to] of this.#transfers) {
       const state = progress.find(({ id }) => id === to)?.state;
       // The receiver was removed, or this member no longer leads.

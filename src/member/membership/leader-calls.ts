@@ -1,9 +1,9 @@
 import { codeOf } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
-import { type Clock, sleep } from '../../io/clock.js';
+import { sleep } from '../../io/clock.js';
 import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
-import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import type { Transport } from '../../transport/types.js';
+import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
+import type { Core } from '../core.js';
 
 /** How often a call checks for a leader while there is none. */
 const LOOK_AGAIN_MS = 20;
@@ -12,20 +12,11 @@ const MIN_CALL_MS = 10;
 /** Time limit for another member to hash its whole state. */
 const HASH_TIMEOUT_MS = 60_000;
 
-export interface LeaderCallsParts {
-  readonly hello: Hello;
-  readonly clock: Clock;
-  readonly transport: Transport;
-  readonly timeoutMs: number;
-  /** 0n if no leader is known. */
-  leader(): bigint;
-}
-
 /** Requests that only the leader can answer, made by a follower on behalf of its client. */
 export class LeaderCalls {
-  readonly #parts: LeaderCallsParts;
+  readonly #parts: Core;
 
-  constructor(parts: LeaderCallsParts) {
+  constructor(parts: Core) {
     this.#parts = parts;
   }
 
@@ -34,14 +25,14 @@ export class LeaderCalls {
    * it is unknown whether the request was carried out. Returns undefined if this member has become the leader.
    */
   async ask(kind: NonNullable<PeerRequest['kind']>): Promise<PeerResponse | undefined> {
-    const { clock, timeoutMs } = this.#parts;
-    return this.#askOnce(kind, clock.monotonicMs() + timeoutMs);
+    const { clock, requestTimeoutMs } = this.#parts;
+    return this.#askOnce(kind, clock.monotonicMs() + requestTimeoutMs);
   }
 
   /** Like {@link ask}, for requests that may be repeated: retries, also with the next leader, until the time is up. */
   async askRepeatedly(kind: NonNullable<PeerRequest['kind']>): Promise<PeerResponse | undefined> {
-    const { clock, timeoutMs } = this.#parts;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const { clock, requestTimeoutMs } = this.#parts;
+    const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
       try {
         return await this.#askOnce(kind, deadlineMs);
@@ -64,9 +55,9 @@ export class LeaderCalls {
 
   /** Gets the version that another member reports to its clients. */
   async askVersion(to: bigint): Promise<string> {
-    const { hello, transport, timeoutMs } = this.#parts;
+    const { hello, transport, requestTimeoutMs } = this.#parts;
     const kind = { $case: 'describe' as const, value: { about: to } };
-    const response = await transport.call(to, { hello, to, kind }, timeoutMs);
+    const response = await transport.call(to, { hello, to, kind }, requestTimeoutMs);
     if (response.kind?.$case !== 'description') throw etcdError('unhealthy');
     return response.kind.value.version;
   }
@@ -75,12 +66,12 @@ export class LeaderCalls {
     kind: NonNullable<PeerRequest['kind']>,
     deadlineMs: number,
   ): Promise<PeerResponse | undefined> {
-    const { hello, clock, transport } = this.#parts;
-    let leader = this.#parts.leader();
+    const { hello, clock, raft, transport } = this.#parts;
+    let leader = raft.status.leader;
     while (leader === 0n) {
       if (clock.monotonicMs() + LOOK_AGAIN_MS + MIN_CALL_MS > deadlineMs) throw etcdError('noLeader');
       await sleep(clock, LOOK_AGAIN_MS);
-      leader = this.#parts.leader();
+      leader = raft.status.leader;
     }
     if (leader === hello.memberId) return undefined;
     const leftMs = Math.max(MIN_CALL_MS, deadlineMs - clock.monotonicMs());

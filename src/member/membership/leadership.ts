@@ -1,19 +1,13 @@
 import { etcdError } from '../../base/etcd-errors.js';
-import { type Clock, sleep } from '../../io/clock.js';
-import type { RawNode } from '../../raft/rawnode.js';
-import type { Transport } from '../../transport/types.js';
+import { sleep } from '../../io/clock.js';
+import type { Core } from '../core.js';
 import type { RaftLoop } from '../loop.js';
 
 /** How often the state of a transfer is checked. */
 const LOOK_AGAIN_MS = 10;
 
-export interface LeadershipParts {
-  readonly self: bigint;
-  readonly raft: RawNode;
+export interface LeadershipParts extends Core {
   readonly loop: RaftLoop;
-  readonly clock: Clock;
-  readonly electionMs: number;
-  readonly transport: Pick<Transport, 'activeSince'>;
 }
 
 /** Knows who leads, and transfers leadership (Raft thesis, section 3.10). */
@@ -38,7 +32,7 @@ export class Leadership {
    * another voter.
    */
   async moveTo(target: bigint): Promise<void> {
-    const { raft, loop, clock, electionMs, self } = this.#parts;
+    const { raft, loop, clock, options, self } = this.#parts;
     if (!this.isOurs) throw etcdError('notLeader');
     if (target === self) return;
     let began = false;
@@ -47,7 +41,7 @@ export class Leadership {
     });
     if (!began) throw etcdError('badLeaderTransferee');
     // Raft abandons a transfer after an election timeout; the target's election takes another round.
-    const deadlineMs = clock.monotonicMs() + 2 * electionMs;
+    const deadlineMs = clock.monotonicMs() + 2 * options.electionMs;
     while (raft.status.leader !== target) {
       if (clock.monotonicMs() >= deadlineMs || loop.ended) throw etcdError('leaderTransferTimedOut');
       await sleep(clock, LOOK_AGAIN_MS);
@@ -59,11 +53,11 @@ export class Leadership {
    * succeeded or timed out.
    */
   async stepDown(): Promise<void> {
-    const { raft, loop, clock, electionMs, self } = this.#parts;
+    const { raft, loop, clock, options, self } = this.#parts;
     const target = this.#bestOther();
     if (target === undefined) return;
     loop.tell(() => raft.transferLeadership(target));
-    const deadlineMs = clock.monotonicMs() + electionMs;
+    const deadlineMs = clock.monotonicMs() + options.electionMs;
     while (!loop.ended && this.#leader() === self && clock.monotonicMs() < deadlineMs) {
       await sleep(clock, LOOK_AGAIN_MS);
     }

@@ -2,19 +2,14 @@ import { type Author, BY_MEMBER } from '../../auth/types.js';
 import { messageOf } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import type { Eventual } from '../../base/eventual.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
 import type { MemberChange } from '../../proto/generated/member.js';
 import type { MembersChanged } from '../../proto/generated/peer.js';
-import type { RawNode } from '../../raft/rawnode.js';
-import type { Alarms } from '../apply/alarms.js';
+import type { Core } from '../core.js';
 import { confChangeRefusal, toConfChange } from '../log/member-changes.js';
 import type { RequestKind } from '../log/request-codec.js';
 import type { RaftLoop } from '../loop.js';
-import type { OwnRequest, OwnRequests } from '../upkeep/duty.js';
 import type { Quota } from '../upkeep/quota.js';
-import type { Proposals } from './proposals.js';
 
 /** As in etcd, new requests are refused while more entries than this are committed but not applied. */
 const MAX_APPLY_BACKLOG = 5_000;
@@ -22,20 +17,24 @@ const MAX_APPLY_BACKLOG = 5_000;
 const MAX_PROPOSALS = 20_000;
 const MAX_PROPOSAL_BYTES = 256 * 1024 * 1024;
 
-export interface ProposerParts {
-  readonly self: bigint;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly raft: RawNode;
+export interface ProposerParts extends Core {
   readonly loop: RaftLoop;
-  readonly proposals: Proposals;
   readonly quota: Quota;
-  readonly alarms: Alarms;
-  readonly maxRequestBytes: number;
+}
+
+/** A request that the member makes on its own. */
+export interface OwnRequest {
+  /** For the log message "could not …". */
+  readonly what: string;
+  readonly kind: RequestKind;
+  /** Whether the request is void once another member leads. */
+  readonly asLeader?: boolean;
+  /** Called when the request was applied or has failed. */
+  readonly ended: () => void;
 }
 
 /** Proposes requests that are within the limits and the quota. */
-export class Proposer implements OwnRequests {
+export class Proposer {
   readonly #parts: ProposerParts;
   #stopped = false;
   #raising = false;
@@ -62,6 +61,7 @@ export class Proposer implements OwnRequests {
     return this.#submit(kind, BY_MEMBER, this.#parts.raft.term);
   }
 
+  /** Logs a failure. The caller tries again the next time the duty is due. */
   attempt({ what, kind, asLeader = false, ended }: OwnRequest): void {
     const proposed = asLeader ? this.proposeAsLeader(kind) : this.propose(kind);
     proposed.then(ended, (error) => {
@@ -80,7 +80,7 @@ export class Proposer implements OwnRequests {
   }
 
   #submit<T>(kind: RequestKind, author: Author, boundTo: number): Eventual<T> {
-    const { proposals, loop, quota, clock, maxRequestBytes } = this.#parts;
+    const { proposals, loop, quota, clock, options } = this.#parts;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
     if (
       loop.backlog > MAX_APPLY_BACKLOG ||
@@ -91,7 +91,7 @@ export class Proposer implements OwnRequests {
     }
     const proposal = proposals.register(kind, author, boundTo, clock);
     const { length } = proposal.data;
-    if (length > maxRequestBytes) {
+    if (length > options.maxRequestBytes) {
       proposals.refuse(proposal, etcdError('requestTooLarge'));
     } else if (!quota.admits(kind, length)) {
       proposals.refuse(proposal, etcdError('noSpace'));

@@ -1,9 +1,7 @@
 import { messageOf } from '../../base/errors.js';
 import { humanBytes } from '../../base/text/human-bytes.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { LocalState } from '../directory/local-state.js';
-import type { CompactionPolicy } from '../options.js';
+import type { AppliedCompaction } from '../apply/apply.js';
+import type { Serving } from '../serving.js';
 import { RevisionAges } from './revision-ages.js';
 
 /** Interval of compactions in revision mode, as in etcd. */
@@ -13,31 +11,22 @@ const SAVE_INTERVAL_MS = 60_000;
 /** With a small quota and many puts, history is compacted several times a second; not all of that is logged. */
 const LOG_INTERVAL_MS = 60_000;
 
-export interface AutoCompactionParts {
-  readonly policy: CompactionPolicy;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly store: { readonly revision: number; readonly compactedRevision: number };
-  readonly local: Pick<LocalState, 'revisionMarks' | 'setRevisionMarks'>;
-  /** Compacts through the log. Resolves when the space is free. */
-  compact(revision: number): Promise<void>;
-}
-
 /**
  * Compacts history automatically: the leader proposes ordinary compactions. Every member records the age of revisions,
  * so that it knows them when it becomes the leader.
  */
 export class AutoCompaction {
-  readonly #parts: AutoCompactionParts;
+  readonly #parts: Serving;
   readonly #ages: RevisionAges | undefined;
   #nextSaveMs = 0;
   #nextMs: number;
   #nextLogMs = 0;
   #running = false;
 
-  constructor(parts: AutoCompactionParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
-    const { policy, clock, local } = parts;
+    const { options, clock, local } = parts;
+    const policy = options.autoCompaction;
     const nowMs = clock.monotonicMs();
     this.#nextMs = nowMs + REVISION_INTERVAL_MS;
     if (policy.mode === 'periodic')
@@ -46,7 +35,8 @@ export class AutoCompaction {
 
   /** Must be called regularly, with the size of the history in bytes. */
   check(nowMs: number, leads: boolean, historyBytes: number): void {
-    const { policy, store } = this.#parts;
+    const { options, store } = this.#parts;
+    const policy = options.autoCompaction;
     this.#mark(nowMs);
     if (!leads || this.#running) return;
     if (policy.mode === 'revision') {
@@ -82,11 +72,17 @@ export class AutoCompaction {
       this.#nextLogMs = nowMs + LOG_INTERVAL_MS;
       log.info({ revision, reason }, 'compacting history');
     }
-    this.#parts
-      .compact(revision)
+    this.#propose(revision)
       .catch((error) => log.warn({ revision }, `could not compact history: ${messageOf(error)}`))
       .finally(() => {
         this.#running = false;
       });
+  }
+
+  /** Compacts through the log. Resolves when the space is free. */
+  async #propose(revision: number): Promise<void> {
+    const kind = { $case: 'compaction', value: { revision, physical: false } } as const;
+    const { physical } = await this.#parts.proposer.proposeAsLeader<AppliedCompaction>(kind);
+    await physical;
   }
 }

@@ -1,24 +1,14 @@
 import { messageOf } from '../../base/errors.js';
-import { type Clock, sleep } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { RawNode } from '../../raft/rawnode.js';
-import type { LocalState } from '../directory/local-state.js';
+import { sleep } from '../../io/clock.js';
+import type { Serving } from '../serving.js';
 
 const AGAIN_MS = 1_000;
-
-export interface CatchUpParts {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly raft: RawNode;
-  readonly local: LocalState;
-  readonly loop: { readonly ended: boolean; readonly appliedIndex: number; readIndex(): Promise<void> };
-}
 
 /**
  * Resolves once this member has caught up with its cluster, which it records, or when it has ended. The first
  * linearizable read succeeds when there is a leader and everything committed is applied.
  */
-export async function catchUp({ clock, log, raft, local, loop }: CatchUpParts): Promise<void> {
+export async function catchUp({ clock, log, raft, local, loop }: Serving): Promise<void> {
   for (;;) {
     try {
       await loop.readIndex();

@@ -1,5 +1,4 @@
 import type { SoftState } from '../../raft/types.js';
-import type { RequestKind } from '../log/request-codec.js';
 
 /** Events that the parts of a member that act on their own listen to. */
 export type News =
@@ -11,20 +10,4 @@ export type News =
 /** Something that a member does on its own. */
 export interface Duty {
   hear(news: News): void;
-}
-
-export interface OwnRequest {
-  /** For the log message "could not …". */
-  readonly what: string;
-  readonly kind: RequestKind;
-  /** Whether the request is void once another member leads. */
-  readonly asLeader?: boolean;
-  /** Called when the request was applied or has failed. */
-  readonly ended: () => void;
-}
-
-/** How the member proposes its own requests. */
-export interface OwnRequests {
-  /** Logs a failure. The caller tries again the next time the duty is due. */
-  attempt(request: OwnRequest): void;
 }

@@ -1,32 +1,17 @@
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { RawNode } from '../../raft/rawnode.js';
+import type { Serving } from '../serving.js';
 import type { Duty, News } from './duty.js';
 
 /** Number of election timeouts without a leader after which that is logged. */
 const LEADERLESS_ELECTIONS = 3;
 
-export interface ElectionsParts {
-  readonly self: bigint;
-  readonly electionMs: number;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly raft: RawNode;
-  readonly loop: { tell(news: (raft: RawNode) => void): void };
-  /** For the log. */
-  readonly nameOf: (member: bigint) => string;
-  /** The members to which there is no connection. */
-  unreachable(): readonly bigint[];
-}
-
 /** Logs changes of the leader, and when there is none. Starts the election of a member that is alone. */
 export class Elections implements Duty {
-  readonly #parts: ElectionsParts;
+  readonly #parts: Serving;
   /** When a leader was last known. */
   #ledMs: number;
   #toldLeaderless = false;
 
-  constructor(parts: ElectionsParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
     this.#ledMs = parts.clock.monotonicMs();
   }
@@ -58,7 +43,7 @@ export class Elections implements Duty {
 
   /** An election is normal; one that doesn't end is an outage. */
   #tellLeaderless(nowMs: number): void {
-    const { raft, log, electionMs, nameOf } = this.#parts;
+    const { self, raft, log, options, members, transport, nameOf } = this.#parts;
     if (raft.status.leader !== 0n) {
       this.#ledMs = nowMs;
       if (this.#toldLeaderless)
@@ -67,9 +52,11 @@ export class Elections implements Duty {
           'quorum reached: there is a leader, and writes work',
         );
       this.#toldLeaderless = false;
-    } else if (!this.#toldLeaderless && nowMs - this.#ledMs >= LEADERLESS_ELECTIONS * electionMs) {
+    } else if (!this.#toldLeaderless && nowMs - this.#ledMs >= LEADERLESS_ELECTIONS * options.electionMs) {
       this.#toldLeaderless = true;
-      const unreachable = this.#parts.unreachable().map(nameOf);
+      const unreachable = members()
+        .filter(({ id }) => id !== self && transport.activeSince(id) === undefined)
+        .map(({ id }) => nameOf(id));
       log.error(
         { unreachable },
         'no quorum, no leader: writes fail until a majority of members is reachable',

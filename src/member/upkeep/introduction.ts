@@ -1,10 +1,8 @@
 import { getMember } from '../../cluster/members.js';
-import type { RawNode } from '../../raft/rawnode.js';
-import type { Store } from '../../store/store.js';
 import { CLUSTER_VERSION_ROW } from '../apply/apply.js';
 import type { RequestKind } from '../log/request-codec.js';
-import type { Identity } from '../types.js';
-import type { Duty, News, OwnRequests } from './duty.js';
+import type { Serving } from '../serving.js';
+import type { Duty, News } from './duty.js';
 
 /**
  * The version of the cluster in its state and in snapshots. No etcd starts with the data of a cluster that is newer than
@@ -12,24 +10,14 @@ import type { Duty, News, OwnRequests } from './duty.js';
  */
 export const CLUSTER_VERSION = '3.4.0';
 
-export interface IntroductionParts {
-  readonly identity: Identity;
-  readonly clientUrls: readonly string[];
-  /** Interval between two checks whether the cluster knows this member. */
-  readonly intervalMs: number;
-  readonly raft: RawNode;
-  readonly store: Store;
-  readonly requests: OwnRequests;
-}
-
 /** Publishes this member's name and client URLs, and a new cluster's version, if the cluster doesn't know them. */
 export class Introduction implements Duty {
-  readonly #parts: IntroductionParts;
+  readonly #parts: Serving;
   #leading = false;
   #publishing = false;
   #nextMs = 0;
 
-  constructor(parts: IntroductionParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
   }
 
@@ -38,14 +26,15 @@ export class Introduction implements Duty {
       this.#leading = news.state.leader === this.#parts.identity.memberId;
     } else if (news.is === 'tick') {
       if (news.nowMs < this.#nextMs) return;
-      this.#nextMs = news.nowMs + this.#parts.intervalMs;
+      this.#nextMs = news.nowMs + this.#parts.options.electionMs;
     }
     // Also when the members change: a joining member finds its own row in the log, after it has learned who leads.
     this.#publish();
   }
 
   #publish(): void {
-    const { clientUrls, identity, store, raft } = this.#parts;
+    const { identity, store, raft } = this.#parts;
+    const { clientUrls } = this.#parts.options;
     if (this.#publishing || raft.status.leader === 0n) return;
     const { memberId: member, name } = identity;
     const known = getMember(store.table('members'), member);
@@ -63,7 +52,7 @@ export class Introduction implements Duty {
 
   #propose(what: string, kind: RequestKind): void {
     this.#publishing = true;
-    this.#parts.requests.attempt({
+    this.#parts.proposer.attempt({
       what,
       kind,
       ended: () => {

@@ -1,8 +1,6 @@
-import type { Log } from '../../io/log.js';
-import type { FullDisk } from '../directory/full-disk.js';
-import type { AutoCompaction } from './auto-compaction.js';
+import type { Serving } from '../serving.js';
+import { AutoCompaction } from './auto-compaction.js';
 import type { Duty, News } from './duty.js';
-import type { Quota } from './quota.js';
 
 const MEASURE_INTERVAL_MS = 1_000;
 /**
@@ -11,28 +9,21 @@ const MEASURE_INTERVAL_MS = 1_000;
  */
 const STEP_DOWN_INTERVAL_MS = 30_000;
 
-export interface SpaceParts {
-  readonly self: bigint;
-  readonly log: Log;
-  readonly fullDisk: FullDisk;
-  readonly quota: Quota;
-  readonly autoCompaction: AutoCompaction;
-  readonly leadership: { stepDown(): Promise<void> };
-}
-
 /** Measures the state and triggers compactions of its history. Transfers leadership while the disk is full. */
 export class Space implements Duty {
-  readonly #parts: SpaceParts;
+  readonly #parts: Serving;
+  readonly #autoCompaction: AutoCompaction;
   #leading = false;
   #nextMeasureMs = 0;
   #nextStepDownMs = 0;
 
-  constructor(parts: SpaceParts) {
+  constructor(parts: Serving) {
     this.#parts = parts;
+    this.#autoCompaction = new AutoCompaction(parts);
   }
 
   hear(news: News): void {
-    const { self, quota, autoCompaction, fullDisk } = this.#parts;
+    const { self, quota, fullDisk } = this.#parts;
     if (news.is === 'leader') this.#leading = news.state.leader === self;
     if (news.is !== 'tick') return;
     const { nowMs } = news;
@@ -42,7 +33,7 @@ export class Space implements Duty {
     }
     if (nowMs >= this.#nextMeasureMs || quota.isOutdated) {
       this.#nextMeasureMs = nowMs + MEASURE_INTERVAL_MS;
-      autoCompaction.check(nowMs, this.#leading, quota.measure());
+      this.#autoCompaction.check(nowMs, this.#leading, quota.measure());
     }
   }
 

@@ -4,10 +4,8 @@ import { NodeClock } from '../../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../../src/io/node/random.js';
 import { Lessor } from '../../../../src/lease/lessor.js';
 import { Alarms } from '../../../../src/member/apply/alarms.js';
-import {
-  SnapshotInstall,
-  type SnapshotInstallParts,
-} from '../../../../src/member/directory/snapshot-install.js';
+import type { Core } from '../../../../src/member/core.js';
+import { SnapshotInstall } from '../../../../src/member/directory/snapshot-install.js';
 import { currentPair } from '../../../current-pair.js';
 import { quickLogins } from '../../../logins.js';
 import { MemoryBackend } from '../../../memory-backend.js';
@@ -39,7 +37,7 @@ test('the permissions of a received state count as soon as its keys can be read'
     lessor: new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 }),
     alarms: new Alarms(store.table('alarms')),
     auth,
-  } as unknown as SnapshotInstallParts);
+  } as unknown as Core);
   await install.stage(copy.chunks(), () => {});
   await install.install({ index, term, confState: undefined });
   expect(seen).toEqual([['1', true]]);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/io/log.js';
-import { Elections, type ElectionsParts } from '../../../../src/member/upkeep/elections.js';
+import type { Serving } from '../../../../src/member/serving.js';
+import { Elections } from '../../../../src/member/upkeep/elections.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 test('a lost and a regained quorum have one line each, with the members by name', () => {
@@ -9,18 +10,19 @@ test('a lost and a regained quorum have one line each, with the members by name'
   const status = { leader: 2n, term: 5 };
   const elections = new Elections({
     self: 1n,
-    electionMs: 1_000,
+    options: { electionMs: 1_000 },
     clock,
     log: {
       ...silentLog,
-      info: (fields, message) => lines.push(['info', fields, message]),
-      error: (fields, message) => lines.push(['error', fields, message]),
+      info: (fields: object, message: string) => lines.push(['info', fields, message]),
+      error: (fields: object, message: string) => lines.push(['error', fields, message]),
     },
-    raft: { status } as ElectionsParts['raft'],
+    raft: { status },
     loop: { tell: () => {} },
-    nameOf: (id) => ['', 'a', 'b', 'c'][Number(id)] ?? '',
-    unreachable: () => [2n, 3n],
-  });
+    nameOf: (id: bigint) => ['', 'a', 'b', 'c'][Number(id)] ?? '',
+    members: () => [{ id: 1n }, { id: 2n }, { id: 3n }, { id: 4n }],
+    transport: { activeSince: (id: bigint) => (id === 4n ? 0 : undefined) },
+  } as unknown as Serving);
   const leads = (leader: bigint) => {
     status.leader = leader;
     elections.hear({ is: 'leader', state: { leader, role: 'follower' } });
