@@ -3,7 +3,6 @@ import { messageOf } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
 import { getMember } from '../cluster/members.js';
 import { sparingLog } from '../io/sparing-log.js';
-import { AlarmRequest_AlarmAction, AlarmType } from '../proto/generated/etcd_rpc.js';
 import { createCore } from './core.js';
 import { Defragmentation } from './directory/defragmentation.js';
 import { KnownPeers } from './directory/known-peers.js';
@@ -21,7 +20,7 @@ import { Connections } from './upkeep/connections.js';
 import { Downgrade } from './upkeep/downgrade.js';
 import type { Duty, News } from './upkeep/duty.js';
 import { Elections } from './upkeep/elections.js';
-import { HashCheck, hashKv } from './upkeep/hash-check.js';
+import { HashCheck } from './upkeep/hash-check.js';
 import { Introduction } from './upkeep/introduction.js';
 import { LeaseExpiry } from './upkeep/lease-expiry.js';
 import { Removal } from './upkeep/removal.js';
@@ -48,48 +47,18 @@ export async function startMember(options: MemberOptions, ports: MemberPorts): P
  * the log and the loop start to deliver. Resolves when the member takes part, and rejects if it halts before that.
  */
 async function run(opened: Opened): Promise<Member> {
-  const { options, ports, directory } = opened;
+  const { ports, directory } = opened;
   const serving = createServing(createCore(opened));
-  const { self, identity, hello, clock, log, logins, transport, halt, wal, raft, store, alarms, auth } =
-    serving;
-  const { loop, proposals, proposer, leaderCalls } = serving;
+  const { hello, clock, log, logins, transport, halt, wal, raft, store, auth, loop, proposals } = serving;
 
   // What handles requests from clients and peers.
   const leases = new Leases(serving);
   const refusals = sparingLog(log, clock);
   const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), refusals });
-  const membership = new Membership({
-    identity,
-    token: options.clusterToken,
-    clock,
-    strictReconfigCheck: options.strictReconfigCheck,
-    status: () => raft.status,
-    members: serving.members,
-    isRemoved: serving.isRemoved,
-    activeSince: (id) => transport.activeSince(id),
-    linearizable: () => loop.readIndex(),
-    propose: async (change) => (await proposer.changeMembers(change)).members,
-    askLeader: (kind) => leaderCalls.ask(kind),
-  });
+  const membership = new Membership(serving);
 
   // What the member does on its own.
-  const hashCheck = new HashCheck({
-    ...serving,
-    intervalMs: options.hashCheckMs,
-    leader: () => raft.status.leader,
-    others: () => {
-      const { voters, learners } = raft.status.confState;
-      return [...voters, ...learners].filter((id) => id !== self);
-    },
-    isCorrupt: () => alarms.isRaised(AlarmType.Corrupt),
-    linearizable: () => loop.readIndex(),
-    hash: (revision) => hashKv(store, revision),
-    ask: (id, revision) => leaderCalls.askHash(id, revision),
-    raise: async (memberID) => {
-      const value = { action: AlarmRequest_AlarmAction.Activate, alarm: AlarmType.Corrupt, memberID };
-      await proposer.propose({ $case: 'alarm', value });
-    },
-  });
+  const hashCheck = new HashCheck(serving);
   const duties: readonly Duty[] = [
     new Elections(serving),
     new Connections(serving),

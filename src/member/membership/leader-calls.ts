@@ -44,7 +44,10 @@ export class LeaderCalls {
     }
   }
 
-  /** Gets another member's checksum of its state at a revision. */
+  /**
+   * Gets another member's checksum of its state at a revision, which may take a minute. `out_of_range`: that member
+   * hasn't reached the revision yet, or has compacted it.
+   */
   async askHash(to: bigint, revision: number): Promise<HashKVResponse> {
     const { hello, transport } = this.#parts;
     const kind = { $case: 'hashKv' as const, value: { revision } };

@@ -4,46 +4,24 @@ import { memberId } from '../../cluster/identity.js';
 import { memberChangeFault } from '../../cluster/member-rules.js';
 import type { Member } from '../../cluster/members.js';
 import { isPeerUrl } from '../../cluster/peer-urls.js';
-import type { Clock } from '../../io/clock.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
-import type { MembersChanged, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import type { RaftStatus } from '../../raft/rawnode.js';
-import type { Identity } from '../types.js';
+import type { MembersChanged } from '../../proto/generated/peer.js';
+import type { Serving } from '../serving.js';
 import { learnerFault, quorumFault } from './reconfiguration.js';
 
 /** Maximum number of changes that wait for the one in progress; raft accepts one at a time. */
 const MAX_WAITING = 16;
 
-export interface MembershipPorts {
-  readonly identity: Identity;
-  readonly token: string;
-  readonly clock: Clock;
-  readonly strictReconfigCheck: boolean;
-  status(): RaftStatus;
-  members(): readonly Member[];
-  isRemoved(id: bigint): boolean;
-  activeSince(id: bigint): number | undefined;
-  /**
-   * Resolves once this member has applied everything that was committed at the time of the call, so that a new leader
-   * knows of its predecessor's changes.
-   */
-  linearizable(): Promise<void>;
-  /** Leader only: sends the change through the log, and resolves with the resulting members once it is applied. */
-  propose(change: MemberChange): Promise<readonly Member[]>;
-  /** Undefined if this member has become the leader. */
-  askLeader(request: NonNullable<PeerRequest['kind']>): Promise<PeerResponse | undefined>;
-}
-
 /** Membership changes. Any member accepts the requests, and the leader decides. Errors are etcd's. */
 export class Membership {
-  readonly #ports: MembershipPorts;
+  readonly #parts: Serving;
   #waiting = 0;
   /** Settles when all earlier changes have ended. Never rejects. */
   #before: Promise<unknown> = Promise.resolve();
 
-  constructor(ports: MembershipPorts) {
-    this.#ports = ports;
+  constructor(parts: Serving) {
+    this.#parts = parts;
   }
 
   /**
@@ -78,20 +56,19 @@ export class Membership {
 
   /** Skips IDs that were ever used: the same URLs produce the same ID within one second. */
   #freshId(peerUrls: readonly string[]): bigint {
-    const ports = this.#ports;
-    const taken = (id: bigint) => ports.isRemoved(id) || ports.members().some((member) => member.id === id);
-    for (let seconds = Math.floor(ports.clock.wallMs() / 1_000); ; seconds++) {
-      const id = memberId(peerUrls, ports.token, seconds);
+    const { clock, options, members, isRemoved } = this.#parts;
+    const taken = (id: bigint) => isRemoved(id) || members().some((member) => member.id === id);
+    for (let seconds = Math.floor(clock.wallMs() / 1_000); ; seconds++) {
+      const id = memberId(peerUrls, options.clusterToken, seconds);
       if (!taken(id)) return id;
     }
   }
 
   async #decide(kind: MemberChange_Kind, member: Member): Promise<MembersChanged> {
-    const ports = this.#ports;
+    const { leadership, leaderCalls } = this.#parts;
     const change: MemberChange = { id: undefined, kind, member };
-    const { leader, id } = ports.status();
-    if (leader !== id) {
-      const response = await ports.askLeader({ $case: 'changeMembers', value: change });
+    if (!leadership.isOurs) {
+      const response = await leaderCalls.ask({ $case: 'changeMembers', value: change });
       if (response?.kind?.$case === 'membersChanged') return response.kind.value;
       if (response !== undefined) throw new ConfetdError('internal', 'the leader answered something else');
     }
@@ -115,31 +92,33 @@ export class Membership {
   }
 
   async #make(change: MemberChange): Promise<MembersChanged> {
-    await this.#ports.linearizable();
+    const { loop, proposer } = this.#parts;
+    // A new leader must know of its predecessor's changes.
+    await loop.readIndex();
     const fault = this.#fault(change);
     if (fault !== undefined) throw fault;
     const id = change.member?.id;
-    const before = this.#ports.members().find((member) => member.id === id);
-    const members = await this.#ports.propose(change);
-    return { member: members.find((member) => member.id === id) ?? before, members: [...members] };
+    const before = this.#parts.members().find((member) => member.id === id);
+    const { members } = await proposer.changeMembers(change);
+    return { member: members.find((member) => member.id === id) ?? before, members };
   }
 
   /** Checks in etcd's order, which determines the error if several things are wrong. */
   #fault(change: MemberChange): ConfetdError | undefined {
-    const ports = this.#ports;
-    const members = ports.members();
+    const { self, options, clock, raft, transport, leadership, isRemoved } = this.#parts;
+    if (!leadership.isOurs) return etcdError('leaderChanged');
+    const members = this.#parts.members();
     const view = {
-      self: ports.identity.memberId,
+      self,
       members,
-      status: ports.status(),
-      nowMs: ports.clock.monotonicMs(),
-      activeSince: (id: bigint) => ports.activeSince(id),
+      status: raft.status,
+      nowMs: clock.monotonicMs(),
+      activeSince: (id: bigint) => transport.activeSince(id),
     };
-    if (view.status.leader !== view.self) return etcdError('leaderChanged');
     return (
       (change.kind === MemberChange_Kind.PROMOTE ? learnerFault(view, change.member?.id ?? 0n) : undefined) ??
-      (ports.strictReconfigCheck ? quorumFault(view, change) : undefined) ??
-      memberChangeFault({ members, isRemoved: (id) => ports.isRemoved(id) }, change)
+      (options.strictReconfigCheck ? quorumFault(view, change) : undefined) ??
+      memberChangeFault({ members, isRemoved }, change)
     );
   }
 }

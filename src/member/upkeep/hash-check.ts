@@ -1,9 +1,9 @@
 import { codeOf, messageOf } from '../../base/errors.js';
-import { type Clock, sleep, type Timer } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { HashKVResponse } from '../../proto/generated/etcd_rpc.js';
+import { sleep, type Timer } from '../../io/clock.js';
+import { AlarmRequest_AlarmAction, AlarmType, type HashKVResponse } from '../../proto/generated/etcd_rpc.js';
 import type { Store } from '../../store/store.js';
 import { revisionHeader } from '../apply/convert.js';
+import type { Serving } from '../serving.js';
 
 /** Attempts to find two members at the same revision and compaction, with a pause in between that doubles each time. */
 const MAX_TRIES = 6;
@@ -12,33 +12,6 @@ const FIRST_PAUSE_MS = 1_000;
 const SETTLE_MS = 10_000;
 /** Pause between two members, so that a round isn't one long burst of reads. */
 const REST_MS = 1_000;
-
-export interface HashCheckPorts {
-  readonly self: bigint;
-  readonly clock: Clock;
-  readonly log: Log;
-  /** Interval between two rounds of a leader, in milliseconds; 0 turns all comparisons off. */
-  readonly intervalMs: number;
-  /** For the log. */
-  nameOf(member: bigint): string;
-  /** 0n if no leader is known. */
-  leader(): bigint;
-  /** Voters and learners, without this member. */
-  others(): readonly bigint[];
-  /** Whether a CORRUPT alarm is raised: then there is nothing left to find out. */
-  isCorrupt(): boolean;
-  /** Resolves once this member has applied everything that the cluster had committed at the time of the call. */
-  linearizable(): Promise<void>;
-  /** Checksum of this member's state at a revision (0: the newest). The header names the revision. */
-  hash(revision: number): Promise<HashKVResponse>;
-  /**
-   * Checksum of another member's state, which may take a minute. `out_of_range`: that member hasn't reached the
-   * revision yet, or has compacted it.
-   */
-  ask(member: bigint, revision: number): Promise<HashKVResponse>;
-  /** Raises a member's CORRUPT alarm through the log. */
-  raise(member: bigint): Promise<unknown>;
-}
 
 /** Checksum of the store up to a revision (0: the newest), as an etcd response. */
 export async function hashKv(store: Store, revision: number): Promise<HashKVResponse> {
@@ -55,17 +28,17 @@ type Comparison = 'equal' | 'different' | undefined;
  * member is damaged, and the CORRUPT alarm keeps the cluster from serving or building on it.
  */
 export class HashCheck {
-  readonly #ports: HashCheckPorts;
+  readonly #parts: Serving;
   #timer: Timer | undefined;
   readonly #stop = new AbortController();
 
-  constructor(ports: HashCheckPorts) {
-    this.#ports = ports;
+  constructor(parts: Serving) {
+    this.#parts = parts;
   }
 
   /** Starts with a comparison of this member's own state. Must be called only once. */
   start(): void {
-    if (this.#ports.intervalMs === 0) return;
+    if (this.#parts.options.hashCheckMs === 0) return;
     this.#run(() => this.#checkOwn());
   }
 
@@ -78,39 +51,44 @@ export class HashCheck {
     return this.#stop.signal.aborted;
   }
 
+  /** While a CORRUPT alarm is raised, there is nothing left to find out. */
+  get #isCorrupt(): boolean {
+    return this.#parts.alarms.isRaised(AlarmType.Corrupt);
+  }
+
   /** Ends early on {@link stop}, so that no timer keeps the process alive. */
   #pause(ms: number): Promise<void> {
-    return sleep(this.#ports.clock, ms, this.#stop.signal);
+    return sleep(this.#parts.clock, ms, this.#stop.signal);
   }
 
   #run(work: () => Promise<void>): void {
-    const { clock, log, intervalMs } = this.#ports;
+    const { clock, log, options } = this.#parts;
     work()
       .catch((error) => {
         if (!this.#stopped) log.warn({}, `could not compare the members’ states: ${messageOf(error)}`);
       })
       .finally(() => {
         if (this.#stopped) return;
-        this.#timer = clock.schedule(intervalMs, () => this.#run(() => this.#round()));
+        this.#timer = clock.schedule(options.hashCheckMs, () => this.#run(() => this.#round()));
       });
   }
 
   /** After a start: compares this member's state with the leader's. */
   async #checkOwn(): Promise<void> {
-    const ports = this.#ports;
+    const { self, options, loop, raft } = this.#parts;
     // Waits until there is a leader, and until this member has caught up with it.
-    for (let pauseMs = FIRST_PAUSE_MS; !this.#stopped; pauseMs = Math.min(2 * pauseMs, ports.intervalMs)) {
+    for (let pauseMs = FIRST_PAUSE_MS; !this.#stopped; pauseMs = Math.min(2 * pauseMs, options.hashCheckMs)) {
       try {
-        await ports.linearizable();
+        await loop.readIndex();
         break;
       } catch {
         await this.#pause(pauseMs);
       }
     }
     await this.#pause(SETTLE_MS);
-    const leader = ports.leader();
-    if (this.#stopped || leader === 0n || leader === ports.self || ports.isCorrupt()) return;
-    if ((await this.#compareTwice(leader)) === 'different') await this.#raise(ports.self);
+    const { leader } = raft.status;
+    if (this.#stopped || leader === 0n || leader === self || this.#isCorrupt) return;
+    if ((await this.#compareTwice(leader)) === 'different') await this.#raise(self);
   }
 
   /**
@@ -118,27 +96,31 @@ export class HashCheck {
    * one.
    */
   async #round(): Promise<void> {
-    const ports = this.#ports;
+    const { self, raft } = this.#parts;
+    const { voters, learners } = raft.status.confState;
+    const others = [...voters, ...learners].filter((id) => id !== self);
     const different: bigint[] = [];
     let compared = 1;
-    for (const member of ports.others()) {
-      if (this.#stopped || ports.leader() !== ports.self || ports.isCorrupt()) return;
+    for (const member of others) {
+      if (this.#stopped || raft.status.leader !== self || this.#isCorrupt) return;
       const comparison = await this.#compareTwice(member);
       if (comparison !== undefined) compared++;
       if (comparison === 'different') different.push(member);
       await this.#pause(REST_MS);
     }
-    const wrong = different.length * 2 > compared ? [ports.self] : different;
+    const wrong = different.length * 2 > compared ? [self] : different;
     for (const member of wrong) await this.#raise(member);
   }
 
   async #raise(member: bigint): Promise<void> {
     if (this.#stopped) return;
-    this.#ports.log.error(
-      { member: this.#ports.nameOf(member) },
+    const { log, nameOf, proposer } = this.#parts;
+    log.error(
+      { member: nameOf(member) },
       'the state of a member differs from the others’ at the same revision: its data is damaged; the CORRUPT alarm stops reads and writes until it is replaced by an empty member (`member remove`, `member add`) and the alarm is disarmed',
     );
-    await this.#ports.raise(member);
+    const value = { action: AlarmRequest_AlarmAction.Activate, alarm: AlarmType.Corrupt, memberID: member };
+    await proposer.propose({ $case: 'alarm', value });
   }
 
   /** An alarm stops the whole cluster, so a difference counts only if it is found twice. */
@@ -148,7 +130,7 @@ export class HashCheck {
   }
 
   async #compare(member: bigint): Promise<Comparison> {
-    const { log } = this.#ports;
+    const { log } = this.#parts;
     let pauseMs = FIRST_PAUSE_MS;
     for (let tries = 1; ; tries++) {
       const comparison = await this.#compareOnce(member);
@@ -156,7 +138,7 @@ export class HashCheck {
       if (this.#stopped) return undefined;
       if (tries === MAX_TRIES || comparison === 'away') {
         log.info(
-          { member: this.#ports.nameOf(member) },
+          { member: this.#parts.nameOf(member) },
           'the state of a member could not be compared this time',
         );
         return undefined;
@@ -168,17 +150,17 @@ export class HashCheck {
 
   /** `later`: one member is behind, or they have compacted different revisions. `away`: the other doesn't answer. */
   async #compareOnce(member: bigint): Promise<'equal' | 'different' | 'later' | 'away'> {
-    const ports = this.#ports;
+    const { store, leaderCalls, log, nameOf } = this.#parts;
     try {
-      const own = await ports.hash(0);
+      const own = await hashKv(store, 0);
       const revision = own.header?.revision ?? 0;
-      const other = await ports.ask(member, revision);
+      const other = await leaderCalls.askHash(member, revision);
       if (other.header?.revision !== revision || other.compactRevision !== own.compactRevision)
         return 'later';
       return other.hash === own.hash ? 'equal' : 'different';
     } catch (error) {
       if (codeOf(error) === 'out_of_range') return 'later';
-      ports.log.debug({ member: ports.nameOf(member), reason: messageOf(error) }, 'comparing states failed');
+      log.debug({ member: nameOf(member), reason: messageOf(error) }, 'comparing states failed');
       return 'away';
     }
   }

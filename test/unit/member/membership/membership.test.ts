@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { memberId } from '../../../../src/cluster/identity.js';
 import type { Member } from '../../../../src/cluster/members.js';
-import { Membership, type MembershipPorts } from '../../../../src/member/membership/membership.js';
+import { Leadership } from '../../../../src/member/membership/leadership.js';
+import { Membership } from '../../../../src/member/membership/membership.js';
+import type { Serving } from '../../../../src/member/serving.js';
 import {
   MemberAddRequest,
   MemberPromoteRequest,
@@ -18,9 +20,7 @@ const UNHEALTHY = 'etcdserver: unhealthy cluster';
 const SELF = 1n;
 
 /** A leader's view of a cluster, which the tests shape. */
-class Scene implements MembershipPorts {
-  readonly identity = { memberId: SELF, clusterId: 9n, instance: 5n, name: 'm1' };
-  readonly token = 'tok';
+class Scene {
   readonly clock = new VirtualClock();
   strictReconfigCheck = true;
   leader = SELF;
@@ -39,8 +39,6 @@ class Scene implements MembershipPorts {
     for (const { id } of members) if (id !== SELF) this.active.set(id, 0);
   }
 
-  async linearizable(): Promise<void> {}
-
   status(): RaftStatus {
     const progress = this.table.map(({ id, isLearner }): FollowerStatus => {
       const match = this.match.get(id) ?? 0;
@@ -58,18 +56,6 @@ class Scene implements MembershipPorts {
     return { id: SELF, leader: this.leader, role: 'leader', ...log, progress };
   }
 
-  members(): readonly Member[] {
-    return this.table;
-  }
-
-  isRemoved(id: bigint): boolean {
-    return this.removed.has(id);
-  }
-
-  activeSince(id: bigint): number | undefined {
-    return this.active.get(id);
-  }
-
   async propose(change: MemberChange): Promise<readonly Member[]> {
     await this.gate;
     this.proposed.push(change);
@@ -85,6 +71,33 @@ class Scene implements MembershipPorts {
     this.asked.push(request);
     return this.answer;
   }
+}
+
+/** The parts of a member, as far as they are needed here. */
+function partsOf(scene: Scene): Serving {
+  const raft = {
+    get status() {
+      return scene.status();
+    },
+  };
+  const core = {
+    self: SELF,
+    clock: scene.clock,
+    options: {
+      clusterToken: 'tok',
+      get strictReconfigCheck() {
+        return scene.strictReconfigCheck;
+      },
+    },
+    raft,
+    members: () => scene.table,
+    isRemoved: (id: bigint) => scene.removed.has(id),
+    transport: { activeSince: (id: bigint) => scene.active.get(id) },
+    loop: { readIndex: async () => {} },
+    proposer: { changeMembers: async (change: MemberChange) => ({ members: await scene.propose(change) }) },
+    leaderCalls: { ask: (request: PeerRequest['kind']) => scene.askLeader(request) },
+  } as unknown as Serving;
+  return { ...core, leadership: new Leadership(core) };
 }
 
 const started = (id: bigint): Member => ({ ...unstarted(id), name: `m${id}` });
@@ -112,7 +125,7 @@ let scene: Scene;
 let membership: Membership;
 async function cluster(...members: Member[]): Promise<void> {
   scene = new Scene(...members);
-  membership = new Membership(scene);
+  membership = new Membership(partsOf(scene));
   // Everybody has been connected for long.
   await scene.clock.advance(60_000);
 }

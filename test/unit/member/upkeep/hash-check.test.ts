@@ -1,8 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { etcdError } from '../../../../src/base/etcd-errors.js';
 import { silentLog } from '../../../../src/io/log.js';
-import { HashCheck, type HashCheckPorts } from '../../../../src/member/upkeep/hash-check.js';
-import type { HashKVResponse } from '../../../../src/proto/generated/etcd_rpc.js';
+import type { Serving } from '../../../../src/member/serving.js';
+import { HashCheck } from '../../../../src/member/upkeep/hash-check.js';
+import {
+  type AlarmRequest,
+  AlarmRequest_AlarmAction,
+  AlarmType,
+  type HashKVResponse,
+} from '../../../../src/proto/generated/etcd_rpc.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 const HOUR = 3_600_000;
@@ -28,10 +34,8 @@ function stateHash({ revision, compacted, content }: State, at: number): HashKVR
 }
 
 /** Three members with their states, as member 1 sees them. */
-class Scene implements HashCheckPorts {
-  readonly self = 1n;
+class Scene {
   readonly clock = new VirtualClock();
-  readonly log = silentLog;
   intervalMs = HOUR;
   leading = 1n;
   corrupt = false;
@@ -49,20 +53,8 @@ class Scene implements HashCheckPorts {
     return state;
   }
 
-  leader(): bigint {
-    return this.leading;
-  }
-
   others(): readonly bigint[] {
     return [2n, 3n];
-  }
-
-  nameOf(member: bigint): string {
-    return `m${member}`;
-  }
-
-  isCorrupt(): boolean {
-    return this.corrupt;
   }
 
   async linearizable(): Promise<void> {
@@ -91,11 +83,49 @@ class Scene implements HashCheckPorts {
 
   /** Starts, and lets time pass. */
   async run(ms: number): Promise<HashCheck> {
-    const check = new HashCheck(this);
+    const check = new HashCheck(partsOf(this));
     check.start();
     await this.clock.advance(ms);
     return check;
   }
+}
+
+/** The parts of a member, as far as they are needed here. */
+function partsOf(scene: Scene): Serving {
+  return {
+    self: 1n,
+    clock: scene.clock,
+    log: silentLog,
+    nameOf: (member: bigint) => `m${member}`,
+    options: {
+      get hashCheckMs() {
+        return scene.intervalMs;
+      },
+    },
+    raft: {
+      get status() {
+        return { leader: scene.leading, confState: { voters: [1n, ...scene.others()], learners: [] } };
+      },
+    },
+    alarms: { isRaised: (alarm: AlarmType) => alarm === AlarmType.Corrupt && scene.corrupt },
+    loop: { readIndex: () => scene.linearizable() },
+    store: {
+      hash: async (revision: number) => {
+        const { hash, hashRevision, compactRevision } = await scene.hash(revision);
+        return { hash, revision: hashRevision, compactedRevision: compactRevision };
+      },
+    },
+    leaderCalls: { askHash: (member: bigint, revision: number) => scene.ask(member, revision) },
+    proposer: {
+      propose: ({ value }: { value: AlarmRequest }) => {
+        expect(value).toMatchObject({
+          action: AlarmRequest_AlarmAction.Activate,
+          alarm: AlarmType.Corrupt,
+        });
+        return scene.raise(value.memberID);
+      },
+    },
+  } as unknown as Serving;
 }
 
 describe('a member that starts', () => {
