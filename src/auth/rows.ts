@@ -18,7 +18,7 @@ export interface AuthTables<Rows extends Pick<RowReads, 'get'> = RowReads> {
   table(name: 'auth' | 'users' | 'roles'): Rows;
 }
 
-export type AuthWrites = AuthTables<RowAccess & RowReads>;
+export type AuthWrites = AuthTables<RowAccess>;
 
 export function readEnabled(tables: AuthTables): boolean {
   return tables.table('auth').get(ENABLED_ROW)?.[0] === 1;

@@ -13,22 +13,22 @@ export interface TableAccess {
   remove(table: TableName, key: ByteString): void;
 }
 
-/** Rows of another module (leases, members, alarms, users), written in the same batch as the entry they belong to. */
-export interface RowAccess {
+/** Rows of another module (leases, members, alarms, users). */
+export interface RowReads {
   get(key: ByteString): Buffer | undefined;
   range(range: RowRange): Row[];
-  put(key: ByteString, value: Buffer): void;
-  remove(key: ByteString): void;
-}
-
-/** The same for reading. */
-export interface RowReads extends Pick<RowAccess, 'get' | 'range'> {
   /** Like `range`, in a bounded number of steps even if many rows were removed there. */
   chunk(range: RowRange): Chunk;
 }
 
+/** The same for writing: rows are written in the same batch as the entry they belong to. */
+export interface RowAccess extends RowReads {
+  put(key: ByteString, value: Buffer): void;
+  remove(key: ByteString): void;
+}
+
 /** The rows of one table. */
-export function rowsOf(tables: TableAccess, name: TableName): RowAccess & RowReads {
+export function rowsOf(tables: TableAccess, name: TableName): RowAccess {
   return {
     get: (key) => tables.get(name, key),
     range: (range) => tables.range(name, range),

@@ -19,7 +19,7 @@ import { RangeScan, scanInSlices, singleResult } from './read/range-scan.js';
 import { pairAt } from './read/single-key.js';
 import { decodeRecord, encodeRecord, endRecord } from './record.js';
 import type { TableAccess } from './table-access.js';
-import { chunksOf, type RowAccess, type RowReads, rowsOf } from './table-access.js';
+import { chunksOf, type RowAccess, rowsOf } from './table-access.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
 
 /** Rows read at once while deleting keys; fewer if they are large. */
@@ -213,7 +213,7 @@ export class WriteTxn {
   }
 
   /** The rows of another module. */
-  table(name: ModuleTable): RowAccess & RowReads {
+  table(name: ModuleTable): RowAccess {
     return rowsOf(this.#rows, name);
   }
 

@@ -1,13 +1,13 @@
-import type { ByteString } from '../../base/bytes.js';
 import { ConfetdError } from '../../base/errors.js';
 import { formatId } from '../../cluster/identity.js';
 import { isRemoved, listMembers, type Member } from '../../cluster/members.js';
 import { samePeerUrls } from '../../cluster/peer-urls.js';
 import { MemberChange_Kind } from '../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../proto/generated/raft.js';
-import type { Row, RowRange } from '../../store/backend/backend.js';
+import { Layer } from '../../store/layer.js';
 import type { Store } from '../../store/store.js';
-import type { RowAccess } from '../../store/table-access.js';
+import { rowsOf } from '../../store/table-access.js';
+import type { ModuleTable } from '../../store/write-txn.js';
 import type { WalContents } from '../../wal/types.js';
 import type { Wal } from '../../wal/wal.js';
 import { applyMemberChange } from '../apply/membership.js';
@@ -15,15 +15,12 @@ import { toConfChange } from '../log/member-changes.js';
 import { removedError } from './expulsion.js';
 import type { DirectoryIdentity } from './identity.js';
 
-/** Maximum number of rows read from a table: far more than there ever are members. */
-const MAX_ROWS = 100_000;
-
 export interface ForceNewClusterParts {
   readonly identity: Pick<DirectoryIdentity, 'memberId'>;
   readonly wal: Pick<Wal, 'append'>;
   /** The entries that the state doesn't include yet. */
   readonly contents: WalContents;
-  readonly store: Pick<Store, 'table' | 'applied'>;
+  readonly store: Pick<Store, 'tables' | 'applied'>;
   /** The member's new peer URLs; undefined if they stay as they are. */
   readonly peerUrls?: readonly string[] | undefined;
 }
@@ -37,11 +34,9 @@ export interface ForceNewClusterParts {
 export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalContents> {
   const { identity, wal, contents, store, peerUrls } = parts;
   const { memberId } = identity;
-  const tables = new Map([
-    ['members', new CopiedRows(store.table('members'))],
-    ['removedMembers', new CopiedRows(store.table('removedMembers'))],
-  ]);
-  const txn = { table: (name: string) => tables.get(name) as CopiedRows };
+  // The changes in the log are only tried here: the layer is dropped, so the tables stay as they are.
+  const layer = new Layer(store.tables);
+  const txn = { table: (name: ModuleTable) => rowsOf(layer, name) };
   for (const { type, data } of contents.entries) {
     if (type === EntryType.CONF_CHANGE) applyMemberChange(txn, ConfChange.decode(data));
   }
@@ -96,34 +91,4 @@ function endOf(
     index: last?.index ?? Math.max(applied.index, snapshot?.index ?? 0),
     term: Math.max(hardState?.term ?? 0, last?.term ?? 0, applied.term, snapshot?.term ?? 0),
   };
-}
-
-/** An in-memory copy of a table, to compute changes without touching the table itself. */
-class CopiedRows implements RowAccess {
-  readonly #rows: Map<ByteString, Buffer>;
-
-  constructor(rows: Pick<RowAccess, 'range'>) {
-    const all = rows.range({ start: '', end: undefined, limit: MAX_ROWS });
-    this.#rows = new Map(all.map(({ key, value }) => [key, value]));
-  }
-
-  get(key: ByteString): Buffer | undefined {
-    return this.#rows.get(key);
-  }
-
-  range({ start, end, limit }: RowRange): Row[] {
-    return [...this.#rows]
-      .filter(([key]) => key >= start && (end === undefined || key < end))
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .slice(0, limit)
-      .map(([key, value]) => ({ key, value }));
-  }
-
-  put(key: ByteString, value: Buffer): void {
-    this.#rows.set(key, value);
-  }
-
-  remove(key: ByteString): void {
-    this.#rows.delete(key);
-  }
 }
