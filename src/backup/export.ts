@@ -83,7 +83,7 @@ export async function exportState(options: ExportOptions): Promise<number> {
 /** Writes the versions that survived the last compaction, then all changes since, both sorted by revision. */
 async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<void> {
   const { state } = options;
-  const compacted = readCompacted(state.get('meta', 'compacted'));
+  const compacted = readCompacted(state);
   if (compacted > 0) await writeSurvivors(options, writer, compacted);
   for await (const rows of rowsOf(options, 'events', eventKey(compacted, 0))) {
     for (const { key: place, value } of rows) {
@@ -201,8 +201,8 @@ function memberRows({ state }: ExportOptions): readonly SmallRow[] {
 }
 
 function metaRows({ state }: ExportOptions): readonly SmallRow[] {
-  const { index, term } = readApplied(state.get('meta', 'applied'));
-  const revision = readCompacted(state.get('meta', 'compacted'));
+  const { index, term } = readApplied(state);
+  const revision = readCompacted(state);
   const compaction = writeRevision({ revision, sub: 0, isDelete: false });
   const compactionRows: readonly SmallRow[] = [
     [FINISHED_COMPACTION, compaction],

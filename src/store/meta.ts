@@ -1,4 +1,5 @@
 import { ConfetdError } from '../base/errors.js';
+import type { Backend } from './backend/backend.js';
 
 /** Increased when older versions can no longer read the tables. */
 const FORMAT = 1;
@@ -17,7 +18,8 @@ export interface Applied {
 const NOTHING_APPLIED: Applied = { index: 0, term: 0, revision: 1 };
 
 /** Reads row `applied` of table `meta`. Throws `data_folder` if a newer version wrote the format. */
-export function readApplied(row: Buffer | undefined): Applied {
+export function readApplied(state: Pick<Backend, 'get'>): Applied {
+  const row = state.get('meta', 'applied');
   if (row === undefined) return NOTHING_APPLIED;
   const { format, index, term, revision } = JSON.parse(row.toString()) as Applied & { format: number };
   if (format > FORMAT) {
@@ -34,7 +36,8 @@ export function writeApplied(applied: Applied): Buffer {
 }
 
 /** Reads row `compacted` of table `meta`: the revision before which reads are refused. 0 if nothing was compacted. */
-export function readCompacted(row: Buffer | undefined): number {
+export function readCompacted(state: Pick<Backend, 'get'>): number {
+  const row = state.get('meta', 'compacted');
   return row === undefined ? 0 : Number(row.toString());
 }
 

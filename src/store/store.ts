@@ -66,7 +66,7 @@ export class Store implements TxnHost {
     this.#tables = this.#openTables();
     this.#compactor = this.#openCompactor();
     this.#revision = this.#tables.applied.revision;
-    this.#compacted = readCompacted(this.#tables.get('meta', 'compacted'));
+    this.#compacted = readCompacted(this.#tables);
     this.#resumeCompaction();
   }
 
@@ -282,7 +282,7 @@ export class Store implements TxnHost {
     this.#compactor = this.#openCompactor();
     this.#authors = new Authors();
     this.#revision = this.#tables.applied.revision;
-    this.#compacted = readCompacted(this.#tables.get('meta', 'compacted'));
+    this.#compacted = readCompacted(this.#tables);
     this.#resumeCompaction();
     this.#hubs.restored(previous.revision);
     // The previous state's pending batch is discarded.

@@ -95,7 +95,7 @@ export class Tables implements TableAccess {
       },
     };
     this.#writer = new BatchWriter(backend, this.#options);
-    this.#applied = readApplied(backend.get('meta', 'applied'));
+    this.#applied = readApplied(backend);
     this.#flushed = this.#applied;
   }
 

@@ -113,7 +113,7 @@ export class Machine {
 
   /** The live state on the disk. */
   get backend(): SimBackend | undefined {
-    const indexOf = (backend: SimBackend) => readApplied(backend.get('meta', 'applied')).index;
+    const indexOf = (backend: SimBackend) => readApplied(backend).index;
     const open = this.#opened.filter(({ closed }) => !closed);
     return open.sort((a, b) => indexOf(a) - indexOf(b)).at(-1);
   }

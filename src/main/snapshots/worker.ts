@@ -33,7 +33,7 @@ async function write(): Promise<number> {
         if (Atomics.load(stop, 0) !== 0) throw new ConfetdError('cancelled', 'the snapshot was cancelled');
       },
     });
-    return readApplied(state.get('meta', 'applied')).revision;
+    return readApplied(state).revision;
   } finally {
     await file.close();
     await state.close();

@@ -25,7 +25,7 @@ export async function openLog(
   walOptions: WalOptions,
 ): Promise<OpenLog> {
   const { states, walDirectory } = directory;
-  const applied = readApplied(states.backend.get('meta', 'applied'));
+  const applied = readApplied(states.backend);
   const opened = await Wal.open(disk, walDirectory, applied.index, walOptions).catch(async (error) => {
     await states.backend.close();
     throw error;
@@ -34,7 +34,7 @@ export async function openLog(
   try {
     checkOwner(directory, contents);
     const backend = await states.settle(contents.snapshot?.index);
-    const { index } = readApplied(backend.get('meta', 'applied'));
+    const { index } = readApplied(backend);
     if (wal.lastIndex < index) {
       throw new ConfetdError(
         'data_folder',

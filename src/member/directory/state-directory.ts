@@ -169,7 +169,7 @@ export class StateDirectory {
     const { disk } = this.#ports;
     const stage = this.#path(STAGE);
     try {
-      const { index } = readApplied(this.#backend.get('meta', 'applied'));
+      const { index } = readApplied(this.#backend);
       // The index may be the same as last time, so two names are used in turn.
       const name = this.#live === FIRST ? nameOf(index) : FIRST;
       await this.#ports.removeBackend(stage);
@@ -190,7 +190,7 @@ export class StateDirectory {
     const copy = await this.#backend.copy();
     try {
       const backend = await this.#ports.importBackend(path, copy.chunks());
-      const copied = readApplied(backend.get('meta', 'applied')).index;
+      const copied = readApplied(backend).index;
       await backend.close();
       if (copied !== index)
         throw new ConfetdError('internal', `the copy holds entry ${copied}, and the state ${index}`);
@@ -215,7 +215,7 @@ export class StateDirectory {
    */
   async settle(snapshotIndex: number | undefined): Promise<Backend> {
     const { disk } = this.#ports;
-    const { index } = readApplied(this.#backend.get('meta', 'applied'));
+    const { index } = readApplied(this.#backend);
     if (snapshotIndex !== undefined && snapshotIndex > index) {
       const name = nameOf(snapshotIndex);
       if (!(await disk.exists(this.#path(name)))) {
@@ -246,7 +246,7 @@ export class StateDirectory {
       await backend.close();
     }
     const { index } = staged;
-    const live = readApplied(this.#backend.get('meta', 'applied'));
+    const live = readApplied(this.#backend);
     if (index <= live.index) {
       throw new ConfetdError(
         'unavailable',
@@ -317,7 +317,7 @@ function describe(backend: Backend): Staged {
     throw new ConfetdError('data_loss', 'the snapshot holds no configuration; send it again');
   }
   try {
-    const { index, term } = readApplied(backend.get('meta', 'applied'));
+    const { index, term } = readApplied(backend);
     return { name: nameOf(index), index, term, confState: ConfState.decode(row) };
   } catch (error) {
     if (error instanceof ConfetdError) throw error;
