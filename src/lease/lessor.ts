@@ -6,6 +6,7 @@ import type { V2Ttl } from '../proto/generated/member.js';
 import { StoredLease } from '../proto/generated/store.js';
 import { leaseBytes } from '../store/keys.js';
 import type { Store } from '../store/store.js';
+import { chunksOf } from '../store/table-access.js';
 import { isTtlLease, ttlLease } from '../store/ttl-leases.js';
 import type { KeyValue } from '../store/types.js';
 import type { WriteTxn } from '../store/write-txn.js';
@@ -65,16 +66,11 @@ export class Lessor {
   load(store: Store): void {
     this.#leases.clear();
     this.#deadlines.clear();
-    const table = store.table('leases');
-    for (let start = ''; ; ) {
-      const rows = table.range({ start, end: undefined, limit: LOAD_ROWS });
+    for (const { rows } of chunksOf(store.table('leases'), { start: '', end: undefined, limit: LOAD_ROWS })) {
       for (const { value } of rows) {
         const { id, ttl } = StoredLease.decode(value);
         this.#add(id, ttl);
       }
-      const last = rows.at(-1);
-      if (last === undefined || rows.length < LOAD_ROWS) return;
-      start = `${last.key}\0`;
     }
   }
 
@@ -182,16 +178,13 @@ export class Lessor {
     return [...this.#leases.keys()].filter((id) => !isTtlLease(id)).sort((a, b) => (a < b ? -1 : 1));
   }
 
-  /**
-   * This member became the leader: restarts the full TTL of every lease, plus `extendMs` for the duration of the
-   * election.
-   */
-  promote(extendMs: number): void {
+  /** This member became the leader: restarts the full TTL of every lease. */
+  promote(): void {
     this.#primary = true;
     this.#deadlines.clear();
     const now = this.#clock.monotonicMs();
     for (const lease of this.#leases.values()) {
-      lease.deadlineMs = now + extendMs + lease.ttl * 1_000;
+      lease.deadlineMs = now + lease.ttl * 1_000;
       this.#deadlines.push(lease.deadlineMs, lease);
     }
   }

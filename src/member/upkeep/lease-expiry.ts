@@ -31,7 +31,7 @@ export class LeaseExpiry implements Duty {
     this.#leading = leads;
     // A new leader doesn't know how much time was left on its predecessor's clock, so each lease gets its full TTL
     // again.
-    if (leads) this.#parts.lessor.promote(0);
+    if (leads) this.#parts.lessor.promote();
     else this.#parts.lessor.demote();
   }
 

@@ -97,7 +97,7 @@ describe('lessor', () => {
 
   it('gives whoever sets a TTL of 0 time to read the node', async () => {
     const { clock, lessor, entry } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     const id = entry((txn) => lessor.grantTtl(txn, 2, '/a', { seconds: 0, expiresAtMs: 0 }));
     await clock.advance(999);
     expect(lessor.expired(10)).toEqual([]);
@@ -107,7 +107,7 @@ describe('lessor', () => {
 
   it('ends a lease no earlier than its TTL, and then at once', async () => {
     const { clock, lessor, grant } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     grant(1n, 10);
     grant(2n, 5);
     await clock.advance(4_999);
@@ -123,7 +123,7 @@ describe('lessor', () => {
 
   it('does not care about the wall clock', async () => {
     const { clock, lessor, grant } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     grant(1n, 5);
     clock.jumpWall(3_600_000);
     await clock.advance(4_999);
@@ -135,7 +135,7 @@ describe('lessor', () => {
 
   it('lives on while it is renewed, and not once it has expired', async () => {
     const { clock, lessor, grant } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     grant(1n, 5);
     for (let at = 0; at < 10; at++) {
       await clock.advance(4_000);
@@ -149,7 +149,7 @@ describe('lessor', () => {
 
   it('reports the earliest first, no more than asked for, and again those that stay', async () => {
     const { clock, lessor, grant, revoke } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     for (const id of [5n, 3n, 9n, 1n]) grant(id, Number(id) + 2);
     await clock.advance(60_000);
     expect(lessor.expired(3)).toEqual([1n, 3n, 5n]);
@@ -167,13 +167,13 @@ describe('lessor', () => {
     await clock.advance(60_000);
     expect(lessor.expired(10)).toEqual([]);
     expect(lessor.renew(1n)).toBe(5);
-    lessor.promote(1_000);
-    await clock.advance(5_999);
+    lessor.promote();
+    await clock.advance(4_999);
     expect(lessor.expired(10)).toEqual([]);
     lessor.demote();
     await clock.advance(60_000);
     expect(lessor.expired(10)).toEqual([]);
-    lessor.promote(0);
+    lessor.promote();
     await clock.advance(4_999);
     expect(lessor.expired(10)).toEqual([]);
     await clock.advance(1);
@@ -221,7 +221,7 @@ describe('lessor', () => {
 
   it('does not confuse a lease with one that had its ID before', async () => {
     const { clock, lessor, grant, revoke } = setUp();
-    lessor.promote(0);
+    lessor.promote();
     grant(1n, 5);
     revoke(1n);
     await clock.advance(4_000);
