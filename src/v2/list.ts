@@ -4,7 +4,6 @@ import { StoredDirectory } from '../proto/generated/store.js';
 import { rangeQuery } from '../store/read/range-query.js';
 import type { ReadView } from '../store/read/read-view.js';
 import type { KeyValue } from '../store/types.js';
-import type { DirectoryRow } from './directories.js';
 import { type FoundDirectory, failure, requireNode, toNode } from './nodes.js';
 import { afterUnclean, endOf, isHiddenName, isPath, isText, prefixOf } from './paths.js';
 import type { V2Event, V2Node } from './types.js';
@@ -41,7 +40,7 @@ interface Part<T> {
   readonly next: ByteString | undefined;
 }
 
-interface DirectoryAt extends DirectoryRow {
+interface DirectoryAt extends StoredDirectory {
   readonly key: ByteString;
 }
 
