@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads';
 import { compareSync, hashSync } from 'bcryptjs';
 import type { Bcrypt } from '../../auth/bcrypt.js';
 import { lowerPriority } from '../lower-priority.js';
-import { Calls, methodsOf } from '../rendering/calls.js';
+import { Calls } from '../rendering/calls.js';
 
 // A worker thread that hashes passwords, one after another. A busy host still lets clients log in.
 lowerPriority(5);
@@ -11,5 +11,4 @@ const bcrypt: Bcrypt = {
   hash: async (password, cost) => hashSync(password, cost),
   matches: async (password, hash) => compareSync(password, hash),
 };
-const calls = new Calls((message) => parentPort?.postMessage(message), methodsOf(bcrypt));
-parentPort?.on('message', (message) => calls.receive(message));
+if (parentPort !== null) new Calls(parentPort, bcrypt);

@@ -18,9 +18,8 @@ export class BcryptWorker implements Bcrypt {
   #thread(): Calls<Bcrypt> {
     if (this.#calls !== undefined) return this.#calls;
     const worker = new Worker(new URL('./bcrypt-thread.cjs', import.meta.url));
-    const calls = new Calls<Bcrypt>((message) => worker.postMessage(message));
+    const calls = new Calls<Bcrypt>(worker);
     this.#calls = calls;
-    worker.on('message', (message) => calls.receive(message));
     // An error is followed by the exit.
     let ending = 'exited';
     worker.on('error', (error) => {

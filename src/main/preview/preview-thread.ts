@@ -9,10 +9,10 @@ import { type Proposal, type ProposedKey, propose } from '../../preview/proposal
 import { EmbeddedSource } from '../../source/embedded/source.js';
 import { openSource } from '../../source/open.js';
 import type { Subtree } from '../../source/types.js';
-import { Calls, methodsOf } from '../rendering/calls.js';
-import type { WorkerSettings } from '../rendering/messages.js';
+import { Calls } from '../rendering/calls.js';
+import type { MainCalls, WorkerSettings } from '../rendering/messages.js';
 import { renderPorts } from '../rendering/ports.js';
-import type { FromPreviews, PreviewCalls, ToPreviews } from './previews.js';
+import type { PreviewCalls } from './previews.js';
 
 /** The thread that renders files with proposed values; see {@link Previews}. */
 const port = parentPort;
@@ -22,10 +22,7 @@ const settings = workerData as WorkerSettings;
 const clock = new NodeClock();
 const ports = renderPorts(clock, silentLog);
 const { env } = ports;
-const post = (message: FromPreviews): void => port.postMessage(message);
-const embedded = new EmbeddedSource({
-  post: (request) => post({ type: 'feed', request }),
-});
+const embedded = new EmbeddedSource({ post: (request) => calls.tell('feed', request) });
 const opened = openSource(settings.source, {
   clock,
   random: ports.random,
@@ -51,8 +48,5 @@ async function proposal(keys: readonly ProposedKey[], revision: number): Promise
   return await propose(previewer, resources, keysAt, keys, revision);
 }
 
-const calls = new Calls(post, methodsOf<PreviewCalls>({ propose: proposal }));
-port.on('message', (message: ToPreviews) => {
-  if (message.type === 'feed') embedded.receive(message.message);
-  else calls.receive(message);
-});
+const served: PreviewCalls = { propose: proposal, feed: (message) => embedded.receive(message) };
+const calls: Calls<Pick<MainCalls, 'feed'>> = new Calls(port, served);

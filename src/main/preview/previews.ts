@@ -2,21 +2,16 @@ import { Worker } from 'node:worker_threads';
 import { ConfetdError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Proposal, ProposedKey } from '../../preview/proposal.js';
-import type { EmbeddedFeed, FeedMessage, FeedRequest } from '../../source/embedded/feed.js';
+import type { EmbeddedFeed, FeedMessage } from '../../source/embedded/feed.js';
 import { FeedServer } from '../../source/embedded/feed-server.js';
-import { type CallMessage, Calls, type Thread } from '../rendering/calls.js';
-import type { WorkerSettings } from '../rendering/messages.js';
+import { Calls, type Thread } from '../rendering/calls.js';
+import type { MainCalls, WorkerSettings } from '../rendering/messages.js';
 
 export interface PreviewCalls {
   /** See `propose` in preview/. */
   propose(keys: readonly ProposedKey[], revision: number): Promise<Proposal>;
+  feed(message: FeedMessage): void;
 }
-
-export type ToPreviews = CallMessage | { readonly type: 'feed'; readonly message: FeedMessage };
-
-export type FromPreviews = CallMessage | { readonly type: 'feed'; readonly request: FeedRequest };
-
-export type PreviewThread = Thread<ToPreviews, FromPreviews>;
 
 export interface PreviewsOptions {
   readonly clock: Clock;
@@ -24,7 +19,7 @@ export interface PreviewsOptions {
   readonly feed: EmbeddedFeed | undefined;
   /** Those of the renderer. */
   readonly settings: () => WorkerSettings;
-  readonly thread?: (settings: WorkerSettings) => PreviewThread;
+  readonly thread?: (settings: WorkerSettings) => Thread;
 }
 
 /** Maximum duration of a preview, including the start of the thread. */
@@ -36,7 +31,7 @@ const MAX_WAITING = 8;
 const MAX_HEAP_MB = 512;
 
 interface Running {
-  readonly thread: PreviewThread;
+  readonly thread: Thread;
   readonly feed: FeedServer | undefined;
   readonly calls: Calls<PreviewCalls>;
 }
@@ -98,18 +93,10 @@ export class Previews {
   #start(): Running {
     const { clock, feed, settings, thread: start = workerThread } = this.#options;
     const thread = start(settings());
-    const server =
-      feed &&
-      new FeedServer(feed, {
-        post: (message) => thread.postMessage({ type: 'feed', message }),
-        clock,
-      });
-    const calls = new Calls<PreviewCalls>((message) => thread.postMessage(message));
+    const server = feed && new FeedServer(feed, { post: (message) => calls.tell('feed', message), clock });
+    const served: Pick<MainCalls, 'feed'> = { feed: (request) => server?.receive(request) };
+    const calls: Calls<PreviewCalls> = new Calls(thread, served);
     const running: Running = { thread, feed: server, calls };
-    thread.on('message', (message) => {
-      if (message.type === 'feed') server?.receive(message.request);
-      else calls.receive(message);
-    });
     let reason = 'its thread has exited';
     thread.on('error', (error) => {
       reason = error.message;
@@ -132,7 +119,7 @@ export class Previews {
   }
 }
 
-function workerThread(settings: WorkerSettings): PreviewThread {
+function workerThread(settings: WorkerSettings): Thread {
   return new Worker(new URL('./preview-thread.cjs', import.meta.url), {
     workerData: settings,
     resourceLimits: { maxOldGenerationSizeMb: MAX_HEAP_MB },

@@ -6,20 +6,14 @@ import type { Log } from '../../io/log.js';
 import type { RenderEvent } from '../../render/report/events.js';
 import type { EmbeddedFeed } from '../../source/embedded/feed.js';
 import { FeedServer } from '../../source/embedded/feed-server.js';
-import { Calls, methodsOf } from './calls.js';
-import type { FromWorker, MainCalls, ToWorker, WorkerCalls } from './messages.js';
-
-/** The main thread's end of the port; both Worker and MessagePort have this shape. */
-export interface HostPort {
-  postMessage(message: ToWorker): void;
-  on(event: 'message', listener: (message: FromWorker) => void): unknown;
-}
+import { Calls, type Port } from './calls.js';
+import type { MainCalls, WorkerCalls } from './messages.js';
 
 export interface RenderHostOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** The feed for an embedded source. */
-  readonly feed?: EmbeddedFeed;
+  readonly feed?: EmbeddedFeed | undefined;
   readonly onEvent?: (event: RenderEvent) => void;
   /** Without them, no rollout waits for other hosts. */
   readonly turns?: RolloutTurns | undefined;
@@ -29,23 +23,23 @@ export interface RenderHostOptions {
 
 /** The main thread's handle on a renderer in a worker. */
 export class RenderHost {
-  readonly #options: RenderHostOptions;
   readonly #feed: FeedServer | undefined;
   readonly #calls: Calls<WorkerCalls>;
   readonly call: Calls<WorkerCalls>['call'] = (name, ...values) => this.#calls.call(name, ...values);
 
-  constructor(port: HostPort, options: RenderHostOptions) {
-    this.#options = options;
-    const { feed, clock, turns } = options;
+  constructor(port: Port, { feed, clock, log, turns, onEvent, onRegisters }: RenderHostOptions) {
     const served: MainCalls = {
       ask: async (request) => (await turns?.ask(request)) ?? { status: 'go', revision: 0 },
       end: async (...outcome) => await turns?.end(...outcome),
+      feed: (request) => this.#feed?.receive(request),
+      event: (event) => onEvent?.(event),
+      registers: (registers) => onRegisters?.(registers),
+      log: (level, fields, message) => log[level](fields, message),
     };
-    this.#calls = new Calls((message) => port.postMessage(message), methodsOf(served));
+    this.#calls = new Calls(port, served);
     this.#feed =
-      feed && new FeedServer(feed, { post: (message) => port.postMessage({ type: 'feed', message }), clock });
-    turns?.onFree((rollout) => port.postMessage({ type: 'turn is free', rollout }));
-    port.on('message', (message) => this.#receive(message));
+      feed && new FeedServer(feed, { post: (message) => this.#calls.tell('feed', message), clock });
+    turns?.onFree((rollout) => this.#calls.tell('turnIsFree', rollout));
   }
 
   async shutdown(reloadTimeoutMs: number): Promise<void> {
@@ -57,24 +51,5 @@ export class RenderHost {
   lost(why: string): void {
     this.#calls.end(new ConfetdError('unavailable', `confetd: the renderer has stopped: ${why}`));
     this.#feed?.close();
-  }
-
-  #receive(message: FromWorker): void {
-    switch (message.type) {
-      case 'feed':
-        this.#feed?.receive(message.request);
-        return;
-      case 'event':
-        this.#options.onEvent?.(message.event);
-        return;
-      case 'registers':
-        this.#options.onRegisters?.(message.registers);
-        return;
-      case 'log':
-        this.#options.log[message.level](message.fields, message.message);
-        return;
-      default:
-        this.#calls.receive(message);
-    }
   }
 }

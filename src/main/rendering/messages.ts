@@ -7,7 +7,6 @@ import type { PassOptions } from '../../render/pass/context.js';
 import type { RenderEvent } from '../../render/report/events.js';
 import type { FeedMessage, FeedRequest } from '../../source/embedded/feed.js';
 import type { SourceSpec } from '../../source/spec.js';
-import type { CallMessage } from './calls.js';
 
 /** The settings of a renderer's worker. Plain data, so that the worker could become a separate process. */
 export interface WorkerSettings extends Omit<LoadOptions, 'env'> {
@@ -31,26 +30,16 @@ export interface WorkerCalls extends Omit<RenderControl, 'preview'> {
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload may take `reloadTimeoutMs`. */
   shutdown(reloadTimeoutMs: number): Promise<void>;
+  feed(message: FeedMessage): void;
+  /** It may be this host's turn in a rollout in which it waits. */
+  turnIsFree(rollout: string): void;
 }
 
 /** What the renderer's thread can ask of the main thread, which has the store. */
-export type MainCalls = Pick<RolloutTurns, 'ask' | 'end'>;
-
-export type ToWorker =
-  | CallMessage
-  | { readonly type: 'feed'; readonly message: FeedMessage }
-  /** It may be this host's turn in a rollout in which it waits. */
-  | { readonly type: 'turn is free'; readonly rollout: string };
-
-export type FromWorker =
-  | CallMessage
-  | { readonly type: 'feed'; readonly request: FeedRequest }
-  | { readonly type: 'event'; readonly event: RenderEvent }
+export interface MainCalls extends Pick<RolloutTurns, 'ask' | 'end'> {
+  feed(request: FeedRequest): void;
+  event(event: RenderEvent): void;
   /** What conf.d registers now. */
-  | { readonly type: 'registers'; readonly registers: readonly Register[] }
-  | {
-      readonly type: 'log';
-      readonly level: keyof Log;
-      readonly fields: object;
-      readonly message: string;
-    };
+  registers(registers: readonly Register[]): void;
+  log(level: keyof Log, fields: object, message: string): void;
+}

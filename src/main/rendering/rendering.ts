@@ -21,15 +21,13 @@ import type { Registrations } from '../registering/registrations.js';
 import { sourceSpec } from '../wiring/source-spec.js';
 import type { Thread } from './calls.js';
 import { RenderHost } from './host.js';
-import type { FromWorker, ToWorker, WorkerSettings } from './messages.js';
+import type { WorkerSettings } from './messages.js';
 
 /** Delay before a renderer that exited is restarted; it doubles with each consecutive failure, up to the limit. */
 const FIRST_RESTART_MS = 1_000;
 const MAX_RESTART_MS = 60_000;
 /** The exit of a renderer that ran for this long doesn't count as another consecutive failure. */
 const STABLE_MS = 60_000;
-
-export type RenderThread = Thread<ToWorker, FromWorker>;
 
 export interface RenderingOptions {
   readonly flags: DaemonFlags;
@@ -50,7 +48,7 @@ export interface RenderingOptions {
   readonly registrations?: Pick<Registrations, 'set' | 'status'>;
   readonly turns?: RolloutTurns | undefined;
   readonly onEvent: (event: RenderEvent) => void;
-  readonly thread?: () => RenderThread;
+  readonly thread?: () => Thread;
 }
 
 /**
@@ -60,7 +58,7 @@ export interface RenderingOptions {
 export class Rendering implements RenderControl {
   readonly #options: RenderingOptions;
   #host: RenderHost | undefined;
-  #thread: RenderThread | undefined;
+  #thread: Thread | undefined;
   #ending = false;
   #failures = 0;
   #startedAtMs = 0;
@@ -143,20 +141,17 @@ export class Rendering implements RenderControl {
 
   /** Starts a thread and the renderer in it. Fails if either exits before the first configuration is in effect. */
   async #launch(): Promise<readonly string[]> {
-    const { feed, clock, log, onEvent, registrations } = this.#options;
+    const { clock, onEvent, registrations } = this.#options;
     this.#startedAtMs = clock.monotonicMs();
     const thread = (this.#options.thread ?? workerThread)();
     const templateProblems: string[] = [];
     const host = new RenderHost(thread, {
-      clock,
-      log,
+      ...this.#options,
       onEvent: (event) => {
         if (event.type === 'configuration') templateProblems.splice(0, Infinity, ...event.problems);
         onEvent(event);
       },
       onRegisters: (registers) => registrations?.set(registers),
-      turns: this.#options.turns,
-      ...(feed === undefined ? {} : { feed }),
     });
     this.#thread = thread;
     this.#host = host;
@@ -213,7 +208,7 @@ export class Rendering implements RenderControl {
   }
 }
 
-function workerThread(): RenderThread {
+function workerThread(): Thread {
   // Sockets close the descriptors of pipes (command/pipe.ts) without telling the thread, which would warn about it.
   return new Worker(new URL('./thread.cjs', import.meta.url), { trackUnmanagedFds: false });
 }

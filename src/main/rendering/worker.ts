@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { readCopies, readFiles, reservedDirectories } from '../../confdir/load.js';
 import { settle } from '../../confdir/settle.js';
-import type { Generation } from '../../confdir/types.js';
+import { type Generation, NOTHING_DEFINED } from '../../confdir/types.js';
 import { type Watching, watchConfdir, watchPaths } from '../../confdir/watch.js';
 import type { RolloutTurns } from '../../fleet/types.js';
 import { HookSet } from '../../hooks/hook-set.js';
@@ -13,49 +13,55 @@ import { Renderer } from '../../render/renderer.js';
 import { EmbeddedSource } from '../../source/embedded/source.js';
 import { openSource } from '../../source/open.js';
 import type { Source } from '../../source/types.js';
-import { Calls, methodsOf } from './calls.js';
-import type { FromWorker, MainCalls, ToWorker, WorkerCalls, WorkerSettings } from './messages.js';
+import { Calls, type Port } from './calls.js';
+import type { MainCalls, WorkerCalls, WorkerSettings } from './messages.js';
 
 /** Delay before the configuration is read again after a failure; it doubles up to the limit. */
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 60_000;
 
-/** The worker's end of the message port, its only connection to the main thread. */
-export interface WorkerPort {
-  postMessage(message: FromWorker): void;
-  on(event: 'message', listener: (message: ToWorker) => void): unknown;
-}
-
 /** The renderer's ports without the log: the worker sends log lines to the main thread. */
 export type WorkerPorts = Omit<RenderPorts, 'log'>;
 
 /** Serves a renderer over a port: see {@link WorkerCalls}. */
-export function serveRenderer(port: WorkerPort, ports: WorkerPorts): void {
-  const calls = new Calls<MainCalls>((message) => port.postMessage(message), serve);
-  const embedded = new EmbeddedSource({ post: (request) => port.postMessage({ type: 'feed', request }) });
+export function serveRenderer(port: Port, ports: WorkerPorts): void {
+  const embedded = new EmbeddedSource({ post: (request) => calls.tell('feed', request) });
   let started: Promise<Running> | undefined;
   /** Called when it may be this host's turn in a rollout. */
   let turnIsFree: (rollout: string) => void = () => {};
 
-  port.on('message', (message) => {
-    if (message.type === 'feed') embedded.receive(message.message);
-    else if (message.type === 'turn is free') turnIsFree(message.rollout);
-    else calls.receive(message);
-  });
+  const served: WorkerCalls = {
+    feed: (message) => embedded.receive(message),
+    turnIsFree: (rollout) => turnIsFree(rollout),
+    start: async (settings) => {
+      started = start(settings);
+      return (await started).problems;
+    },
+    status: async () => (await rendererAfterEdits()).status(),
+    wait: async (...values) => (await rendererAfterEdits()).wait(...values),
+    why: async (...values) => (await running()).renderer.why(...values),
+    accept: async (dest) => (await running()).renderer.accept(dest),
+    retry: async (dest) => (await running()).renderer.retry(dest),
+    pause: async (...values) => (await running()).renderer.pause(...values),
+    resume: async (dest) => (await running()).renderer.resume(dest),
+    reload: async () => (await running()).reload(),
+    shutdown: async (reloadTimeoutMs) => (await running()).shutdown(reloadTimeoutMs),
+  };
+  const calls: Calls<MainCalls> = new Calls(port, served);
 
-  async function serve(name: string, values: readonly unknown[]): Promise<unknown> {
-    if (name === 'start') started = start(values[0] as WorkerSettings);
-    const running = await started;
-    if (running === undefined) throw new ConfetdError('failed_precondition', 'the renderer was not started');
-    return name === 'start' ? running.problems : await methodsOf(running.calls)(name, values);
+  function running(): Promise<Running> {
+    return started ?? Promise.reject(new ConfetdError('failed_precondition', 'the renderer was not started'));
+  }
+
+  async function rendererAfterEdits(): Promise<Renderer> {
+    const { renderer } = await running();
+    await renderer.lookForEdits();
+    return renderer;
   }
 
   async function start(settings: WorkerSettings): Promise<Running> {
     const { clock, random, env } = ports;
-    const log = logTo(
-      (level, fields, message) => port.postMessage({ type: 'log', level, fields, message }),
-      settings.logLevel,
-    );
+    const log = logTo((...line) => calls.tell('log', ...line), settings.logLevel);
     const source = await openSource(settings.source, {
       clock,
       random,
@@ -71,9 +77,9 @@ export function serveRenderer(port: WorkerPort, ports: WorkerPorts): void {
         turnIsFree = listener;
       },
     };
-    const running = new Running(settings, source, { ...ports, log, turns }, port);
-    await running.start();
-    return running;
+    const made = new Running(settings, source, { ...ports, log, turns }, calls);
+    await made.start();
+    return made;
   }
 }
 
@@ -82,10 +88,10 @@ class Running {
   readonly #settings: WorkerSettings;
   readonly #source: Source;
   readonly #ports: RenderPorts;
-  readonly #renderer: Renderer;
+  readonly renderer: Renderer;
   readonly #hooks: HookSet;
-  readonly #port: WorkerPort;
-  #current: Generation = { resources: [], hooks: [], registers: [], problems: [] };
+  readonly #main: Calls<MainCalls>;
+  #current: Generation = { ...NOTHING_DEFINED, problems: [] };
   #watching: Watching | undefined;
   #closing = false;
   /** conf.d has been read once. */
@@ -95,38 +101,21 @@ class Running {
   #retry: Timer | undefined;
   /** Serializes reads of conf.d. */
   #reading: Promise<void> = Promise.resolve();
-  readonly calls: Omit<WorkerCalls, 'start'> = {
-    status: async () => {
-      await this.#renderer.lookForEdits();
-      return this.#renderer.status();
-    },
-    wait: async (...values) => {
-      await this.#renderer.lookForEdits();
-      return await this.#renderer.wait(...values);
-    },
-    why: (...values) => this.#renderer.why(...values),
-    accept: (dest) => this.#renderer.accept(dest),
-    retry: async (dest) => this.#renderer.retry(dest),
-    pause: (...values) => this.#renderer.pause(...values),
-    resume: (dest) => this.#renderer.resume(dest),
-    reload: () => this.#reload(),
-    shutdown: (reloadTimeoutMs) => this.#shutdown(reloadTimeoutMs),
-  };
 
-  constructor(settings: WorkerSettings, source: Source, ports: RenderPorts, port: WorkerPort) {
+  constructor(settings: WorkerSettings, source: Source, ports: RenderPorts, main: Calls<MainCalls>) {
     this.#settings = settings;
     this.#source = source;
     this.#ports = ports;
-    this.#renderer = new Renderer(source, ports, {
+    this.renderer = new Renderer(source, ports, {
       templates: join(settings.confdir, 'templates'),
       reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),
       stateDirectory: settings.stateDirectory,
       intervalMs: settings.intervalMs,
       pass: settings.pass,
-      onEvent: (event) => port.postMessage({ type: 'event', event }),
+      onEvent: (event) => main.tell('event', event),
     });
     this.#hooks = new HookSet({ ...ports, source });
-    this.#port = port;
+    this.#main = main;
   }
 
   get problems(): Generation['problems'] {
@@ -135,21 +124,21 @@ class Running {
 
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
-    const copies = await this.#renderer.start();
+    const copies = await this.renderer.start();
     const files = readCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
-    this.#current = { resources: [], hooks: [], registers: [], problems: [], files };
+    this.#current = { ...NOTHING_DEFINED, problems: [], files };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
       this.#watching = await watchConfdir(confdir, {
         clock: this.#ports.clock,
-        onChange: () => void this.#reload(),
+        onChange: () => void this.reload(),
         onError: (message) => this.#ports.log.warn({}, message),
       });
     }
-    await this.#reload();
+    await this.reload();
   }
 
-  #reload(): Promise<void> {
+  reload(): Promise<void> {
     this.#reading = this.#reading
       .then(() => this.#read())
       .then(
@@ -168,7 +157,7 @@ class Running {
     const message = `the configuration can't be loaded: ${reason}; retrying in ${delayMs / 1000} s`;
     this.#ports.log.error({ delayMs }, message);
     this.#retry?.cancel();
-    this.#retry = this.#ports.clock.schedule(delayMs, () => void this.#reload());
+    this.#retry = this.#ports.clock.schedule(delayMs, () => void this.reload());
   }
 
   async #read(): Promise<void> {
@@ -179,7 +168,7 @@ class Running {
     this.#current = await settle(found, {
       reserved: reservedDirectories(confdir, options),
       previous: this.#current.files ?? [],
-      templateFaults: await this.#renderer.templateFaults(sources),
+      templateFaults: await this.renderer.templateFaults(sources),
     });
     const isFirst = !this.#hasStarted;
     this.#hasStarted = true;
@@ -188,15 +177,15 @@ class Running {
     this.#hooks
       .setHooks(this.#current.hooks)
       .catch((error) => this.#ports.log.error({}, `hooks: ${messageOf(error)}`));
-    this.#port.postMessage({ type: 'registers', registers: this.#current.registers });
-    await this.#renderer.setGeneration(this.#current);
+    this.#main.tell('registers', this.#current.registers);
+    await this.renderer.setGeneration(this.#current);
   }
 
-  async #shutdown(reloadTimeoutMs: number): Promise<void> {
+  async shutdown(reloadTimeoutMs: number): Promise<void> {
     this.#closing = true;
     this.#retry?.cancel();
     await this.#watching?.close();
-    await Promise.all([this.#renderer.shutdown(reloadTimeoutMs), this.#hooks.close()]);
+    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.#hooks.close()]);
     await this.#source.close();
   }
 }

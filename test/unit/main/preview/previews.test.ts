@@ -1,24 +1,19 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import {
-  type FromPreviews,
-  type PreviewCalls,
-  Previews,
-  type PreviewThread,
-  type ToPreviews,
-} from '../../../../src/main/preview/previews.js';
+import { type PreviewCalls, Previews } from '../../../../src/main/preview/previews.js';
+import type { CallMessage, Thread } from '../../../../src/main/rendering/calls.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
 import { ManualClock } from '../../render/rig.js';
 
 /** A thread that answers each preview, unless its key is `/slow`. */
-class FakeThread extends EventEmitter implements PreviewThread {
+class FakeThread extends EventEmitter implements Thread {
   terminated = false;
 
-  postMessage(message: ToPreviews): void {
+  postMessage(message: CallMessage): void {
     if (message.type !== 'call') return;
     const [keys] = message.arguments as Parameters<PreviewCalls['propose']>;
     if (keys[0]?.key === '/slow') return;
-    const answer: FromPreviews = {
+    const answer: CallMessage = {
       type: 'answer',
       id: message.id,
       answer: { revision: keys.length, files: [], more: 0, errors: [] },

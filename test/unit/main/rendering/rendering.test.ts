@@ -2,14 +2,14 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/io/log.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import type { FromWorker, ToWorker } from '../../../../src/main/rendering/messages.js';
-import { Rendering, type RenderThread } from '../../../../src/main/rendering/rendering.js';
+import type { CallMessage, Thread } from '../../../../src/main/rendering/calls.js';
+import { Rendering } from '../../../../src/main/rendering/rendering.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { ManualClock } from '../../render/rig.js';
 import { FeedStore } from '../../source/feed-store.js';
 
 /** A worker thread that starts, unless `refusal` says why it can't. */
-class FakeThread extends EventEmitter implements RenderThread {
+class FakeThread extends EventEmitter implements Thread {
   readonly #refusal: string;
   terminated = false;
 
@@ -18,7 +18,7 @@ class FakeThread extends EventEmitter implements RenderThread {
     this.#refusal = refusal;
   }
 
-  postMessage(message: ToWorker): void {
+  postMessage(message: CallMessage): void {
     if (message.type !== 'call') return;
     const { id, name } = message;
     if (name === 'start' && this.#refusal !== '') {
@@ -38,7 +38,7 @@ class FakeThread extends EventEmitter implements RenderThread {
     return Promise.resolve();
   }
 
-  #tell(message: FromWorker): void {
+  #tell(message: CallMessage): void {
     queueMicrotask(() => this.emit('message', message));
   }
 }
