@@ -1,5 +1,5 @@
 import type { CommandResult, CommandSpec, RunCommand } from '../command/types.js';
-import type { Clock, Timer } from '../io/clock.js';
+import { type Clock, sleep } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import { environmentOf, linesOf } from './input.js';
 import { Pending, type PendingLimits } from './pending.js';
@@ -32,10 +32,8 @@ export class HookRunner {
   readonly #options: HookOptions;
   readonly #pending: Pending;
   readonly #abort = new AbortController();
-  #running = false;
-  #failures = 0;
-  #retryTimer: Timer | undefined;
-  readonly #waiting: (() => void)[] = [];
+  /** Resolves when no changes are left; undefined while there are none. */
+  #running: Promise<void> | undefined;
 
   constructor(options: HookOptions) {
     this.#options = options;
@@ -57,43 +55,40 @@ export class HookRunner {
         'changes arrive faster than the hook runs: only the last change of each key is kept',
       );
     }
-    this.#start();
+    this.#running ??= this.#runAll();
     return !this.#pending.merged;
   }
 
   /** Resolves when no command runs and no changes are pending, or after {@link close}. */
-  idle(): Promise<void> {
-    if (!this.#running && (this.#pending.empty || this.#abort.signal.aborted)) return Promise.resolve();
-    return new Promise((resolve) => this.#waiting.push(resolve));
+  async idle(): Promise<void> {
+    await this.#running;
   }
 
   /** Ends the current run and starts no new one. */
   async close(): Promise<void> {
     this.#abort.abort();
-    this.#retryTimer?.cancel();
-    this.#retryTimer = undefined;
-    if (!this.#running) this.#tellIdle();
     await this.idle();
   }
 
-  #start(): void {
-    if (this.#running || this.#retryTimer !== undefined || this.#abort.signal.aborted) return;
-    const input = this.#pending.take();
-    if (input === undefined) {
-      this.#tellIdle();
-      return;
-    }
-    this.#running = true;
+  async #runAll(): Promise<void> {
+    const { retry, clock } = this.#options;
+    const { signal } = this.#abort;
+    let failures = 0;
     // RunCommand never rejects, and the code after it can only fail through a faulty callback.
-    void this.#run(input).finally(() => {
-      this.#running = false;
-      if (this.#abort.signal.aborted) this.#tellIdle();
-      else this.#start();
-    });
+    for (let input = this.#pending.take(); input && !signal.aborted; input = this.#pending.take()) {
+      const ok = await this.#run(input);
+      if (ok || retry === 'never') failures = 0;
+      else {
+        this.#pending.putBack(input);
+        await sleep(clock, Math.min(FIRST_RETRY_MS * 2 ** failures++, MAX_RETRY_MS), signal);
+      }
+    }
+    this.#running = undefined;
   }
 
-  async #run(input: HookInput): Promise<void> {
-    const { command, timeoutMs, run, log, name, retry, onOutput } = this.#options;
+  /** Returns whether the command has succeeded. */
+  async #run(input: HookInput): Promise<boolean> {
+    const { command, timeoutMs, run, log, name, onOutput } = this.#options;
     const result = await run(command, {
       timeoutMs,
       env: environmentOf(input),
@@ -108,28 +103,10 @@ export class HookRunner {
       outcome: result.outcome,
       ms: Math.round(result.durationMs),
     };
-    if (result.ok) {
-      this.#failures = 0;
-      log.info(fields, 'hook ran');
-    } else if (!this.#abort.signal.aborted) {
-      log.error({ ...fields, output: result.output }, 'hook failed');
-      if (retry === 'again') this.#retryLater(input);
-    }
+    if (result.ok) log.info(fields, 'hook ran');
+    else if (!this.#abort.signal.aborted) log.error({ ...fields, output: result.output }, 'hook failed');
     this.#options.onResult?.(result, input);
-  }
-
-  #retryLater(input: HookInput): void {
-    this.#pending.putBack(input);
-    const delayMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures, MAX_RETRY_MS);
-    this.#failures = Math.min(this.#failures + 1, 30);
-    this.#retryTimer = this.#options.clock.schedule(delayMs, () => {
-      this.#retryTimer = undefined;
-      this.#start();
-    });
-  }
-
-  #tellIdle(): void {
-    for (const resolve of this.#waiting.splice(0)) resolve();
+    return result.ok;
   }
 }
 

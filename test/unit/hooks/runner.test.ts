@@ -28,11 +28,12 @@ class ManualClock implements Clock {
     };
     return { cancel };
   }
-  pass(ms: number): void {
+  async pass(ms: number): Promise<void> {
     this.#now += ms;
     const due = this.#timers.filter(({ at }) => at <= this.#now);
     this.#timers = this.#timers.filter(({ at }) => at > this.#now);
     for (const { task } of due) task();
+    await this.yield();
   }
 }
 
@@ -122,11 +123,11 @@ describe('HookRunner', () => {
     await runs.end(false);
     hook.push(batch(2, '/b'));
     expect(runs.started).toHaveLength(1);
-    clock.pass(1000);
+    await clock.pass(1000);
     expect(runs.keys(1)).toEqual(['/a', '/b']);
     for (let failures = 0; failures < 8; failures++) {
       await runs.end(false);
-      clock.pass(60_000);
+      await clock.pass(60_000);
     }
     expect(clock.delays).toEqual([1000, 2000, 4000, 8000, 16_000, 32_000, 60_000, 60_000, 60_000]);
     await runs.end(true);
@@ -183,7 +184,7 @@ describe('HookRunner', () => {
     const idle = hook.idle();
     await hook.close();
     await idle;
-    clock.pass(100_000);
+    await clock.pass(100_000);
     expect(runs.started).toHaveLength(1);
   });
 
@@ -198,13 +199,13 @@ describe('HookRunner', () => {
         let pushed = 0;
         for (const what of steps) {
           if (what === 'push') hook.push(batch(++pushed, `/k${pushed}`));
-          else if (what === 'wait') clock.pass(60_000);
+          else if (what === 'wait') await clock.pass(60_000);
           else await runs.end(what === 'succeed');
         }
         const done = hook.idle();
         // At most: the run under way, one retry, and the changes that waited for it.
         for (let left = 0; left < 4; left++) {
-          clock.pass(60_000);
+          await clock.pass(60_000);
           await runs.end();
         }
         await done;
