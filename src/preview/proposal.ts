@@ -1,4 +1,5 @@
 import type { Resource } from '../confdir/types.js';
+import type { PreviewedFile, RenderPreviewResponse } from '../proto/generated/render.js';
 import { unifiedDiff } from '../render/report/diff.js';
 import { inSubtrees, outermost } from '../source/subtree.js';
 import type { Pair, Snapshot, Subtree } from '../source/types.js';
@@ -8,28 +9,6 @@ import type { Previewer, PreviewFile } from './previewer.js';
 export interface ProposedKey {
   readonly key: string;
   readonly value: string | undefined;
-}
-
-/** A file that would change, or that can't be rendered. */
-export interface ProposedFile {
-  readonly dest: string;
-  readonly status: 'changed' | 'new' | 'removed' | 'held' | 'failed';
-  /** Why it is held or has failed. */
-  readonly reason: string;
-  /** Undefined if the file is too large or isn't text. */
-  readonly diff: string | undefined;
-  /** The file may contain more than keys, such as variables of its host. */
-  readonly diffIsPrivate: boolean;
-  readonly subtrees: Subtree[];
-}
-
-export interface Proposal {
-  /** Of the keys that the new values were compared with. */
-  readonly revision: number;
-  readonly files: ProposedFile[];
-  /** Number of further files. */
-  readonly more: number;
-  readonly errors: string[];
 }
 
 /** Bounds for the size of a response. */
@@ -49,7 +28,7 @@ export async function propose(
   load: Load,
   keys: readonly ProposedKey[],
   changedAt = 0,
-): Promise<Proposal> {
+): Promise<RenderPreviewResponse> {
   const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
   if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
   const subtrees = outermost(concerned.flatMap((resource) => resource.subtrees));
@@ -63,7 +42,7 @@ export async function propose(
   const options = { disk: changedAt > 0, alone: true };
   const were = new Map((await before.render(() => true, options)).map((file) => [file.resource.dest, file]));
   const are = new Map((await after.render(() => true, options)).map((file) => [file.resource.dest, file]));
-  const files: ProposedFile[] = [];
+  const files: PreviewedFile[] = [];
   let more = 0;
   let room = MAX_DIFF_CHARACTERS;
   for (const dest of new Set([...are.keys(), ...were.keys()])) {
@@ -83,7 +62,10 @@ function withKeys(pairs: readonly Pair[], keys: readonly ProposedKey[]): readonl
 }
 
 /** Returns undefined if the file stays as it is. */
-function compared(before: PreviewFile | undefined, after: PreviewFile | undefined): ProposedFile | undefined {
+function compared(
+  before: PreviewFile | undefined,
+  after: PreviewFile | undefined,
+): PreviewedFile | undefined {
   const file = after ?? before;
   if (file === undefined) return undefined;
   const { dest } = file.resource;

@@ -5,7 +5,8 @@ import { silentLog } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { historyOf } from '../../preview/keys.js';
 import { Previewer } from '../../preview/previewer.js';
-import { type Proposal, type ProposedKey, propose } from '../../preview/proposal.js';
+import { type ProposedKey, propose } from '../../preview/proposal.js';
+import type { RenderPreviewResponse } from '../../proto/generated/render.js';
 import { EmbeddedSource } from '../../source/embedded/source.js';
 import { openSource } from '../../source/open.js';
 import type { Subtree } from '../../source/types.js';
@@ -32,7 +33,7 @@ const opened = openSource(settings.source, {
   embedded: () => embedded,
 });
 
-async function proposal(keys: readonly ProposedKey[], revision: number): Promise<Proposal> {
+async function proposal(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
   const source = await opened;
   // Whoever waits for too long ends the thread.
   const { signal } = new AbortController();

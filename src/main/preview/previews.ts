@@ -1,7 +1,8 @@
 import { Worker } from 'node:worker_threads';
 import { ConfetdError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
-import type { Proposal, ProposedKey } from '../../preview/proposal.js';
+import type { ProposedKey } from '../../preview/proposal.js';
+import type { RenderPreviewResponse } from '../../proto/generated/render.js';
 import type { EmbeddedFeed, FeedMessage } from '../../source/embedded/feed.js';
 import { FeedServer } from '../../source/embedded/feed-server.js';
 import { Calls, type Thread } from '../rendering/calls.js';
@@ -9,7 +10,7 @@ import type { MainCalls, WorkerSettings } from '../rendering/messages.js';
 
 export interface PreviewCalls {
   /** See `propose` in preview/. */
-  propose(keys: readonly ProposedKey[], revision: number): Promise<Proposal>;
+  propose(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse>;
   feed(message: FeedMessage): void;
 }
 
@@ -54,7 +55,7 @@ export class Previews {
   }
 
   /** See `propose` in preview/. */
-  async propose(keys: readonly ProposedKey[], revision = 0): Promise<Proposal> {
+  async propose(keys: readonly ProposedKey[], revision = 0): Promise<RenderPreviewResponse> {
     if (this.#waiting >= MAX_WAITING)
       throw new ConfetdError('resource_exhausted', 'confetd: too many previews at the same time: try again');
     this.#waiting++;
@@ -72,7 +73,7 @@ export class Previews {
     await this.#end(new ConfetdError('unavailable', 'confetd: this daemon is stopping'));
   }
 
-  async #make(keys: readonly ProposedKey[], revision: number): Promise<Proposal> {
+  async #make(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
     if (this.#isClosed) throw new ConfetdError('unavailable', 'confetd: this daemon is stopping');
     const { clock } = this.#options;
     this.#idle?.cancel();

@@ -1,3 +1,4 @@
+import type { ChangedKey } from '../../proto/generated/render.js';
 import type { Mirror } from '../../source/mirror.js';
 import { cleanKey } from '../../source/subtree.js';
 import type { ChangeBatch, ChangeOrigin } from '../../source/types.js';
@@ -6,14 +7,6 @@ import type { ChangeBatch, ChangeOrigin } from '../../source/types.js';
 export interface Range {
   readonly from: number;
   readonly to: number;
-}
-
-/** A changed key, by its name in the source. */
-export interface ChangedKey extends ChangeOrigin {
-  readonly key: string;
-  /** 0 if the source has no revisions per key. */
-  readonly revision: number;
-  readonly deleted: boolean;
 }
 
 export const UNKNOWN_ORIGIN: ChangeOrigin = { author: '', changedAt: 0 };

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../io/clock.js';
+import type { ChangedKey } from '../../proto/generated/render.js';
 import type { Mirror } from '../../source/mirror.js';
 import { contains, outermost } from '../../source/subtree.js';
 import type { ChangeBatch, Following, Snapshot, Source, Subtree } from '../../source/types.js';
-import { type ChangedKey, changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
+import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
 /** A notification of the feed: the keys, or the state of the source, have changed. */

@@ -8,62 +8,54 @@ type SourceFields = Pick<RenderStatusResponse, keyof RenderStatusResponse & `sou
  * revision.
  */
 export class SourceState {
-  readonly name: string;
+  /** As the status shows it. */
+  readonly fields: SourceFields;
   readonly #clock: Clock;
-  #state: 'idle' | 'connecting' | 'connected' | 'lost' = 'idle';
-  #sinceMs: number;
-  #where = '';
-  #reason = '';
-  #revision = 0;
-  #revisionAtMs = 0;
 
   constructor(name: string, clock: Clock) {
-    this.name = name;
     this.#clock = clock;
-    this.#sinceMs = clock.wallMs();
+    this.fields = {
+      source: name,
+      sourceRevision: 0,
+      sourceRevisionAt: 0,
+      sourceState: 'idle',
+      sourceSince: clock.wallMs(),
+      sourceWhere: '',
+      sourceError: '',
+    };
   }
 
   /** Called when keys are followed. */
   followed(): void {
-    if (this.#state !== 'idle') return;
-    this.#state = 'connecting';
-    this.#sinceMs = this.#clock.wallMs();
+    if (this.fields.sourceState === 'idle') this.#enter('connecting');
   }
 
   /** The source is connected. Returns whether the connection had been lost. */
   found(where: string): boolean {
-    const before = this.#state;
-    this.#where = where;
-    this.#reason = '';
-    if (before !== 'connected') this.#sinceMs = this.#clock.wallMs();
-    this.#state = 'connected';
-    return before === 'lost';
+    const wasLost = this.fields.sourceState === 'lost';
+    this.fields.sourceWhere = where;
+    this.fields.sourceError = '';
+    this.#enter('connected');
+    return wasLost;
   }
 
   /** The connection is lost. Returns false if that was known already. */
-  lost(reason: string, sinceMs = this.#clock.wallMs()): boolean {
-    this.#reason = reason;
-    if (this.#state === 'lost') return false;
-    this.#state = 'lost';
-    this.#sinceMs = sinceMs;
-    return true;
+  lost(reason: string, sinceMs?: number): boolean {
+    this.fields.sourceError = reason;
+    return this.#enter('lost', sinceMs);
   }
 
   /** The keys have reached this revision. */
   reached(revision: number): void {
-    this.#revision = revision;
-    this.#revisionAtMs = this.#clock.wallMs();
+    this.fields.sourceRevision = revision;
+    this.fields.sourceRevisionAt = this.#clock.wallMs();
   }
 
-  fields(): SourceFields {
-    return {
-      source: this.name,
-      sourceRevision: this.#revision,
-      sourceRevisionAt: this.#revisionAtMs,
-      sourceState: this.#state,
-      sourceSince: this.#sinceMs,
-      sourceWhere: this.#where,
-      sourceError: this.#reason,
-    };
+  /** Returns false if it is in that state already. */
+  #enter(state: 'connecting' | 'connected' | 'lost', sinceMs = this.#clock.wallMs()): boolean {
+    if (this.fields.sourceState === state) return false;
+    this.fields.sourceState = state;
+    this.fields.sourceSince = sinceMs;
+    return true;
   }
 }

@@ -65,7 +65,7 @@ export class Report {
   /** Reports that the source is lost, or connected again. */
   source(event: Extract<KeyEvent, { type: 'lost' | 'back' }>): void {
     const { emit } = this.#parts.reporter;
-    const { name } = this.#parts.keys.state;
+    const name = this.#parts.keys.state.fields.source;
     const { ports, mirror } = this.#parts.context;
     if (event.type === 'lost') {
       const { reason } = event;
@@ -216,7 +216,7 @@ export class Report {
     const { errors } = this.#parts.adoption;
     return {
       resources: [...this.#parts.targets].map((target) => this.#statusOf(target, errors)),
-      ...this.#parts.keys.state.fields(),
+      ...this.#parts.keys.state.fields,
       configErrors: errors.map(({ message }) => message),
       filesKnown: this.#filesKnown,
       histograms: this.#parts.reporter.meters.snapshot(),

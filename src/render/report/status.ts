@@ -1,16 +1,10 @@
 import type { Clock } from '../../io/clock.js';
-import type {
-  CommandStatus,
-  RenderCause,
-  ResourceStatus,
-  ServiceStatus,
-} from '../../proto/generated/render.js';
+import type { CommandStatus, ResourceStatus, ServiceStatus } from '../../proto/generated/render.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
 import { withOutput } from '../pass/command.js';
 import type { Agenda } from '../schedule/agenda.js';
 import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
-import type { Cause } from '../target/due.js';
 import type { CommandRecord, ServiceRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
 
@@ -59,12 +53,8 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     subtrees: [...resource.subtrees],
     service: serviceStatus(state.service),
     lines: target.lines,
-    cause: current === 'failed' || current === 'held' ? causeOf(target.history.blamed) : undefined,
+    cause: current === 'failed' || current === 'held' ? target.history.blamed : undefined,
   };
-}
-
-export function causeOf(cause: Cause | undefined): RenderCause | undefined {
-  return cause && { ...cause, keys: [...cause.keys] };
 }
 
 function serviceStatus(record: ServiceRecord | undefined): ServiceStatus | undefined {

@@ -6,7 +6,7 @@ import type { PassContext } from '../pass/context.js';
 import { environmentOf } from '../pass/draft.js';
 import type { Target } from '../target/target.js';
 import { unifiedDiff } from './diff.js';
-import { causeOf, commandStatus } from './status.js';
+import { commandStatus } from './status.js';
 
 /** Maximum number of entries per list, whatever the request says. */
 const MAX_LISTED = 10_000;
@@ -39,7 +39,7 @@ export async function why(
     subtrees: [...resource.subtrees],
     ...looked,
     others: othersOf(target, budget, context.ports.env),
-    cause: causeOf(history.cause),
+    cause: history.cause,
     caused,
     passes: [...passes],
     verify: commandStatus(state.verify),

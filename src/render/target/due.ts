@@ -1,4 +1,5 @@
-import type { ChangedKey, KeysChanged, Range } from '../keys/changes.js';
+import type { RenderCause } from '../../proto/generated/render.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
 
 /** What started a pass. `keys`: all keys were loaded again; `group`: another file of the group was due. */
 export type Trigger =
@@ -12,17 +13,6 @@ export type Trigger =
   | 'resume'
   | 'accept'
   | 'group';
-
-/** The changes that caused a pass. */
-export interface Cause {
-  /** Revision of the newest change. */
-  readonly revision: number;
-  /** Commit time in Unix milliseconds, as far as this host knows. */
-  readonly at: number;
-  /** Number of changed keys that the file depends on; `keys` has the most recent ones, newest first. */
-  readonly count: number;
-  readonly keys: readonly ChangedKey[];
-}
 
 /** Maximum number of changed keys kept per cause, and number of keys shown in a line on a terminal. */
 const MAX_KEYS = 10;
@@ -41,8 +31,8 @@ export class Due {
   /** Clock.monotonicMs() of the oldest relevant change, and of the newest. */
   changedFromMs: number | undefined;
   committedAtMs: number | undefined;
-  /** The relevant changes; undefined if there were none. */
-  cause: Cause | undefined;
+  /** The relevant changes, newest first; undefined if there were none. */
+  cause: RenderCause | undefined;
 
   /** Adds what has accumulated since. */
   join(later: Due): void {
@@ -74,7 +64,7 @@ export class Due {
   }
 }
 
-function joined(before: Cause | undefined, { revision, at, count, keys }: Cause): Cause {
+function joined(before: RenderCause | undefined, { revision, at, count, keys }: RenderCause): RenderCause {
   return {
     revision,
     at,

@@ -1,7 +1,7 @@
 import { TRIGGER_TEXT } from '../../base/text/trigger-text.js';
 import { withoutVolatile } from '../../base/text/volatile.js';
-import type { ChangedKey } from '../keys/changes.js';
-import type { Cause, Due, Trigger } from './due.js';
+import type { ChangedKey, RenderCause, RenderPass } from '../../proto/generated/render.js';
+import type { Due, Trigger } from './due.js';
 
 /** The outcome of a pass for one target. */
 export type PassOutcome =
@@ -17,18 +17,9 @@ export type PassOutcome =
   | 'stopped';
 
 /** One pass and its outcome for one target. */
-export interface Pass {
-  /** Unix milliseconds of its end. */
-  readonly at: number;
-  readonly durationMs: number;
+export interface Pass extends Readonly<RenderPass> {
   readonly trigger: Trigger;
-  readonly revision: number;
   readonly outcome: PassOutcome;
-  readonly reason: string;
-  /** Number of consecutive passes with the same result, including this one. */
-  readonly times: number;
-  /** The newest of the changes that caused it; undefined if there were none. */
-  readonly cause: ChangedKey | undefined;
 }
 
 const MAX_PASSES = 5;
@@ -36,7 +27,7 @@ const MAX_PASSES = 5;
 /** The recent history of a target: the last relevant changes, and the last passes. */
 export class History {
   /** Undefined if there has been no relevant change since startup. */
-  cause: Cause | undefined;
+  cause: RenderCause | undefined;
   /** The pass that handled the cause. If it failed, its latest retry. */
   caused: Pass | undefined;
   /** Newest first. */
@@ -45,7 +36,7 @@ export class History {
    * The changes with which the file began to fail, or the first that it didn't take while it is held. Later changes are
    * often harmless, but don't reach the file either. Undefined if something else was the reason, or the file is fine.
    */
-  blamed: Cause | undefined;
+  blamed: RenderCause | undefined;
 
   /**
    * Says in a log line why the file is rendered: which keys were changed, by whom and when, such as
@@ -60,7 +51,7 @@ export class History {
   }
 
   /** `blamed`: the changes that the pass has failed to apply, if that is known from something else than the cause. */
-  record(pass: Omit<Pass, 'times' | 'cause'>, cause: Cause | undefined, blamed = cause): void {
+  record(pass: Omit<Pass, 'times' | 'cause'>, cause: RenderCause | undefined, blamed = cause): void {
     const [last, ...before] = this.passes;
     if (isSettled(pass)) this.blamed = undefined;
     else if (last === undefined || !hasFailed(last)) this.blamed ??= blamed;

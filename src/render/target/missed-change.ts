@@ -1,8 +1,8 @@
+import type { RenderCause } from '../../proto/generated/render.js';
 import type { Mirror } from '../../source/mirror.js';
 import { beginningOf, inSubtrees } from '../../source/subtree.js';
 import type { Pair } from '../../source/types.js';
 import { UNKNOWN_ORIGIN } from '../keys/changes.js';
-import type { Cause } from './due.js';
 import type { Target } from './target.js';
 
 /** Looking at more keys would delay others. */
@@ -12,7 +12,10 @@ const MAX_KEYS = 10_000;
  * Finds the first change that a file didn't take before confetd was started. Undefined if it isn't known: a key that was
  * deleted can't be seen any more.
  */
-export function missedChange({ state, resource, dependencies }: Target, mirror: Mirror): Cause | undefined {
+export function missedChange(
+  { state, resource, dependencies }: Target,
+  mirror: Mirror,
+): RenderCause | undefined {
   const since = state.applied?.revision ?? Number.POSITIVE_INFINITY;
   let left = MAX_KEYS;
   let first: Pair | undefined;

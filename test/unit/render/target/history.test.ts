@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Cause } from '../../../../src/render/target/due.js';
+import type { RenderCause } from '../../../../src/proto/generated/render.js';
 import { History, type PassOutcome } from '../../../../src/render/target/history.js';
 
-const change = (revision: number): Cause => ({ revision, at: 0, count: 1, keys: [] });
+const change = (revision: number): RenderCause => ({ revision, at: 0, count: 1, keys: [] });
 
 /** The revision that is blamed after passes with these outcomes, each with the change that caused it. */
 function blamed(...passes: readonly (readonly [outcome: PassOutcome, revision?: number])[]) {
