@@ -83,9 +83,9 @@ export async function renderOnce(
     const settled = settle(group, work, await runPass(work, context), agenda, context);
     const { reloaded } = settled;
     if (reloaded !== undefined) {
-      const { command, dests, ok, error, result } = reloaded;
+      const { command, dests, ok, error, outcome } = reloaded;
       reporter.emit(reloadEvent(reloaded, undefined));
-      if (!ok) ports.log.error({ command, dests, outcome: result.outcome }, error);
+      if (!ok) ports.log.error({ command, dests, outcome }, error);
     }
     for (const { result } of settled.files) {
       const { status, reason, change } = result;

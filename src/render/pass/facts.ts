@@ -60,6 +60,19 @@ export interface Taken {
   readonly durationMs: number;
 }
 
+/** How a reload has ended. */
+export interface ReloadOutcome {
+  readonly dests: readonly string[];
+  readonly command: string;
+  readonly ok: boolean;
+  readonly outcome: string;
+  /** The last lines of its output. */
+  readonly output: string;
+  readonly durationMs: number;
+  /** Set if a service was told instead of running a command. */
+  readonly service?: Taken | undefined;
+}
+
 /** Facts that are reported while files are processed. Events, metrics and progress are derived from them. */
 export type Fact =
   | Activity

@@ -21,11 +21,11 @@ export interface Result {
   /** Revision of the keys it was rendered from; 0 if it wasn't rendered. */
   readonly revision: number;
   /** Clock.monotonicMs() of the swap. */
-  readonly swappedAtMs: number | undefined;
+  readonly swappedAtMs?: number | undefined;
   /** What would change, in noop mode. */
-  readonly change: Change | undefined;
+  readonly change?: Change | undefined;
   /** A swap that is reported once the service has taken the file. */
-  readonly swapped: Swapped | undefined;
+  readonly swapped?: Swapped | undefined;
   /** Milliseconds until the next attempt, if the file was postponed. */
   readonly postponedMs: number;
 }
@@ -47,18 +47,7 @@ export function resultOf(
   status: PassOutcome,
   more: Partial<Omit<Result, 'target' | 'due' | 'status'>> = {},
 ): Result {
-  return {
-    target,
-    due,
-    status,
-    reason: '',
-    revision: 0,
-    swappedAtMs: undefined,
-    change: undefined,
-    swapped: undefined,
-    postponedMs: 0,
-    ...more,
-  };
+  return { target, due, status, reason: '', revision: 0, postponedMs: 0, ...more };
 }
 
 /** The results after the swaps of some targets were undone. */

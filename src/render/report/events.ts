@@ -1,4 +1,4 @@
-import type { Notice, Taken } from '../pass/facts.js';
+import type { Notice, ReloadOutcome, Taken } from '../pass/facts.js';
 
 /** An event about one file at one revision of the keys. */
 interface FileEvent<Type> {
@@ -30,19 +30,7 @@ export type RenderEvent =
   | (FileEvent<'failed'> & { readonly error: string; readonly retryInMs: number | undefined })
   /** The file is deliberately left as it is: the source is behind, a guard applies, or it was edited by hand. */
   | { readonly type: 'held'; readonly resource: string; readonly dest: string; readonly reason: string }
-  | {
-      readonly type: 'reload';
-      readonly dests: readonly string[];
-      readonly command: string;
-      readonly ok: boolean;
-      readonly outcome: string;
-      /** The last lines of its output. */
-      readonly output: string;
-      readonly durationMs: number;
-      readonly retryInMs: number | undefined;
-      /** Set if a service was told instead of running a command. */
-      readonly service?: Taken | undefined;
-    }
+  | (ReloadOutcome & { readonly type: 'reload'; readonly retryInMs: number | undefined })
   /** The item that a file was made for is gone, so the file was removed. */
   | FileEvent<'pruned'>
   | { readonly type: 'source lost'; readonly source: string; readonly reason: string }

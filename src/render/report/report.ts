@@ -8,7 +8,6 @@ import { type ConfigError, mayRead } from '../config/config-errors.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { KeyEvent, KeyFeed } from '../keys/feed.js';
 import type { Reloaded } from '../pass/activate/reload.js';
-import { lastLines } from '../pass/command.js';
 import type { PassContext } from '../pass/context.js';
 import { heldBecause } from '../pass/result.js';
 import type { Settled, SettledFile } from '../pass/settle.js';
@@ -148,12 +147,12 @@ export class Report {
 
   #logReload(
     group: ReloadGroup,
-    { command, dests, ok, error, isCutOff, result, service }: Reloaded,
+    { command, dests, ok, error, isCutOff, durationMs, service }: Reloaded,
     reloadInMs: number | undefined,
     isRetry: boolean,
   ): void {
     const { log } = this.#parts.context.ports;
-    const ms = Math.round(result.durationMs);
+    const ms = Math.round(durationMs);
     const isKnown = isRetry && this.#reloadErrors.get(group) === error;
     this.#reloadErrors.set(group, error);
     if (!ok) {
@@ -289,20 +288,7 @@ function rounded(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : Math.round(ms);
 }
 
-export function reloadEvent(
-  { command, dests, ok, result, service }: Reloaded,
-  retryInMs: number | undefined,
-): RenderEvent {
-  const { outcome, durationMs } = result;
-  return {
-    type: 'reload',
-    command,
-    dests,
-    ok,
-    outcome,
-    output: lastLines(result.output),
-    durationMs,
-    retryInMs,
-    service,
-  };
+export function reloadEvent(reloaded: Reloaded, retryInMs: number | undefined): RenderEvent {
+  const { command, dests, ok, outcome, output, durationMs, service } = reloaded;
+  return { type: 'reload', command, dests, ok, outcome, output, durationMs, retryInMs, service };
 }

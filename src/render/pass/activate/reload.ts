@@ -5,22 +5,16 @@ import { sleep } from '../../../io/clock.js';
 import { CUT_OFF_TWICE, isReloadDue, isReloadPending, waitsForChange } from '../../schedule/owed-reload.js';
 import type { CommandRecord } from '../../target/record.js';
 import type { Target } from '../../target/target.js';
-import { missingProgram, runCommand, withOutput } from '../command.js';
+import { lastLines, missingProgram, runCommand, withOutput } from '../command.js';
 import type { PassContext } from '../context.js';
-import type { Taken } from '../facts.js';
+import type { ReloadOutcome } from '../facts.js';
 
-export interface Reloaded {
-  readonly ok: boolean;
+export interface Reloaded extends ReloadOutcome {
   readonly error: string;
-  readonly command: string;
-  readonly dests: readonly string[];
-  readonly result: CommandResult;
   /** The command was cut off because confetd stops. */
   readonly isCutOff: boolean;
   /** Clock.monotonicMs() */
   readonly beganAtMs: number;
-  /** Set if a service was told instead of running a command. */
-  readonly service?: Taken;
 }
 
 export const CUT_OFF = 'the reload was cut off because confetd stops: it is repeated at the next start';
@@ -72,8 +66,9 @@ export async function reload(
   }
   const cutOff = due.every(waitsForChange) ? CUT_OFF_TWICE : CUT_OFF;
   const reason = isCutOff ? cutOff : `reload failed: ${withOutput(result)}`;
-  const error = result.ok ? '' : reason;
-  return { ok: result.ok, error, command: commandText(command), dests, result, isCutOff, beganAtMs };
+  const { ok, outcome, durationMs } = result;
+  const ended = { dests, command: commandText(command), ok, outcome, durationMs };
+  return { ...ended, output: lastLines(result.output), error: ok ? '' : reason, isCutOff, beganAtMs };
 }
 
 /** Skips a failed reload: the service reads the file when it starts, and the next change tries again. */

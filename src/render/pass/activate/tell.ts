@@ -101,8 +101,7 @@ function record(
     else target.failedReloads++;
   }
   const error = ok ? '' : isCutOff ? CUT_OFF : `${name} refused its files: ${serviceWords(outcome)}`;
-  const asCommand = { ok, outcome: result.reason, exitCode: undefined, output, durationMs };
-  const reloaded = { ok, error, command: name, dests, result: asCommand, isCutOff, beganAtMs };
-  const taken = { name, status: result.status, reason: result.reason, durationMs };
-  return { result, reloaded: { ...reloaded, service: taken }, hasReloaded };
+  const service = { name, status: result.status, reason: result.reason, durationMs };
+  const told = { dests, command: name, ok, outcome: result.reason, output, durationMs, service };
+  return { result, reloaded: { ...told, error, isCutOff, beganAtMs }, hasReloaded };
 }

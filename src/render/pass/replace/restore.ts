@@ -114,7 +114,7 @@ export async function rollBack(
   for (const { state } of back) state.reload = 'pending';
   const dests = back.map(({ resource }) => resource.dest);
   if (dests.length > 0)
-    context.report({ type: 'restored', dests, command: failed.command, outcome: failed.result.outcome });
+    context.report({ type: 'restored', dests, command: failed.command, outcome: failed.outcome });
   return back;
 }
 
