@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { isRecord } from '../../base/text/json.js';
+import { isRecord, parseJson } from '../../base/text/json.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { FileNow, RenderFiles } from '../ports/files.js';
@@ -15,7 +15,7 @@ export class StateDirectory {
   readonly directory: string | undefined;
   readonly #log: Log;
   readonly #clock: Clock;
-  /** Previous files left behind by earlier processes. */
+  /** Names of the previous files left behind by earlier processes. */
   readonly #left = new Set<string>();
   /** Shared by all writes that found the directory missing. */
   #restoring: Promise<void> | undefined;
@@ -41,9 +41,8 @@ export class StateDirectory {
       );
     }
     for (const name of await this.#files.list(directory)) {
-      const path = join(directory, name);
-      if (name.endsWith('.tmp')) await this.#files.remove(path);
-      else if (name.endsWith('.former')) this.#left.add(path);
+      if (name.endsWith('.tmp')) await this.#remove(name);
+      else if (name.endsWith('.former')) this.#left.add(name);
     }
   }
 
@@ -54,14 +53,15 @@ export class StateDirectory {
    */
   async load(dest: string): Promise<DestinationState> {
     const state = await this.#load(dest);
-    const former = this.#path(dest, 'former') ?? '';
-    if (this.#left.delete(former) && typeof state.swap?.former !== 'object') await this.#files.remove(former);
+    const former = nameOf(dest, 'former');
+    if (this.#left.delete(former) && typeof state.swap?.former !== 'object') await this.#remove(former);
     return state;
   }
 
   async #load(dest: string): Promise<DestinationState> {
-    const path = this.#path(dest, 'json');
-    const file = path === undefined ? undefined : await this.#files.read(path);
+    if (this.directory === undefined) return newState(dest);
+    const path = join(this.directory, nameOf(dest, 'json'));
+    const file = await this.#files.read(path);
     if (file === undefined) return newState(dest);
     let parsed: unknown;
     try {
@@ -81,23 +81,20 @@ export class StateDirectory {
 
   /** Whether a copy of the state was put back that had been saved before the last change of the destination. */
   async isOldCopy({ dest, savedAtMs }: DestinationState, { changedAtMs }: FileNow): Promise<boolean> {
-    const path = this.#path(dest, 'json');
-    const file = path === undefined ? undefined : await this.#files.read(path);
+    const file = await this.#read(nameOf(dest, 'json'));
     return file !== undefined && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
   }
 
   /** Replaces the state durably. Must not be called concurrently for the same destination. */
   async save(state: DestinationState): Promise<void> {
-    const path = this.#path(state.dest, 'json');
-    if (path === undefined) return;
+    if (this.directory === undefined) return;
     state.savedAtMs = this.#clock.wallMs();
-    await this.#replace(path, Buffer.from(`${JSON.stringify(state)}\n`));
+    await this.#replace(nameOf(state.dest, 'json'), Buffer.from(`${JSON.stringify(state)}\n`));
   }
 
   /** Saves the previous file next to the state, in case a verify command fails after a restart. */
   async savePrevious(dest: string, content: Buffer): Promise<void> {
-    const path = this.#path(dest, 'former');
-    if (path !== undefined) await this.#replace(path, content);
+    await this.#replace(nameOf(dest, 'former'), content);
   }
 
   /** The states of all files that were made for items, in no particular order. Unreadable ones are omitted. */
@@ -107,48 +104,49 @@ export class StateDirectory {
     const found: DestinationState[] = [];
     for (const name of await this.#files.list(directory)) {
       if (!name.endsWith('.json')) continue;
-      try {
-        const parsed: unknown = JSON.parse(
-          (await this.#files.read(join(directory, name)))?.content.toString() ?? '',
-        );
-        if (!isRecord(parsed) || parsed.version !== 1 || !isRecord(parsed.item)) continue;
+      const parsed = parseJson((await this.note(name).catch(() => undefined)) ?? '');
+      // Otherwise it may be damaged, which `load` reports. No file is removed on the basis of a damaged state.
+      if (isRecord(parsed) && parsed.version === 1 && isRecord(parsed.item))
         found.push(fromJson(text(parsed.dest), parsed));
-      } catch {
-        // Damaged, which `load` reports. No file is removed on the basis of a damaged state.
-      }
     }
     return found;
   }
 
   /** Deletes the state of a destination. */
   async forget(dest: string): Promise<void> {
-    for (const extension of ['former', 'json']) {
-      const path = this.#path(dest, extension);
-      if (path !== undefined) await this.#files.remove(path);
-    }
+    await this.dropPrevious(dest);
+    await this.#remove(nameOf(dest, 'json'));
   }
 
   /** Reads data that isn't specific to one destination; undefined if there is none. */
   async note(name: string): Promise<string | undefined> {
-    if (this.directory === undefined) return undefined;
-    return (await this.#files.read(join(this.directory, name)))?.content.toString('utf8');
+    return (await this.#read(name))?.content.toString('utf8');
   }
 
-  async saveNote(name: string, content: string): Promise<void> {
-    if (this.directory !== undefined) await this.#replace(join(this.directory, name), Buffer.from(content));
+  saveNote(name: string, content: string): Promise<void> {
+    return this.#replace(name, Buffer.from(content));
   }
 
-  async previous(dest: string): Promise<FileNow | undefined> {
-    const path = this.#path(dest, 'former');
-    return path === undefined ? undefined : this.#files.read(path);
+  previous(dest: string): Promise<FileNow | undefined> {
+    return this.#read(nameOf(dest, 'former'));
   }
 
-  async dropPrevious(dest: string): Promise<void> {
-    const path = this.#path(dest, 'former');
-    if (path !== undefined) await this.#files.remove(path);
+  dropPrevious(dest: string): Promise<void> {
+    return this.#remove(nameOf(dest, 'former'));
   }
 
-  async #replace(path: string, content: Buffer): Promise<void> {
+  async #read(name: string): Promise<FileNow | undefined> {
+    return this.directory === undefined ? undefined : this.#files.read(join(this.directory, name));
+  }
+
+  async #remove(name: string): Promise<void> {
+    if (this.directory !== undefined) await this.#files.remove(join(this.directory, name));
+  }
+
+  async #replace(name: string, content: Buffer): Promise<void> {
+    const { directory } = this;
+    if (directory === undefined) return;
+    const path = join(directory, name);
     const stage = `${path}.tmp`;
     const attributes = { mode: 0o600, uid: undefined, gid: undefined };
     try {
@@ -156,7 +154,7 @@ export class StateDirectory {
     } catch (error) {
       const code = systemCode(error);
       if (code === 'ENOENT') {
-        this.#restoring ??= this.#restoreDirectory().finally(() => {
+        this.#restoring ??= this.#restore(directory).finally(() => {
           this.#restoring = undefined;
         });
         await this.#restoring;
@@ -167,15 +165,14 @@ export class StateDirectory {
       await this.#files.create(stage, attributes, content);
     }
     await this.#files.rename(stage, path);
-    await this.#files.syncDirectory(this.directory ?? '');
+    await this.#files.syncDirectory(directory);
   }
 
   /**
    * The directory was removed while confetd ran. Fails if its parent is missing too, since then more than this
    * directory is lost.
    */
-  async #restoreDirectory(): Promise<void> {
-    const directory = this.directory ?? '';
+  async #restore(directory: string): Promise<void> {
     await this.#files.resolve(directory);
     await this.#files.makeDirectory(directory, 0o700);
     this.#log.warn(
@@ -183,9 +180,8 @@ export class StateDirectory {
       `the state directory ${directory} was removed while confetd ran: it is created again`,
     );
   }
+}
 
-  #path(dest: string, extension: string): string | undefined {
-    if (this.directory === undefined) return undefined;
-    return join(this.directory, `${hash('sha256', dest).slice(0, 32)}.${extension}`);
-  }
+function nameOf(dest: string, extension: 'json' | 'former'): string {
+  return `${hash('sha256', dest).slice(0, 32)}.${extension}`;
 }
