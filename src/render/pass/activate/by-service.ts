@@ -43,9 +43,8 @@ export async function applyToService(
   const due = members.filter((target) => isReloadPending(target, pauses));
   // A refused file that could not be restored, as with a full disk, isn't tried again before it is.
   const isLeft = previousFiles.size === 0 && due.some((target) => isRefusedInPlace(target, context));
-  const settled = isLeft
-    ? await takeBack(reader, due, results, previousFiles, context)
-    : await attempt(reader, due, results, { previousFiles, atomic, isHopeless }, context);
+  const change = { reader, due, results, previousFiles, atomic, isHopeless };
+  const settled = isLeft ? await takeBack(change, context) : await attempt(change, context);
   const saved = await clearRecords(settled.results, new Set(due), context);
   const { first, last } = settled;
   if (first?.hasReloaded === true) pacing.ran(first.reloaded.beganAtMs, ports.clock.monotonicMs());
@@ -64,7 +63,11 @@ interface Settled {
   readonly last: Told | undefined;
 }
 
-interface Attempt {
+/** The files in place that a service has to take. */
+interface Change {
+  readonly reader: Reader;
+  readonly due: readonly Target[];
+  readonly results: readonly Result[];
   readonly previousFiles: PreviousFiles;
   readonly atomic: boolean;
   /** Whether the files are refused without an attempt. */
@@ -72,13 +75,8 @@ interface Attempt {
 }
 
 /** Has the service take the files in place. Takes back those that were swapped if it refuses them. */
-async function attempt(
-  reader: Reader,
-  due: readonly Target[],
-  results: readonly Result[],
-  { previousFiles, atomic, isHopeless }: Attempt,
-  context: PassContext,
-): Promise<Settled> {
+async function attempt(change: Change, context: PassContext): Promise<Settled> {
+  const { reader, due, results, previousFiles, atomic, isHopeless } = change;
   if (!isHopeless) await recordRepetition(due, reader.spec.name, context);
   const files = await Promise.all(due.map((target) => changeOf(target, previousFiles, context)));
   const purpose = due.every(isRestored) ? 'restore' : 'change';
@@ -98,7 +96,7 @@ async function attempt(
       return { results: undone(results, new Set(swapped), reason, context), first: told, last: undefined };
     }
     recordRefusal(swapped, !atomic && !isHopeless, context);
-    return { ...(await takeBack(reader, due, results, previousFiles, context)), first: told };
+    return { ...(await takeBack(change, context)), first: told };
   }
   if (told.result.status !== 'refused') keep(due, results, told, context);
   return { results, first: told, last: told };
@@ -126,13 +124,8 @@ function keep(due: readonly Target[], results: readonly Result[], told: Told, co
 }
 
 /** Restores the previous files, and has the service take those if it may know of the new ones. */
-async function takeBack(
-  reader: Reader,
-  due: readonly Target[],
-  results: readonly Result[],
-  previousFiles: PreviousFiles,
-  context: PassContext,
-): Promise<Settled> {
+async function takeBack(change: Change, context: PassContext): Promise<Settled> {
+  const { reader, due, results, previousFiles } = change;
   const refused = new Set(due.filter(({ state }) => state.swap !== undefined));
   const isComplete = (await restoreAll([...refused], previousFiles, context)).length === refused.size;
   const owed = due.filter(({ state }) => state.reload === 'pending');

@@ -3,7 +3,7 @@ import { commandText } from '../../../command/substitute.js';
 import type { CommandResult } from '../../../command/types.js';
 import { sleep } from '../../../io/clock.js';
 import { CUT_OFF_TWICE, isReloadDue, isReloadPending, waitsForChange } from '../../schedule/owed-reload.js';
-import type { CommandRecord } from '../../target/record.js';
+import type { CommandRecord, DestinationState } from '../../target/record.js';
 import type { Target } from '../../target/target.js';
 import { lastLines, missingProgram, runCommand, withOutput } from '../command.js';
 import type { PassContext } from '../context.js';
@@ -104,18 +104,24 @@ function skip(
 export async function recordRepetition(
   due: readonly Target[],
   command: string,
-  { states, ports: { log } }: PassContext,
+  context: PassContext,
 ): Promise<void> {
   await Promise.all(
     due.map(async ({ state, swaps }) => {
       if (swaps > 0) return;
       const before = state.cutOff?.command === command ? state.cutOff.times : 0;
       state.cutOff = { command, times: before + 1 };
-      try {
-        await states.save(state);
-      } catch (error) {
-        log.warn({ dest: state.dest, error: messageOf(error) }, "the state can't be saved: reloading anyway");
-      }
+      await saveBefore('reloading', state, context);
     }),
   );
+}
+
+/** Saves a state before a step that has to happen even if that fails. */
+export async function saveBefore(step: string, state: DestinationState, context: PassContext): Promise<void> {
+  try {
+    await context.states.save(state);
+  } catch (error) {
+    const fields = { dest: state.dest, error: messageOf(error) };
+    context.ports.log.warn(fields, `the state can't be saved: ${step} anyway`);
+  }
 }

@@ -1,11 +1,10 @@
-import { messageOf } from '../../../base/errors.js';
 import type { ServiceChange, ServiceResult } from '../../../service/types.js';
 import type { Target } from '../../target/target.js';
 import { lastLines } from '../command.js';
 import type { PassContext } from '../context.js';
 import type { Reader } from './reader.js';
 import { isRestored, serviceWords } from './refusals.js';
-import { CUT_OFF, type Reloaded } from './reload.js';
+import { CUT_OFF, type Reloaded, saveBefore } from './reload.js';
 
 /** What a service has done with its files. */
 export interface Told {
@@ -50,17 +49,10 @@ export async function tell(
 }
 
 /** If confetd is killed before the service runs again, its next start completes the restart. */
-async function saveRestart(
-  targets: readonly Target[],
-  { states, ports: { log } }: PassContext,
-): Promise<void> {
+async function saveRestart(targets: readonly Target[], context: PassContext): Promise<void> {
   for (const { state } of targets) {
     state.isRestarting = true;
-    try {
-      await states.save(state);
-    } catch (error) {
-      log.warn({ dest: state.dest, error: messageOf(error) }, "the state can't be saved: restarting anyway");
-    }
+    await saveBefore('restarting', state, context);
   }
 }
 
