@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { messageOf, systemCode } from '../base/errors.js';
 import { inParts } from '../base/in-parts.js';
+import type { Log } from '../io/log.js';
 import { type Environment, recorded } from './environment.js';
 import { readFile } from './file.js';
 import { findFiles } from './find.js';
@@ -136,6 +137,18 @@ export function reservedDirectories(confdir: string, options: LoadOptions): read
 export function formatProblem({ file, line, column, message }: Problem): string {
   const place = line === 0 ? '' : `:${line}:${column}`;
   return `${file}${place}: ${message}`;
+}
+
+/** Whether a problem makes a command fail: an error does, and under --strict a warning. */
+export function isFault({ severity }: Problem, strict: boolean): boolean {
+  return strict || severity === 'error';
+}
+
+/** Logs the problems of conf.d. Returns the number of faults among them. */
+export function logProblems({ problems }: Generation, strict: boolean, log: Log): number {
+  for (const problem of problems)
+    log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));
+  return problems.filter((problem) => isFault(problem, strict)).length;
 }
 
 function unreadableDirectory(directory: string, error: unknown): Problem {

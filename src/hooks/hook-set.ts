@@ -4,7 +4,7 @@ import type { RunCommand } from '../command/types.js';
 import type { Hook } from '../confdir/types.js';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
-import { inSubtrees, keyOf, outermost } from '../source/subtree.js';
+import { inSubtrees, keyOf, subtreesOf } from '../source/subtree.js';
 import type { Change, ChangeBatch, Following, Pair, Snapshot, Source } from '../source/types.js';
 import { HookRunner } from './runner.js';
 import type { HookBatch } from './types.js';
@@ -71,7 +71,7 @@ export class HookSet {
       }
     }
     await Promise.all([...former.values()].map(({ runner }) => runner.close()));
-    const subtrees = outermost(hooks.flatMap((hook) => hook.subtrees));
+    const subtrees = subtreesOf(hooks);
     if (subtrees.join('\n') === this.#subtrees.join('\n')) return;
     await this.#following?.close();
     const known = this.#known;

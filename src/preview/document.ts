@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { Problem } from '../confdir/types.js';
+import type { Problem, Resource } from '../confdir/types.js';
 import type { Difference } from './compare.js';
 import { problemOf } from './faults.js';
 import type { KeyChange } from './keys.js';
@@ -41,11 +41,7 @@ export function fileDocument(
   const reason = difference?.status === 'held' ? difference.reason : held;
   const failure = difference?.status === 'failed' ? difference.reason : error;
   return {
-    dest: resource.dest,
-    resource: resource.name,
-    file: resource.position.file,
-    line: resource.position.line,
-    template: resource.srcPath,
+    ...namesOf(resource),
     status: difference?.status ?? plainStatus,
     ...(reason === '' ? {} : { reason }),
     ...(withText && content !== undefined ? textOf(content) : {}),
@@ -57,15 +53,22 @@ export function fileDocument(
           keys: difference.keys,
           moreKeys: difference.moreKeys,
         }),
-    errors: failure === '' ? [] : [placeOf(problemOf(failure, resource))],
+    errors: failure === '' ? [] : placesOf([problemOf(failure, resource)], 'error'),
   };
+}
+
+/** The fields with which each destination begins. */
+export function namesOf({ dest, name, position: { file, line }, srcPath }: Resource) {
+  return { dest, resource: name, file, line, template: srcPath };
 }
 
 function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
   return isUtf8(content) ? { text: content.toString('utf8') } : { base64: content.toString('base64') };
 }
 
-/** Converts a problem to the document's form. */
-export function placeOf({ file, line, column, message }: Placed): Placed {
-  return { file, line, column, message };
+/** Converts the errors, or the warnings, to the document's form. */
+export function placesOf(problems: readonly Problem[], severity: Problem['severity']): readonly Placed[] {
+  return problems
+    .filter((problem) => problem.severity === severity)
+    .map(({ file, line, column, message }) => ({ file, line, column, message }));
 }

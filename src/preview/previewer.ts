@@ -189,6 +189,10 @@ export class Moment {
   }
 }
 
+export function byDest(files: readonly PreviewFile[]): ReadonlyMap<string, PreviewFile> {
+  return new Map(files.map((file) => [file.resource.dest, file]));
+}
+
 /** Holds a file if another file of its group can't be installed, because a group is swapped as a whole. */
 function groupHold(file: PreviewFile, all: readonly PreviewFile[]): PreviewFile {
   const { groupName, dest } = file.resource;

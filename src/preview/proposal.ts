@@ -1,9 +1,9 @@
 import type { Resource } from '../confdir/types.js';
 import type { PreviewedFile, RenderPreviewResponse } from '../proto/generated/render.js';
 import { unifiedDiff } from '../render/report/diff.js';
-import { inSubtrees, outermost } from '../source/subtree.js';
+import { inSubtrees, subtreesOf } from '../source/subtree.js';
 import type { Pair, Snapshot, Subtree } from '../source/types.js';
-import type { Previewer, PreviewFile } from './previewer.js';
+import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 /** A value that a key might get; undefined if it would be deleted. */
 export interface ProposedKey {
@@ -31,7 +31,7 @@ export async function propose(
 ): Promise<RenderPreviewResponse> {
   const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
   if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
-  const subtrees = outermost(concerned.flatMap((resource) => resource.subtrees));
+  const subtrees = subtreesOf(concerned);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed =
     changedAt > 0 ? await load(subtrees, changedAt) : { ...snapshot, pairs: withKeys(snapshot.pairs, keys) };
@@ -40,8 +40,8 @@ export async function propose(
   // Only files in the same group as a changed one could be held by others, and they would have the same problem already.
   // The mode of a file on disk may say that it is private.
   const options = { disk: changedAt > 0, alone: true };
-  const were = new Map((await before.render(() => true, options)).map((file) => [file.resource.dest, file]));
-  const are = new Map((await after.render(() => true, options)).map((file) => [file.resource.dest, file]));
+  const were = byDest(await before.render(() => true, options));
+  const are = byDest(await after.render(() => true, options));
   const files: PreviewedFile[] = [];
   let more = 0;
   let room = MAX_DIFF_CHARACTERS;

@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { reservedDirectories } from '../confdir/load.js';
 import type { Resource } from '../confdir/types.js';
 import { Mirror } from '../source/mirror.js';
-import { outermost } from '../source/subtree.js';
+import { subtreesOf } from '../source/subtree.js';
 import type { Source } from '../source/types.js';
 import { Expansion } from './config/expansion.js';
 import { Templates } from './config/templates.js';
@@ -108,7 +108,7 @@ export async function renderOnce(
   const setup = new TargetSetup(context, targets, templates);
   await context.pauses.load();
   const [snapshot] = await Promise.all([
-    source.load(outermost(resources.flatMap(({ subtrees }) => subtrees)), signal),
+    source.load(subtreesOf(resources), signal),
     context.pass.noop ? undefined : context.states.open(),
     // Templates are compiled while the keys are being loaded.
     setup.apply(resources.filter(({ forEach }) => forEach === undefined)),

@@ -69,3 +69,10 @@ export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
   const byText = kept.filter((outer) => beginningOf(outer) !== undefined);
   return kept.filter((inner) => !byText.some((outer) => outer !== inner && contains(outer, inner)));
 }
+
+/** The outermost subtrees of several resources or hooks. */
+export function subtreesOf(
+  readers: readonly { readonly subtrees: readonly Subtree[] }[],
+): readonly Subtree[] {
+  return outermost(readers.flatMap(({ subtrees }) => subtrees));
+}

@@ -1,12 +1,11 @@
 import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
-import { formatProblem, load } from '../../confdir/load.js';
+import { load, logProblems } from '../../confdir/load.js';
 import type { Generation, Resource } from '../../confdir/types.js';
-import type { Log } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import type { OnceFile, OnceOptions, OnceResult } from '../../render/onetime.js';
 import { usesColor } from '../../render/report/diff-colors.js';
-import { outermost } from '../../source/subtree.js';
+import { subtreesOf } from '../../source/subtree.js';
 import type { Source } from '../../source/types.js';
 import { type Config, confdirOptions, passOptions } from '../flags/config.js';
 import { openForCommand } from '../wiring/open-source.js';
@@ -31,7 +30,7 @@ export async function onetime(config: Config): Promise<number> {
     openForCommand(spec, process.env, clock),
     load(flags.confdir, confdirOptions(flags)),
   ]);
-  const broken = report(generation, flags.strict, log);
+  const broken = logProblems(generation, flags.strict, log) > 0;
   if (generation.resources.length === 0) return broken ? 1 : 0;
   const out = process.stdout;
   const color = usesColor(flags.color, out.isTTY === true, process.env);
@@ -80,19 +79,10 @@ function asked(
   signal: AbortSignal,
   loaded: () => void,
 ): Pick<Source, 'load'> {
-  const snapshot = source.load(outermost(resources.flatMap(({ subtrees }) => subtrees)), signal);
+  const snapshot = source.load(subtreesOf(resources), signal);
   // `load` reports the error. Until then it must not count as an unhandled rejection.
   snapshot.then(loaded, () => undefined);
   return { load: () => snapshot };
-}
-
-/** Logs the problems of conf.d. Returns true if there is an error or, under --strict, a warning. */
-function report({ problems }: Generation, strict: boolean, log: Log): boolean {
-  for (const problem of problems) {
-    if (problem.severity === 'error') log.error({}, formatProblem(problem));
-    else log.warn({}, formatProblem(problem));
-  }
-  return problems.some(({ severity }) => strict || severity === 'error');
 }
 
 /** For `--failure-mode fail-fast`: stops after the first resource that fails. */

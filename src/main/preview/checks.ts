@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { ConfetdError, messageOf } from '../../base/errors.js';
-import { formatProblem, load } from '../../confdir/load.js';
-import type { Generation, Problem, Resource } from '../../confdir/types.js';
+import { formatProblem, isFault, load, logProblems } from '../../confdir/load.js';
+import type { Generation, Resource } from '../../confdir/types.js';
 import type { Log } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import type { Source } from '../../source/types.js';
@@ -26,24 +26,21 @@ export async function checks(config: Config): Promise<number> {
   const generation = await load(flags.confdir, confdirOptions(flags));
   if (flags.preflight) return await preflight(config, generation, log);
   const only = flags.resource === '' ? undefined : resourceFile(flags.confdir, flags.resource);
-  for (const problem of generation.problems) {
-    if (problem.severity === 'warning' && isWanted(problem.file, only)) log.warn({}, formatProblem(problem));
-  }
+  const isWanted = (file: string): boolean => only === undefined || file === only;
   const faults = new Map<string, string[]>();
-  for (const file of filesOf(generation)) if (isWanted(file, only)) faults.set(file, []);
-  for (const problem of generation.problems.filter((one) => isFault(one, flags.strict))) {
-    if (isWanted(problem.file, only))
+  for (const file of filesOf(generation).filter(isWanted)) faults.set(file, []);
+  for (const problem of generation.problems.filter(({ file }) => isWanted(file))) {
+    if (problem.severity === 'warning') log.warn({}, formatProblem(problem));
+    if (isFault(problem, flags.strict))
       faults.set(problem.file, [...(faults.get(problem.file) ?? []), formatProblem(problem)]);
   }
-  for (const resource of generation.resources) {
-    const own = faults.get(resource.position.file);
-    if (flags['check-config']) own?.push(...pathFaults(resource));
-  }
+  if (flags['check-config'])
+    for (const resource of generation.resources)
+      faults.get(resource.position.file)?.push(...pathFaults(resource));
   if (flags.validate) {
     const { templateFaults } = await import('./template-checks.js');
-    for (const [file, found] of await templateFaults(config, generation.resources, log)) {
-      faults.get(file)?.push(...found);
-    }
+    for (const { file, fault } of await templateFaults(config, generation.resources, log))
+      faults.get(file)?.push(fault);
   }
   return sum(faults, flags['check-config'] ? 'Validation' : 'Template validation', log);
 }
@@ -64,11 +61,7 @@ async function preflight(config: Config, generation: Generation, log: Log): Prom
   const flags = await withSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);
   announceSource(flags.backend, spec, log);
-  let failed = 0;
-  for (const problem of generation.problems) {
-    if (isFault(problem, flags.strict)) failed++;
-    log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));
-  }
+  let failed = logProblems(generation, flags.strict, log);
   const clock = new NodeClock();
   const source = await openForCommand(spec, process.env, clock);
   const abort = new AbortController();
@@ -123,14 +116,6 @@ function filesOf({ resources, hooks, registers, problems }: Generation): readonl
     ...problems.filter(({ severity }) => severity === 'error').map(({ file }) => file),
   ];
   return [...new Set(files)].sort();
-}
-
-function isFault({ severity }: Problem, strict: boolean): boolean {
-  return severity === 'error' || strict;
-}
-
-function isWanted(file: string, only: string | undefined): boolean {
-  return only === undefined || file === only;
 }
 
 /** Fails with `config` if the file doesn't exist. */

@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
-import { formatProblem, load } from '../../confdir/load.js';
+import { formatProblem, isFault, load } from '../../confdir/load.js';
 import type { Generation, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { againstDisk, between, type Difference } from '../../preview/compare.js';
-import { type FileDocument, fileDocument, placeOf } from '../../preview/document.js';
+import { type FileDocument, fileDocument, placesOf } from '../../preview/document.js';
 import { changedKeys, historyOf, keysAt, withDeletions } from '../../preview/keys.js';
-import { Previewer, type PreviewFile } from '../../preview/previewer.js';
+import { byDest, Previewer, type PreviewFile } from '../../preview/previewer.js';
 import { selection } from '../../preview/selection.js';
 import { differenceText, textsOf } from '../../preview/text.js';
 import { usesColor } from '../../render/report/diff-colors.js';
-import { outermost } from '../../source/subtree.js';
+import { subtreesOf } from '../../source/subtree.js';
 import type { Source } from '../../source/types.js';
 import { confdirOptions } from '../flags/config.js';
 import { type PreviewLine, RENDER_FLAGS, revisionsOf } from '../flags/preview-flags.js';
@@ -47,7 +47,7 @@ type Line = PreviewLine<typeof RENDER_FLAGS>;
 interface Outcome {
   readonly revision: number;
   /** In the order of the resources, with the difference if one was requested. */
-  readonly files: readonly { readonly file: PreviewFile; readonly difference?: Difference }[];
+  readonly files: readonly { readonly file: PreviewFile; readonly difference: Difference | undefined }[];
   /** Errors of for_each items, which belong to no file. */
   readonly errors: readonly string[];
 }
@@ -153,9 +153,11 @@ async function lookAtOne(
   const snapshot = await keysAt(source, subtreesOf(resources), revision, signal);
   loaded();
   const moment = await previewer.at(snapshot, resources);
-  const files: Outcome['files'][number][] = [];
-  for (const file of await moment.render(pick(moment.resources), { disk }))
-    files.push({ file, ...(disk ? { difference: againstDisk(file, { context }) } : {}) });
+  const rendered = await moment.render(pick(moment.resources), { disk });
+  const files = rendered.map((file) => ({
+    file,
+    difference: disk ? againstDisk(file, { context }) : undefined,
+  }));
   return { revision: moment.revision, files, errors: moment.errors };
 }
 
@@ -175,22 +177,13 @@ async function lookAtTwo(
   const before = await previewer.at(earlier, resources);
   const after = await previewer.at(later, resources);
   const wanted = pick([...after.resources, ...before.resources]);
-  const were = new Map(
-    (await before.render(wanted, { disk: false })).map((file) => [file.resource.dest, file]),
-  );
-  const are = new Map(
-    (await after.render(wanted, { disk: false })).map((file) => [file.resource.dest, file]),
-  );
-  const files: Outcome['files'][number][] = [];
-  for (const [dest, file] of new Map([...are, ...[...were].filter(([gone]) => !are.has(gone))])) {
-    const difference = between(were.get(dest), are.get(dest), changes, { context, from, to });
-    files.push({ file, ...(difference === undefined ? {} : { difference }) });
-  }
+  const were = byDest(await before.render(wanted, { disk: false }));
+  const are = byDest(await after.render(wanted, { disk: false }));
+  const files = [...are, ...[...were].filter(([gone]) => !are.has(gone))].map(([dest, file]) => ({
+    file,
+    difference: between(were.get(dest), are.get(dest), changes, { context, from, to }),
+  }));
   return { revision: to, files, errors: [...new Set([...before.errors, ...after.errors])] };
-}
-
-function subtreesOf(resources: readonly Resource[]): readonly string[] {
-  return outermost(resources.flatMap(({ subtrees }) => subtrees));
 }
 
 /** Prints the result. Returns the exit code. */
@@ -199,15 +192,9 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
   const differences = files.flatMap(({ difference }) => difference ?? []);
   // If files are named, only their problems matter.
   const named = words.length > 0 || own.resource !== '';
-  const broken = named ? [] : problems.filter(({ severity }) => flags.strict || severity === 'error');
-  const stuck = files.filter(
-    ({ file, difference }) =>
-      file.error !== '' ||
-      file.held !== '' ||
-      difference?.status === 'failed' ||
-      difference?.status === 'held',
-  );
-  const ok = stuck.length === 0 && errors.length === 0 && broken.length === 0;
+  const broken = named ? [] : problems.filter((problem) => isFault(problem, flags.strict));
+  const troubles = files.map(({ file, difference }) => trouble(file, difference)).join('');
+  const ok = troubles === '' && errors.length === 0 && broken.length === 0;
   if (own.output === 'json') {
     const withText = !own.diff && own.between === '';
     print({
@@ -215,14 +202,14 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
       ...(own.between === '' ? { revision } : { between: revisionsOf(own.between) }),
       files: files.map(({ file, difference }): FileDocument => fileDocument(file, difference, withText)),
       errors: [
-        ...problems.filter(({ severity }) => severity === 'error').map(placeOf),
+        ...placesOf(problems, 'error'),
         ...errors.map((message) => ({ file: '', line: 0, column: 0, message })),
       ],
-      warnings: problems.filter(({ severity }) => severity === 'warning').map(placeOf),
+      warnings: placesOf(problems, 'warning'),
     });
   } else {
     for (const error of errors) process.stderr.write(`confetd: ${error}\n`);
-    for (const { file, difference } of files) process.stderr.write(trouble(file, difference));
+    process.stderr.write(troubles);
     const isTerminal = process.stdout.isTTY === true;
     const color = usesColor(flags.color, isTerminal, process.env);
     if (own.diff || own.between !== '') {

@@ -1,11 +1,11 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
-import { formatProblem, load } from '../../confdir/load.js';
+import { formatProblem, isFault, load } from '../../confdir/load.js';
 import type { Problem, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
-import { type FileDocument, fileDocument, placeOf } from '../../preview/document.js';
+import { type FileDocument, fileDocument, namesOf, placesOf } from '../../preview/document.js';
 import { problemOf } from '../../preview/faults.js';
 import type { Moment, PreviewFile, PreviewOptions } from '../../preview/previewer.js';
 import { validateTemplates } from '../../preview/validation.js';
@@ -48,7 +48,7 @@ export function validateCommand(argv: readonly string[], env: Environment): Prom
 
 async function run(line: Line, env: Environment): Promise<number> {
   const findings = await find(line, env);
-  const ok = !findings.problems.some(({ severity }) => line.flags.strict || severity === 'error');
+  const ok = !findings.problems.some((problem) => isFault(problem, line.flags.strict));
   if (line.own.output === 'json') document(findings, ok);
   else sum(findings);
   return ok ? 0 : 1;
@@ -101,7 +101,8 @@ async function checkMock(
     const { moment, files: previews, empty } = await renderMock(path, resources, { ...options, signal });
     const files: FileDocument[] = [];
     const problems: Problem[] = moment.errors.map((message) => problemOf(message, NOWHERE));
-    for (const [preview, checked] of await checkAll(moment, previews)) {
+    for (const preview of previews) {
+      const checked = await checkCopy(moment, preview);
       const { resource, held, error } = preview;
       const file = fileDocument(preview, undefined, true);
       const own: Problem[] = [];
@@ -115,7 +116,7 @@ async function checkMock(
       const failed = own.some(({ severity }) => severity === 'error');
       files.push({
         ...file,
-        ...(failed ? { status: 'failed', errors: own.map(placeOf) } : {}),
+        ...(failed ? { status: 'failed', errors: placesOf(own, 'error') } : {}),
         ...(checked === undefined ? {} : { check: checked }),
       });
     }
@@ -129,28 +130,16 @@ async function checkMock(
   }
 }
 
-type Checked = readonly [PreviewFile, { readonly ok: boolean; readonly outcome: string } | undefined];
-
-/** Runs each check command on a copy of its file, in a temporary directory that is removed afterwards. */
-async function checkAll(moment: Moment, files: readonly PreviewFile[]): Promise<readonly Checked[]> {
-  if (files.every(({ resource }) => resource.checkCmd === undefined))
-    return files.map((file) => [file, undefined]);
+/** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
+async function checkCopy(moment: Moment, file: PreviewFile): Promise<FileDocument['check']> {
+  const { resource, content, held, error } = file;
+  if (resource.checkCmd === undefined || content === undefined || held !== '' || error !== '')
+    return undefined;
+  // Each copy keeps its file name, so each gets its own directory: names may be equal.
   const directory = await mkdtemp(join(tmpdir(), 'confetd-validate-'));
   try {
-    const checked: Checked[] = [];
-    for (const [at, file] of files.entries()) {
-      const { resource, content, held, error } = file;
-      if (resource.checkCmd === undefined || content === undefined || held !== '' || error !== '') {
-        checked.push([file, undefined]);
-        continue;
-      }
-      // Each copy keeps its file name, so each gets its own directory: names may be equal.
-      const own = join(directory, String(at));
-      await mkdir(own);
-      const fault = await moment.check(file, own);
-      checked.push([file, { ok: fault === '', outcome: fault || 'passed' }]);
-    }
-    return checked;
+    const fault = await moment.check(file, directory);
+    return { ok: fault === '', outcome: fault || 'passed' };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -160,23 +149,18 @@ const NOWHERE = { position: { file: '', line: 0, column: 0 }, srcPath: '' };
 
 /** The entry for a resource whose template was checked but not rendered. */
 function unrendered(resource: Resource, status: 'ok' | 'failed', faults: readonly Problem[]): FileDocument {
-  const { dest, name, position, srcPath } = resource;
-  const own = faults.filter(({ file, severity }) => severity === 'error' && file === srcPath);
-  return {
-    dest,
-    resource: name,
-    file: position.file,
-    line: position.line,
-    template: srcPath,
-    status,
-    errors: own.map(placeOf),
-  };
+  const own = faults.filter(({ file }) => file === resource.srcPath);
+  return { ...namesOf(resource), status, errors: placesOf(own, 'error') };
 }
 
 function document({ templates, files, problems }: Findings, ok: boolean): void {
-  const of = (severity: Problem['severity']) =>
-    problems.filter((one) => one.severity === severity).map(placeOf);
-  print({ ok, files, templates, errors: of('error'), warnings: of('warning') });
+  print({
+    ok,
+    files,
+    templates,
+    errors: placesOf(problems, 'error'),
+    warnings: placesOf(problems, 'warning'),
+  });
 }
 
 /** Prints one line for each problem and a summary. */

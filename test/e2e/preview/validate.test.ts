@@ -113,7 +113,7 @@ describe('confetd validate', () => {
     for (const line of checked) {
       const [staged = ''] = line.split(' ');
       expect(staged).not.toContain(directory);
-      expect(existsSync(dirname(dirname(staged)))).toBe(false);
+      expect(existsSync(dirname(staged))).toBe(false);
     }
     expect(readdirSync(own)).toEqual(['checked']);
   });
@@ -128,6 +128,6 @@ describe('confetd validate', () => {
     });
     const staged = await fileThat(join(own, 'started'), (text) => text.endsWith('\n'));
     expect((await child.end('SIGTERM')).code).toBe(1);
-    expect(existsSync(dirname(dirname(staged.trim())))).toBe(false);
+    expect(existsSync(dirname(staged.trim()))).toBe(false);
   });
 });
