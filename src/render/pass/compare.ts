@@ -39,6 +39,15 @@ export async function look(target: Target, context: PassContext): Promise<Look> 
   return { path, now, version, wanted: await wantedAttributes(target, now, context) };
 }
 
+/** The current file; undefined if there is none or it can't be read. */
+export async function fileNow({ resource }: Target, { ports }: PassContext): Promise<FileNow | undefined> {
+  try {
+    return await ports.files.read(await ports.files.resolve(resource.dest));
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Adds the position in conf.d to a file system error of a destination, such as a loop of links or a missing
  * permission.

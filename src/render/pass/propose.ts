@@ -1,5 +1,4 @@
 import { messageOf } from '../../base/errors.js';
-import type { FileNow } from '../ports/files.js';
 import { reloaderOf } from '../schedule/owed-reload.js';
 import type { Due } from '../target/due.js';
 import { excerptOf } from '../target/excerpt.js';
@@ -7,7 +6,7 @@ import type { PassOutcome } from '../target/history.js';
 import { subtreesReadBy } from '../target/read-names.js';
 import type { DestinationState } from '../target/record.js';
 import type { Target } from '../target/target.js';
-import { askedAttributes, differences, isHidden, type Look, reasonToKeep } from './compare.js';
+import { askedAttributes, differences, fileNow, isHidden, type Look, reasonToKeep } from './compare.js';
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
 import { type Draft, warnIfUnsteady } from './draft.js';
@@ -135,18 +134,6 @@ async function saveHold(
     // The next pass notices it again, and saves it.
     Object.assign(state, before);
     ports.log.warn({ dest }, `can't save the state of ${dest}: ${messageOf(error)}`);
-  }
-}
-
-/** The current file; undefined if there is none or it can't be read. */
-async function fileNow(
-  { resource }: Target,
-  { ports: { files } }: PassContext,
-): Promise<FileNow | undefined> {
-  try {
-    return await files.read(await files.resolve(resource.dest));
-  } catch {
-    return undefined;
   }
 }
 

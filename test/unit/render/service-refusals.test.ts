@@ -236,3 +236,17 @@ describe('a service that refuses the previous files as well', () => {
     expect(rig.status('x').lastError).toContain('the previous one was restored');
   });
 });
+
+it('a pass goes on if the directory of a file disappears before its service is told', async () => {
+  const rig = await started();
+  rig.files.fail = (step, path) => {
+    if (step === 'sync directory' && path === '/out') rig.files.links.set('/out/x', '/gone/x');
+    return undefined;
+  };
+  await rig.put({ '/a': '2' });
+  rig.files.fail = () => undefined;
+  rig.files.links.clear();
+  await rig.advance(60_000);
+  await rig.put({ '/a': '3' });
+  expect(rig.service.running).toEqual({ x: '3', y: '1' });
+});

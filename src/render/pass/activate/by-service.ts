@@ -3,6 +3,7 @@ import type { FileChange } from '../../../service/types.js';
 import { isReloadDue, isReloadPending, waitsForChange } from '../../schedule/owed-reload.js';
 import type { Work } from '../../schedule/reload-group.js';
 import type { Target } from '../../target/target.js';
+import { fileNow } from '../compare.js';
 import type { PassContext } from '../context.js';
 import { type PreviousFiles, restoreAll } from '../replace/restore.js';
 import { adopt, clearRecords } from '../replace/swap-record.js';
@@ -153,12 +154,12 @@ function isKnown(target: Target, previousFiles: PreviousFiles): boolean {
 async function changeOf(
   target: Target,
   previousFiles: PreviousFiles,
-  { ports: { files } }: PassContext,
+  context: PassContext,
 ): Promise<FileChange> {
   const { dest } = target.resource;
   const before = isKnown(target, previousFiles)
     ? takenContent(target, previousFiles.get(target)?.now)
     : undefined;
-  const now = await files.read(await files.resolve(dest)).catch(() => undefined);
+  const now = await fileNow(target, context);
   return { dest, before, after: now?.content };
 }
