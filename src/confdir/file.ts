@@ -1,10 +1,9 @@
 import { readGroup } from './group.js';
 import { readHook } from './hook.js';
 import { readRegister } from './register.js';
-import { RELOADING_KEYS } from './reloading.js';
 import { readResource, type Surroundings } from './resource.js';
 import { openDocument } from './toml/document.js';
-import type { Fields } from './toml/fields.js';
+import { Fields } from './toml/fields.js';
 import type { TomlTable } from './toml/toml.js';
 import { type Generation, NOTHING_DEFINED, type Problem, type Resource } from './types.js';
 
@@ -22,7 +21,9 @@ export function readFile(bytes: Buffer, around: Surroundings): Generation {
   const registers = root.tables('register').map((fields, at) => readRegister(fields, at + 1, around));
   root.refuseUnknown((key) => {
     if (key === 'backend') return 'all resources use the same backend: run a second confetd for another one';
-    return TEMPLATE_KEYS.has(key) ? 'it belongs under a line [template]' : undefined;
+    // Keys of [template] are often written at the top of a file by mistake.
+    const isOfTemplate = Fields.isReadBy((fields) => readResource(fields, around), key);
+    return isOfTemplate ? 'it belongs under a line [template]' : undefined;
   });
   if (Object.keys(table).length === 0) {
     const message =
@@ -48,31 +49,3 @@ function readTemplates(root: Fields, table: TomlTable, around: Surroundings): (R
   const name = (at: number): string => (templates.length === 1 ? around.name : `${around.name}#${at + 1}`);
   return templates.map((fields, at) => readResource(fields, around, name(at)));
 }
-
-/** Keys of [template] that are often written at the top of a file by mistake. */
-const TEMPLATE_KEYS = new Set([
-  'src',
-  'dest',
-  'keys',
-  'prefix',
-  'prefix_mode',
-  'mode',
-  'owner',
-  'group',
-  'uid',
-  'gid',
-  'check_cmd',
-  'check_cmd_timeout',
-  ...RELOADING_KEYS,
-  'min_entries',
-  'create_dest_dirs',
-  'on_drift',
-  'missing_key',
-  'refuse_empty',
-  'output_format',
-  'backup',
-  'stage_dir',
-  'in_place',
-  'for_each',
-  'prune',
-]);

@@ -10,21 +10,6 @@ export interface Reloading extends ReloadingSettings {
   readonly recipe: FilledRecipe | undefined;
 }
 
-export const RELOADING_KEYS: readonly string[] = [
-  'verify_cmd',
-  'verify_cmd_timeout',
-  'reload_cmd',
-  'reload_cmd_timeout',
-  'service',
-  'probe',
-  'min_reload_interval',
-  'wait',
-  'debounce',
-  'rollback_on_reload_failure',
-  'reload_splay',
-  'rollout',
-];
-
 export const NO_DEFAULTS: ResourceDefaults = {
   renderTimeoutMs: 10_000,
   maxOutputBytes: 64 * 1024 * 1024,

@@ -4,8 +4,8 @@ import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
 import { cleanPrefix, joinKey, variableKey } from './paths.js';
 import type { ReloadingSurroundings } from './reloading.js';
-import { commandsOf, RELOADING_KEYS, type Reloading, readReloading } from './reloading.js';
-import type { Fields } from './toml/fields.js';
+import { commandsOf, type Reloading, readReloading } from './reloading.js';
+import { Fields } from './toml/fields.js';
 import { OUTPUT_FORMATS, type Resource } from './types.js';
 
 /** Context in which a file's tables are read. */
@@ -105,7 +105,7 @@ export function readResource(
     absent: false,
   } as const;
   fields.refuseUnknown((key) =>
-    group !== undefined && RELOADING_KEYS.includes(key)
+    group !== undefined && Fields.isReadBy((table) => readReloading(table, around), key)
       ? 'it belongs under the line [[group]], for all of its files'
       : undefined,
   );

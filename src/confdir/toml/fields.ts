@@ -4,7 +4,7 @@ import { nearest } from '../../base/text/nearest.js';
 import type { TextPlace } from '../../base/text/text-place.js';
 import type { CommandSpec } from '../../command/types.js';
 import type { Problem } from '../types.js';
-import type { KeyPath, Positions } from './positions.js';
+import { type KeyPath, Positions } from './positions.js';
 import type { TomlTable } from './toml.js';
 
 /**
@@ -28,6 +28,13 @@ export class Fields {
     this.#positions = positions;
     this.#problems = problems;
     this.#written = new Map(Object.keys(table).map((key) => [key.toLowerCase(), key]));
+  }
+
+  /** Whether a reader of tables knows a key: it asks an empty table for it. */
+  static isReadBy(read: (fields: Fields) => unknown, key: string): boolean {
+    const empty = new Fields({}, [], '', new Positions(''), []);
+    read(empty);
+    return empty.#known.has(key);
   }
 
   /** Position of the table's header. */
@@ -200,7 +207,7 @@ export class Fields {
   /** Reports every key that hasn't been read as an error. `elsewhere` may say where such a key belongs. */
   refuseUnknown(elsewhere?: (key: string) => string | undefined): void {
     for (const key of Object.keys(this.#table)) {
-      if (this.#known.has(key)) continue;
+      if (this.#known.has(key) || this.#problems.length >= MAX_PROBLEMS) continue;
       const near = nearest(key, this.#known);
       const hint =
         elsewhere?.(key) ??

@@ -110,6 +110,7 @@ describe('a problem', () => {
     ],
     [`[template]\nsrc = "x"\ndest = "/\${A"`, /^3:8 error dest: "\$\{A" is not a valid reference/],
     ['template = 1', /^1:12 error template is 1: expected a table/],
+    ['render_timeout = "1s"', '1:1 error unknown key render_timeout: it belongs under a line [template]'],
     ['debounce = "1s"', '1:1 error unknown key debounce: it belongs under a line [template]'],
     [
       '[[group]]\n[[group.template]]\nsrc = "x.hbs"\ndest = "/x"\nmin_reload_interval = "1s"',
