@@ -37,7 +37,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const users = new Map<string, Resource[]>();
   for (const resource of resources) {
     const { template, error } = await templates.compile(resource.srcPath);
-    if (template === undefined) {
+    if (error !== undefined) {
       failed.set(resource, error);
       problems.push(problemOf(error, resource));
     }

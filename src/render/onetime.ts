@@ -6,7 +6,7 @@ import { subtreesOf } from '../source/subtree.js';
 import type { Source } from '../source/types.js';
 import { Expansion } from './config/expansion.js';
 import { Templates } from './config/templates.js';
-import { createContext, DEFAULT_PASS, type PassOptions } from './pass/context.js';
+import { createContext, type PassOptions } from './pass/context.js';
 import type { Activity } from './pass/facts.js';
 import { runPass } from './pass/pipeline.js';
 import type { Change } from './pass/result.js';
@@ -62,13 +62,8 @@ export async function renderOnce(
   ports: RenderPorts,
   options: OnceOptions,
 ): Promise<OnceResult> {
-  const { pass = {}, stateDirectory, signal, onEvent, onActivity } = options;
-  const diffContext = pass.diffContext ?? DEFAULT_PASS.diffContext;
-  const reporter = new Reporter({
-    onEvent,
-    onActivity,
-    diffContext: pass.diffs === true ? diffContext : undefined,
-  });
+  const { pass = {}, stateDirectory, signal } = options;
+  const reporter = new Reporter(options);
   const mirror = new Mirror();
   const { report } = reporter;
   const context = createContext(ports, { pass, stateDirectory, mirror, stopping: signal, report });
@@ -99,7 +94,7 @@ export async function renderOnce(
         dest,
         status: status !== 'held' && error !== '' ? 'failed' : status,
         error,
-        diff: change && diffOf(dest, change, diffContext),
+        diff: change && diffOf(dest, change, context.pass.diffContext),
       });
     }
   };

@@ -14,7 +14,7 @@ import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration
 import { Templates } from './config/templates.js';
 import type { KeysChanged } from './keys/changes.js';
 import { type KeyEvent, KeyFeed } from './keys/feed.js';
-import { createContext, DEFAULT_PASS, type PassContext, type PassOptions } from './pass/context.js';
+import { createContext, type PassContext, type PassOptions } from './pass/context.js';
 import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
 import type { RenderPorts } from './ports/ports.js';
@@ -71,10 +71,9 @@ export class Renderer {
 
   constructor(source: Source, ports: RenderPorts, options: RendererOptions) {
     const { clock, random, log } = ports;
-    const { onEvent, stateDirectory, pass, reserved = [] } = options;
+    const { stateDirectory, pass, reserved = [] } = options;
     const mirror = new Mirror();
-    const diffContext = pass?.diffs === true ? (pass.diffContext ?? DEFAULT_PASS.diffContext) : undefined;
-    const reporter = new Reporter({ onEvent, diffContext });
+    const reporter = new Reporter(options);
     this.#intervalMs = options.intervalMs;
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },

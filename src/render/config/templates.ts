@@ -6,16 +6,11 @@ import type { Template } from '../../template/types.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
 
-/** A compiled template, or why there is none. */
-export type Compiled =
-  | { readonly template: Template; readonly error?: undefined }
-  | { readonly template?: undefined; readonly error: string };
-
 /** The template to render, and the error in its newest version, if there is one. */
 export interface Usable {
   /** The newest version, or the last valid one if that has an error. */
-  readonly template: Template | undefined;
-  readonly error: string | undefined;
+  readonly template?: Template | undefined;
+  readonly error?: string | undefined;
 }
 
 interface Kept {
@@ -48,8 +43,8 @@ export class Templates {
     this.#ports = ports;
   }
 
-  /** Returns the same object as before if none of the template's files has changed. */
-  async compile(path: string): Promise<Compiled> {
+  /** Compiles the newest version. Returns the same object as before if none of the template's files has changed. */
+  async compile(path: string): Promise<Usable> {
     const kept = this.#kept.get(path);
     if (kept !== undefined && isDeepStrictEqual(kept.versions, await this.#versions(kept.template.files))) {
       return { template: kept.template };
@@ -94,7 +89,7 @@ export class Templates {
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
   async usable(path: string): Promise<Usable> {
     const { template, error } = await this.compile(path);
-    if (template !== undefined) return { template, error: undefined };
+    if (template !== undefined) return { template };
     return { template: this.#kept.get(path)?.template ?? (await this.#fromCopy(path)), error };
   }
 

@@ -1,5 +1,6 @@
 import { Histogram } from '../../base/histogram.js';
 import type { RenderHistogram } from '../../proto/generated/render.js';
+import { DEFAULT_PASS, type PassOptions } from '../pass/context.js';
 import { numberOfLines } from '../pass/count-lines.js';
 import type { Activity, Fact, Swapped } from '../pass/facts.js';
 import { unifiedDiff } from './diff.js';
@@ -10,8 +11,8 @@ export interface ReporterOptions {
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
   /** Must not throw. */
   readonly onActivity?: ((activity: Activity) => void) | undefined;
-  /** Lines of context in the diffs of `written` events; undefined if they have no diffs. */
-  readonly diffContext?: number | undefined;
+  /** Says whether `written` events have diffs, and their lines of context. */
+  readonly pass?: Partial<PassOptions> | undefined;
 }
 
 /** Turns reported facts into events, metrics and progress. */
@@ -43,7 +44,7 @@ export class Reporter {
       this.emit({ type: 'pruned', resource, dest, revision });
       return;
     }
-    const { diffContext: context } = this.#options;
+    const { diffs = false, diffContext: context = DEFAULT_PASS.diffContext } = this.#options.pass ?? {};
     this.emit({
       type: 'written',
       resource,
@@ -55,10 +56,7 @@ export class Reporter {
       drift,
       createdLines: before === undefined ? numberOfLines(after) : undefined,
       service,
-      diff:
-        before === undefined || context === undefined
-          ? undefined
-          : unifiedDiff(dest, before, after, { context }),
+      diff: diffs && before !== undefined ? unifiedDiff(dest, before, after, { context }) : undefined,
     });
   }
 }

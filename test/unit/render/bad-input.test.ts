@@ -28,7 +28,7 @@ function put(name: string, text: string): void {
 async function outcome(name: string, world: Parameters<typeof contextOf>[0] = {}): Promise<string> {
   const ports = renderPorts(new NodeClock(), silentLog);
   const templates = new Templates(join(directory, 'templates'), ports);
-  const { template, error } = await templates.compile(join(directory, 'templates', name));
+  const { template, error = '' } = await templates.compile(join(directory, 'templates', name));
   if (template === undefined) return error.replaceAll(directory, '');
   try {
     return template.render(contextOf(world));
