@@ -7,10 +7,10 @@ const MAX_PATHS = 256;
 const MAX_COPIES = 8;
 const TIMEOUT_MS = 10_000;
 
-interface Request {
-  readonly path: string;
-  readonly answer: (has: boolean) => void;
-  readonly fail: (error: unknown) => void;
+/** The paths for one run of a program, and those of them that have attributes. */
+interface Batch {
+  readonly paths: string[];
+  readonly found: Promise<ReadonlySet<string>>;
 }
 
 /**
@@ -21,8 +21,9 @@ export class ExtendedAttributes {
   readonly #run: RunCommand;
   readonly #log: Log;
   readonly #copies = new Slots(MAX_COPIES);
-  #asked: Request[] = [];
-  #asking = false;
+  readonly #runs = new Slots(1);
+  /** The newest batch, until its run begins. */
+  #open: Batch | undefined;
   #hasGetfattr = true;
   #warned = false;
 
@@ -32,11 +33,10 @@ export class ExtendedAttributes {
   }
 
   /** Whether a file has any. Calls made while a program runs are batched for the next run. */
-  has(path: string): Promise<boolean> {
-    return new Promise((answer, fail) => {
-      this.#asked.push({ path, answer, fail });
-      if (!this.#asking) void this.#ask();
-    });
+  async has(path: string): Promise<boolean> {
+    if (this.#open === undefined || this.#open.paths.length === MAX_PATHS) this.#open = this.#newBatch();
+    this.#open.paths.push(path);
+    return (await this.#open.found).has(path);
   }
 
   /** Copies them to an existing file, with mode and owner. Its content stays as it is. */
@@ -56,20 +56,15 @@ export class ExtendedAttributes {
       this.#log.warn({ path: from }, `not all attributes of ${from} are kept: ${said}`);
   }
 
-  async #ask(): Promise<void> {
-    this.#asking = true;
-    // Lets passes that begin together share one batch.
-    await Promise.resolve();
-    while (this.#asked.length > 0) {
-      const batch = this.#asked.splice(0, MAX_PATHS);
-      try {
-        const found = await this.#find(batch.map(({ path }) => path));
-        for (const { path, answer } of batch) answer(found.has(path));
-      } catch (error) {
-        for (const { fail } of batch) fail(error);
-      }
-    }
-    this.#asking = false;
+  #newBatch(): Batch {
+    const paths: string[] = [];
+    const found = this.#runs.run(async () => {
+      // Lets passes that begin together share one batch.
+      await Promise.resolve();
+      if (this.#open?.paths === paths) this.#open = undefined;
+      return this.#find(paths);
+    });
+    return { paths, found };
   }
 
   async #find(paths: readonly string[]): Promise<ReadonlySet<string>> {
