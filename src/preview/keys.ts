@@ -1,6 +1,6 @@
 import { ConfetdError } from '../base/errors.js';
 import { inParts } from '../base/in-parts.js';
-import type { History, Snapshot, Source, Subtree } from '../source/types.js';
+import type { History, Snapshot, Source } from '../source/types.js';
 
 /** Returns the source's history. Fails with `source` if it keeps none; `flag` is the flag that requires it. */
 export function historyOf(source: Source, flag: string): History {
@@ -51,15 +51,4 @@ export async function withDeletions(
   });
   const revisions = new Map(found);
   return changes.map((change) => ({ ...change, revision: change.revision ?? revisions.get(change.key) }));
-}
-
-/** Loads the keys that any of these resources may read, at the newest revision or at an earlier one. */
-export async function keysAt(
-  source: Source,
-  subtrees: readonly Subtree[],
-  revision: number | undefined,
-  signal: AbortSignal,
-): Promise<Snapshot> {
-  if (revision === undefined) return source.load(subtrees, signal);
-  return historyOf(source, '--at-revision').loadAt(subtrees, revision, signal);
 }

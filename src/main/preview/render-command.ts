@@ -5,7 +5,7 @@ import type { Generation, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { againstDisk, between, type Difference } from '../../preview/compare.js';
 import { type FileDocument, fileDocument, placesOf } from '../../preview/document.js';
-import { changedKeys, historyOf, keysAt, withDeletions } from '../../preview/keys.js';
+import { changedKeys, historyOf, withDeletions } from '../../preview/keys.js';
 import { byDest, Previewer, type PreviewFile } from '../../preview/previewer.js';
 import { selection } from '../../preview/selection.js';
 import { differenceText, textsOf } from '../../preview/text.js';
@@ -115,9 +115,7 @@ async function run(line: Line, env: Environment): Promise<number> {
   try {
     progress.loading(spec);
     const revisions = revisionsOf(own.between);
-    const outcome = await (revisions === undefined
-      ? lookAtOne(look, own['at-revision'] || undefined, { disk: own.diff || own['exit-code'] })
-      : lookAtTwo(look, revisions));
+    const outcome = await (revisions === undefined ? lookAtOne(look, own) : lookAtTwo(look, revisions));
     progress.done();
     return tell(line, generation, outcome);
   } finally {
@@ -147,10 +145,12 @@ interface Look {
  */
 async function lookAtOne(
   { source, previewer, resources, pick, context, signal, loaded }: Look,
-  revision: number | undefined,
-  { disk }: { readonly disk: boolean },
+  { 'at-revision': revision, diff, 'exit-code': exitCode }: Line['own'],
 ): Promise<Outcome> {
-  const snapshot = await keysAt(source, subtreesOf(resources), revision, signal);
+  const disk = diff || exitCode;
+  const subtrees = subtreesOf(resources);
+  const history = revision === 0 ? undefined : historyOf(source, '--at-revision');
+  const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
   loaded();
   const moment = await previewer.at(snapshot, resources);
   const rendered = await moment.render(pick(moment.resources), { disk });
