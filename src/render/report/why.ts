@@ -1,4 +1,12 @@
-import type { KeyDependency, RenderWhyResponse, ResourceStatus } from '../../proto/generated/render.js';
+import type {
+  DirectoryDependencies,
+  GlobDependencies,
+  KeyDependencies,
+  KeyDependency,
+  OtherDependencies,
+  RenderWhyResponse,
+  ResourceStatus,
+} from '../../proto/generated/render.js';
 import type { Lookup } from '../../template/lookups.js';
 import type { Dependencies, RenderContext } from '../../template/types.js';
 import { MirrorView } from '../keys/view.js';
@@ -71,7 +79,7 @@ async function lookUp(
   const view = new MirrorView(mirror.clone(), resource);
   const { prefix } = resource;
   let newest: KeyDependency | undefined;
-  const keys = budget.list<KeyDependency>(dependencies?.keys.size ?? 0);
+  const keys: KeyDependencies = { count: dependencies?.keys.size ?? 0, list: [] };
   let since = 0;
   const breathe = async (cost: number): Promise<void> => {
     since += cost;
@@ -83,39 +91,33 @@ async function lookUp(
     const pair = view.get(name.slice(prefix.length) || '/');
     const found = { key: name, exists: pair !== undefined, revision: pair?.modRevision ?? 0 };
     newest = newer(newest, found);
-    keys.add(name.length, () => found);
+    budget.add(keys.list, name.length, () => found);
     await breathe(1);
   }
   const patterns = [...(dependencies?.patterns ?? [])];
-  const globs = budget.list<{ glob: string; matches: number; revision: number }>(patterns.length);
+  const globs: GlobDependencies = { count: patterns.length, list: [] };
   for (const pattern of patterns) {
     const pairs = view.glob(pattern);
     let matched: KeyDependency | undefined;
     for (const { key, modRevision } of pairs)
       matched = newer(matched, { key: fullName(prefix, key), exists: true, revision: modRevision });
     if (matched !== undefined) newest = newer(newest, matched);
-    globs.add(prefix.length + pattern.length, () => ({
+    budget.add(globs.list, prefix.length + pattern.length, () => ({
       glob: prefix + pattern,
       matches: pairs.length,
       revision: matched?.revision ?? 0,
     }));
     await breathe(pairs.length + 1);
   }
-  const directories = budget.list<{ directory: string; names: number }>(dependencies?.directories.size ?? 0);
+  const directories: DirectoryDependencies = { count: dependencies?.directories.size ?? 0, list: [] };
   for (const directory of dependencies?.directories ?? []) {
-    directories.add(directory.length, () => ({
+    budget.add(directories.list, directory.length, () => ({
       directory: `${directory}/`,
       names: view.ls(directory.slice(prefix.length) || '/').length,
     }));
     await breathe(1);
   }
-  return {
-    keys: keys.done,
-    globs: globs.done,
-    directories: directories.done,
-    newest,
-    hasRevisions: newest !== undefined && newest.revision > 0,
-  };
+  return { keys, globs, directories, newest, hasRevisions: newest !== undefined && newest.revision > 0 };
 }
 
 /** The source's name for a key that a template sees. */
@@ -123,26 +125,22 @@ function fullName(prefix: string, key: string): string {
   return prefix !== '' && key === '/' ? prefix : prefix + key;
 }
 
-function othersOf(
-  target: Target,
-  budget: Budget,
-  variablesOf: RenderContext['env'],
-): RenderWhyResponse['others'] {
+function othersOf(target: Target, budget: Budget, variablesOf: RenderContext['env']): OtherDependencies {
   const { variables, lookups } = target.inputs;
   const env = environmentOf(target, variablesOf);
-  const list = budget.list<{ kind: string; name: string; state: string }>(variables.size + lookups.length);
+  const others: OtherDependencies = { count: variables.size + lookups.length, list: [] };
   for (const name of variables) {
     const state = Object.hasOwn(env, name) && env[name] !== undefined ? 'set' : 'not set';
-    list.add(name.length, () => ({ kind: 'variable', name, state }));
+    budget.add(others.list, name.length, () => ({ kind: 'variable', name, state }));
   }
   for (const lookup of lookups) {
     const answer = target.answers.get(lookup);
     const name = nameOf(lookup);
     const state =
       answer === undefined ? 'not looked up yet' : 'failure' in answer ? answer.failure : said(answer.value);
-    list.add(name.length + state.length, () => ({ kind: lookup.type, name, state }));
+    budget.add(others.list, name.length + state.length, () => ({ kind: lookup.type, name, state }));
   }
-  return list.done;
+  return others;
 }
 
 function nameOf(lookup: Lookup): string {
@@ -182,20 +180,10 @@ class Budget {
     this.#limit = limit;
   }
 
-  list<T>(count: number): { add(characters: number, make: () => T): void; readonly done: Listed<T> } {
-    const list: T[] = [];
-    return {
-      add: (characters, make) => {
-        if (list.length >= this.#limit || characters > this.#characters) return;
-        this.#characters -= characters;
-        list.push(make());
-      },
-      done: { count, list },
-    };
+  /** Adds an entry to a list if it and the response have room for it. */
+  add<T>(list: T[], characters: number, make: () => T): void {
+    if (list.length >= this.#limit || characters > this.#characters) return;
+    this.#characters -= characters;
+    list.push(make());
   }
-}
-
-interface Listed<T> {
-  count: number;
-  list: T[];
 }
