@@ -13,8 +13,8 @@ export interface RenderHostOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** The feed for an embedded source. */
-  readonly feed?: EmbeddedFeed | undefined;
-  readonly onEvent?: (event: RenderEvent) => void;
+  readonly feed: EmbeddedFeed | undefined;
+  readonly onEvent: (event: RenderEvent) => void;
   /** Without them, no rollout waits for other hosts. */
   readonly turns?: RolloutTurns | undefined;
   /** Called whenever conf.d was read. */
@@ -32,7 +32,7 @@ export class RenderHost {
       ask: async (request) => (await turns?.ask(request)) ?? { status: 'go', revision: 0 },
       end: async (...outcome) => await turns?.end(...outcome),
       feed: (request) => this.#feed?.receive(request),
-      event: (event) => onEvent?.(event),
+      event: onEvent,
       registers: (registers) => onRegisters?.(registers),
       log: (level, fields, message) => log[level](fields, message),
     };

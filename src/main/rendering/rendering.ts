@@ -4,23 +4,20 @@ import type { RenderControl } from '../../api/methods/render/render-control.js';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { byteText } from '../../base/text/byte-text.js';
 import { formatProblem } from '../../confdir/load.js';
-import type { RolloutTurns } from '../../fleet/types.js';
-import type { Clock, Timer } from '../../io/clock.js';
-import type { Log, LogLevel } from '../../io/log.js';
+import type { Timer } from '../../io/clock.js';
+import type { LogLevel } from '../../io/log.js';
 import type {
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
 } from '../../proto/generated/render.js';
-import type { RenderEvent } from '../../render/report/events.js';
-import type { EmbeddedFeed } from '../../source/embedded/feed.js';
 import { confdirOptions, passOptions } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { Previews } from '../preview/previews.js';
 import type { Registrations } from '../registering/registrations.js';
 import { sourceSpec } from '../wiring/source-spec.js';
 import type { Thread } from './calls.js';
-import { RenderHost } from './host.js';
+import { RenderHost, type RenderHostOptions } from './host.js';
 import type { WorkerSettings } from './messages.js';
 
 /** Delay before a renderer that exited is restarted; it doubles with each consecutive failure, up to the limit. */
@@ -29,15 +26,12 @@ const MAX_RESTART_MS = 60_000;
 /** The exit of a renderer that ran for this long doesn't count as another consecutive failure. */
 const STABLE_MS = 60_000;
 
-export interface RenderingOptions {
+export interface RenderingOptions extends Omit<RenderHostOptions, 'onRegisters'> {
   readonly flags: DaemonFlags;
   /** Undefined if there is no member. */
   readonly dataDirectory: string | undefined;
-  readonly feed: EmbeddedFeed | undefined;
   /** Whether this daemon serves clients too, so that it must go on if the renderer can't start. */
   readonly servesClients?: boolean;
-  readonly clock: Clock;
-  readonly log: Log;
   /** The renderer's log level. Events that are shown on a terminal needn't be logged too. */
   readonly logLevel: LogLevel;
   /** Whether events include diffs, which are shown on a terminal. */
@@ -46,8 +40,6 @@ export interface RenderingOptions {
   readonly warnings?: () => string[];
   /** Keeps the keys that conf.d registers. */
   readonly registrations?: Pick<Registrations, 'set' | 'status'>;
-  readonly turns?: RolloutTurns | undefined;
-  readonly onEvent: (event: RenderEvent) => void;
   readonly thread?: () => Thread;
 }
 
