@@ -1,3 +1,4 @@
+import { utf8ToByteString } from '../bytes.js';
 import { bytesOf, byteText } from './byte-text.js';
 import { goQuote } from './go-quote.js';
 import { placeAt, type TextPlace } from './text-place.js';
@@ -15,7 +16,7 @@ export interface JsonFault {
  * which may be secret.
  */
 export function jsonFault(text: string): JsonFault {
-  return new Scanner(bytesOf(text)).fault();
+  return new Scanner(text).fault();
 }
 
 /** Like {@link jsonFault}, with line and column; if the text ends too early, this is its end. */
@@ -32,161 +33,134 @@ export function jsonKind(parsed: unknown): string {
   return parsed === null ? 'null' : typeof parsed;
 }
 
-const SPACES = new Set([0x20, 0x09, 0x0d, 0x0a]);
+const SPACES = ' \t\r\n';
+const DIGITS = '0123456789';
 const END = 'unexpected end of JSON input';
 
 /** Thrown at the first syntax error. */
 class Fault extends Error {}
 
-/** Reads JSON character by character up to the first error. Nesting uses no stack. */
+/** Reads JSON byte by byte up to the first error. Nesting uses no stack. */
 class Scanner {
-  readonly #bytes: Buffer;
+  readonly #bytes: string;
   #at = 0;
 
-  constructor(bytes: Buffer) {
-    this.#bytes = bytes;
+  constructor(text: string) {
+    this.#bytes = utf8ToByteString(text);
   }
 
   fault(): JsonFault {
     try {
-      this.#document();
+      return this.#document();
     } catch (fault) {
       if (!(fault instanceof Fault)) throw fault;
-      // The refused character is the last one that was read.
-      const at = this.#at - 1;
-      return {
-        sentence: fault.message,
-        at: fault.message === END || at >= this.#bytes.length ? undefined : at,
-      };
+      return { sentence: fault.message, at: this.#at < this.#bytes.length ? this.#at : undefined };
     }
-    return { sentence: END, at: undefined };
   }
 
-  #document(): void {
-    /** The open brackets, `{` or `[`, innermost last. */
-    const open: string[] = [];
-    let wanted: 'value' | 'value or ]' | 'key' | 'key or }' | 'follower' = 'value';
+  /** Each round reads the beginning of an object or an array, or a whole value and what follows it. */
+  #document(): never {
+    /** The brackets that are still to be closed, innermost last. */
+    const closers: string[] = [];
     for (;;) {
-      const char = this.#next();
-      if (wanted === 'follower') {
-        const inner = open.at(-1);
-        if (inner === undefined) this.#refuse(char, 'after top-level value');
-        if (char === ',') wanted = inner === '{' ? 'key' : 'value';
-        else if (char === (inner === '{' ? '}' : ']')) open.pop();
-        else this.#refuse(char, inner === '{' ? 'after object key:value pair' : 'after array element');
-      } else if (wanted === 'key' || wanted === 'key or }') {
-        if (char === '}' && wanted === 'key or }') {
-          open.pop();
-          wanted = 'follower';
+      if (this.#takeToken('{')) {
+        if (!this.#takeToken('}')) {
+          closers.push('}');
+          this.#key();
           continue;
         }
-        if (char !== '"') this.#refuse(char, 'looking for beginning of object key string');
-        this.#string();
-        const colon = this.#next();
-        if (colon !== ':') this.#refuse(colon, 'after object key');
-        wanted = 'value';
-      } else if (char === ']' && wanted === 'value or ]') {
-        open.pop();
-        wanted = 'follower';
-      } else if (char === '{' || char === '[') {
-        open.push(char);
-        wanted = char === '{' ? 'key or }' : 'value or ]';
-      } else {
-        this.#scalar(char);
-        wanted = 'follower';
-      }
-    }
-  }
-
-  #scalar(char: string): void {
-    if (char === '"') {
-      this.#string();
-      return;
-    }
-    if (char === '-' || isDigit(char)) {
-      this.#number(char);
-      return;
-    }
-    for (const literal of ['true', 'false', 'null']) {
-      if (!literal.startsWith(char)) continue;
-      for (const expected of literal.slice(1)) {
-        const found = this.#read();
-        if (found !== expected) this.#refuse(found, `in literal ${literal} (expecting '${expected}')`);
-      }
-      return;
-    }
-    this.#refuse(char, 'looking for beginning of value');
-  }
-
-  #string(): void {
-    for (let char = this.#read(); char !== '"'; char = this.#read()) {
-      if (this.#at > this.#bytes.length) throw new Fault(END);
-      if (char < ' ') this.#refuse(char, 'in string literal');
-      if (char !== '\\') continue;
-      const mark = this.#read();
-      if (mark === 'u') {
-        for (let count = 0; count < 4; count++) {
-          const digit = this.#read();
-          if (!/[0-9a-fA-F]/.test(digit)) this.#refuse(digit, 'in \\u hexadecimal character escape');
+      } else if (this.#takeToken('[')) {
+        if (!this.#takeToken(']')) {
+          closers.push(']');
+          continue;
         }
-      } else if (!'bfnrt\\/"'.includes(mark)) {
-        this.#refuse(mark, 'in string escape code');
-      }
+      } else this.#scalar();
+
+      while (this.#takeToken(closers.at(-1) ?? '')) closers.pop();
+      if (closers.length === 0) this.#refuse('after top-level value');
+      const isInObject = closers.at(-1) === '}';
+      this.#need(',', isInObject ? 'after object key:value pair' : 'after array element');
+      if (isInObject) this.#key();
     }
   }
 
-  #number(first: string): void {
-    let char = first;
-    if (char === '-') {
-      char = this.#read();
-      if (!isDigit(char)) this.#refuse(char, 'in numeric literal');
+  #key(): void {
+    if (!this.#takeToken('"')) this.#refuse('looking for beginning of object key string');
+    this.#string();
+    if (!this.#takeToken(':')) this.#refuse('after object key');
+  }
+
+  #scalar(): void {
+    const first = this.#bytes.charAt(this.#at);
+    const literal = ['true', 'false', 'null'].find((word) => word.startsWith(first));
+    if (literal !== undefined) {
+      for (const char of literal) this.#need(char, `in literal ${literal} (expecting '${char}')`);
+    } else if (this.#take('"')) this.#string();
+    else if (this.#take('-') || DIGITS.includes(first)) this.#number();
+    else this.#refuse('looking for beginning of value');
+  }
+
+  /** Reads a string after its opening quote. */
+  #string(): void {
+    while (!this.#take('"')) {
+      const char = this.#bytes[this.#at];
+      if (char === undefined) throw new Fault(END);
+      if (char < ' ') this.#refuse('in string literal');
+      this.#at++;
+      if (char === '\\') this.#escape();
     }
+  }
+
+  #escape(): void {
+    if (this.#take('bfnrt\\/"')) return;
+    this.#need('u', 'in string escape code');
+    for (let count = 0; count < 4; count++)
+      this.#need(`${DIGITS}abcdefABCDEF`, 'in \\u hexadecimal character escape');
+  }
+
+  /** Reads a number after its sign. */
+  #number(): void {
     // A digit after a leading 0 isn't part of the number.
-    if (char !== '0') this.#digits();
-    if (this.#peek() === '.') {
-      this.#at++;
-      const digit = this.#read();
-      if (!isDigit(digit)) this.#refuse(digit, 'after decimal point in numeric literal');
-      this.#digits();
-    }
-    if (this.#peek() === 'e' || this.#peek() === 'E') {
-      this.#at++;
-      let digit = this.#read();
-      if (digit === '+' || digit === '-') digit = this.#read();
-      if (!isDigit(digit)) this.#refuse(digit, 'in exponent of numeric literal');
-      this.#digits();
+    if (!this.#take('0')) this.#digits('in numeric literal');
+    if (this.#take('.')) this.#digits('after decimal point in numeric literal');
+    if (this.#take('eE')) {
+      this.#take('+-');
+      this.#digits('in exponent of numeric literal');
     }
   }
 
-  #digits(): void {
-    while (isDigit(this.#peek())) this.#at++;
+  #digits(context: string): void {
+    this.#need(DIGITS, context);
+    while (this.#isAt(DIGITS)) this.#at++;
   }
 
-  #peek(): string {
-    const byte = this.#bytes[this.#at];
-    return byte === undefined ? '' : String.fromCharCode(byte);
+  #isAt(chars: string): boolean {
+    const char = this.#bytes[this.#at];
+    return char !== undefined && chars.includes(char);
   }
 
-  /** At the end of the text, Go's scanner sees one more space, which is an error inside a number or a literal. */
-  #read(): string {
-    const char = this.#peek();
+  /** Reads the next character if it is one of these. */
+  #take(chars: string): boolean {
+    if (!this.#isAt(chars)) return false;
     this.#at++;
-    return char === '' ? ' ' : char;
+    return true;
   }
 
-  /** The next character that isn't whitespace. */
-  #next(): string {
-    while (SPACES.has(this.#bytes[this.#at] ?? 0)) this.#at++;
-    if (this.#at >= this.#bytes.length) throw new Fault(END);
-    return this.#read();
+  /** The same after whitespace, where the text must not end. */
+  #takeToken(chars: string): boolean {
+    while (this.#isAt(SPACES)) this.#at++;
+    if (this.#at === this.#bytes.length) throw new Fault(END);
+    return this.#take(chars);
   }
 
-  #refuse(char: string, context: string): never {
+  #need(chars: string, context: string): void {
+    if (!this.#take(chars)) this.#refuse(context);
+  }
+
+  #refuse(context: string): never {
+    // At the end of the text, Go's scanner sees one more space, which is an error inside a number or a literal.
+    const char = this.#bytes[this.#at] ?? ' ';
     const quoted = char === '"' ? `'"'` : char === "'" ? `'\\''` : `'${goQuote(char).slice(1, -1)}'`;
     throw new Fault(`invalid character ${quoted} ${context}`);
   }
-}
-
-function isDigit(char: string): boolean {
-  return char >= '0' && char <= '9';
 }
