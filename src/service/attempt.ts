@@ -1,5 +1,6 @@
 import { messageOf } from '../base/errors.js';
 import { sleep, unlessAborted } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type ProbeResult, probe } from './probe.js';
 import { type Address, addedAddresses, addressesIn } from './process/addresses.js';
@@ -10,7 +11,7 @@ import { prove, STOPPING } from './proof/prove.js';
 import { needsRestart, reload, reloadBy } from './reload.js';
 import { type StartTask, startAgain } from './start.js';
 import { Steps } from './steps.js';
-import { limitTo, seconds } from './time.js';
+import { seconds } from './time.js';
 import type { ServiceChange, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 /** A service gets this much time, and so many times as long as the check of its files took. */
@@ -333,13 +334,11 @@ export class Attempt {
   }
 
   /** Resolves with undefined if the call takes longer than a proof may. */
-  async #inTime<T>(call: (limit: AbortSignal) => Promise<T> | undefined): Promise<T | undefined> {
-    const limit = limitTo(this.#timeoutMs, this.#options.host.clock, this.#options.signal);
-    try {
-      return await unlessAborted(Promise.resolve(call(limit.signal)), limit.signal);
-    } finally {
-      limit.cancel();
-    }
+  #inTime<T>(call: (limit: AbortSignal) => Promise<T> | undefined): Promise<T | undefined> {
+    const { host, signal } = this.#options;
+    return withDeadline(host.clock, this.#timeoutMs, signal, (limit) =>
+      unlessAborted(Promise.resolve(call(limit)), limit),
+    );
   }
 
   /** The addresses in the files that are in place. */

@@ -2,8 +2,9 @@ import { messageOf } from '../base/errors.js';
 import { commandTitle } from '../command/substitute.js';
 import type { CommandSpec } from '../command/types.js';
 import { sleep, unlessAborted } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 import type { Host } from './host.js';
-import { limitTo, seconds } from './time.js';
+import { seconds } from './time.js';
 import type { Probe } from './types.js';
 
 const FIRST_REST_MS = 50;
@@ -33,28 +34,29 @@ export async function probe(
   attempts = Number.POSITIVE_INFINITY,
 ): Promise<ProbeResult> {
   const { http, tcp, command, timeoutMs } = spec;
-  const limit = limitTo(timeoutMs, ports.clock, signal);
   /** Repeats an attempt until it succeeds or the time is up. */
-  const untilOk = async (target: string, attempt: Attempt): Promise<ProbeResult> => {
+  const untilOk = async (target: string, attempt: Attempt, limit: AbortSignal): Promise<ProbeResult> => {
     let last: ProbeResult = { ok: false, text: `no answer within ${seconds(timeoutMs)}`, output: '' };
     let restMs = FIRST_REST_MS;
-    for (let count = 1; !limit.signal.aborted; count++) {
-      const result = await unlessAborted(attempt(limit.signal).catch(failure), limit.signal);
+    for (let count = 1; !limit.aborted; count++) {
+      const result = await unlessAborted(attempt(limit).catch(failure), limit);
       if (result === undefined) break;
       last = result;
       if (result.ok || count >= attempts) break;
-      await sleep(ports.clock, restMs, limit.signal);
+      await sleep(ports.clock, restMs, limit);
       restMs = Math.min(2 * restMs, MAX_REST_MS);
     }
     return { ...last, text: `${target}: ${last.text}` };
   };
-  const parts = [
-    ...(http === undefined ? [] : [untilOk(http, askHttp(http, timeoutMs, ports))]),
-    ...(tcp === undefined ? [] : [untilOk(tcp, connectTcp(tcp, ports))]),
-    ...(command === undefined ? [] : [untilOk(commandTitle(command), run(command, timeoutMs, ports))]),
-  ];
-  const results = await Promise.all(parts);
-  limit.cancel();
+  const results = await withDeadline(ports.clock, timeoutMs, signal, (limit) =>
+    Promise.all([
+      ...(http === undefined ? [] : [untilOk(http, askHttp(http, timeoutMs, ports), limit)]),
+      ...(tcp === undefined ? [] : [untilOk(tcp, connectTcp(tcp, ports), limit)]),
+      ...(command === undefined
+        ? []
+        : [untilOk(commandTitle(command), run(command, timeoutMs, ports), limit)]),
+    ]),
+  );
   const failed = results.filter(({ ok }) => !ok);
   const told = failed.length > 0 ? failed : results;
   return {

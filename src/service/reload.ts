@@ -1,14 +1,13 @@
 import { messageOf, systemCode } from '../base/errors.js';
 import { commandTitle, substitute } from '../command/substitute.js';
 import type { CommandSpec } from '../command/types.js';
-import { sleep } from '../io/clock.js';
 import type { Host, ProcessInfo } from './host.js';
 import { endProcesses } from './process/end.js';
 import { matchesIn } from './process/matches.js';
 import { hasSupervisor } from './start.js';
+import { waitUntil } from './time.js';
 import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
 
-const REST_MS = 50;
 /** Time for a process to prepare for signals after its start. nginx tries for 2.5 s to get a port that is taken. */
 const PREPARE_MS = 3_000;
 
@@ -66,13 +65,9 @@ async function signalTo(
   spec: ServiceSpec,
   { processes, clock }: Host,
 ): Promise<Reloaded> {
-  const end = clock.monotonicMs() + PREPARE_MS;
-  while (!(await processes.handles(main.pid, name))) {
-    if (clock.monotonicMs() >= end) {
-      const text = `${name} would end ${main.program} (process ${main.pid}), because it isn't prepared for it`;
-      return { ok: false, text, output: '', disturbed: false };
-    }
-    await sleep(clock, REST_MS);
+  if (!(await waitUntil(() => processes.handles(main.pid, name), PREPARE_MS, clock))) {
+    const text = `${name} would end ${main.program} (process ${main.pid}), because it isn't prepared for it`;
+    return { ok: false, text, output: '', disturbed: false };
   }
   try {
     processes.signal(main, name);

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../base/errors.js';
 import { unlessAborted } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 import { Attempt, type ServiceState } from './attempt.js';
 import type { Host, ProcessInfo } from './host.js';
 import { followLog } from './last-lines.js';
@@ -8,7 +9,6 @@ import { takenPort } from './obstacle.js';
 import { findMain } from './process/find.js';
 import type { Evidence, Judge } from './proof/evidence.js';
 import { evidenceFor } from './proof/select.js';
-import { limitTo } from './time.js';
 import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
 
 /** Time limit for what is looked at before the files are swapped. */
@@ -106,21 +106,14 @@ class RunningService implements Service {
   #look<T>(
     action: (main: ProcessInfo | undefined, signal: AbortSignal) => Promise<T | undefined>,
   ): Promise<T | undefined> {
-    return this.#turns.take(this.#spec, async () => {
-      const limit = limitTo(LOOK_MS, this.#host.clock);
-      const looking = async (): Promise<T | undefined> => {
-        const finding = await findMain(this.#spec, this.#host, this.#state.last, limit.signal);
-        if (finding.state === 'running') return action(finding.main, limit.signal);
-        return finding.state === 'ended' ? action(undefined, limit.signal) : undefined;
-      };
-      try {
-        return await unlessAborted(looking(), limit.signal);
-      } catch {
-        return undefined;
-      } finally {
-        limit.cancel();
-      }
-    });
+    const looking = async (limit: AbortSignal): Promise<T | undefined> => {
+      const finding = await findMain(this.#spec, this.#host, this.#state.last, limit);
+      if (finding.state === 'running') return action(finding.main, limit);
+      return finding.state === 'ended' ? action(undefined, limit) : undefined;
+    };
+    const inTime = (): Promise<T | undefined> =>
+      withDeadline(this.#host.clock, LOOK_MS, undefined, (limit) => unlessAborted(looking(limit), limit));
+    return this.#turns.take(this.#spec, inTime).catch(() => undefined);
   }
 }
 

@@ -1,13 +1,11 @@
 import { commandTitle } from '../command/substitute.js';
 import type { CommandSpec } from '../command/types.js';
-import { sleep } from '../io/clock.js';
 import type { Host, Launched, ProcessInfo } from './host.js';
 import { endProcesses } from './process/end.js';
 import { type Ended, orphansOf } from './process/orphans.js';
 import { type Unit, unitOf } from './process/unit.js';
-import { limitTo, seconds } from './time.js';
+import { seconds, waitUntil } from './time.js';
 
-const REST_MS = 50;
 /** Time for the workers of a main process that was killed to finish their requests. */
 const ORPHANS_MS = 1_000;
 /** systemd has started a unit when `systemctl restart` ends, but some write their PID file later. */
@@ -103,14 +101,11 @@ async function appears(
   signal: AbortSignal,
   hasFailed?: () => Promise<boolean>,
 ): Promise<ProcessInfo | undefined> {
-  const limit = limitTo(ms, host.clock, signal);
-  try {
-    for (;;) {
-      const main = await find();
-      if (main !== undefined || limit.signal.aborted || (await hasFailed?.()) === true) return main;
-      await sleep(host.clock, REST_MS, limit.signal);
-    }
-  } finally {
-    limit.cancel();
-  }
+  let main: ProcessInfo | undefined;
+  const isDecided = async (): Promise<boolean> => {
+    main = await find();
+    return main !== undefined || (await hasFailed?.()) === true;
+  };
+  await waitUntil(isDecided, ms, host.clock, signal);
+  return main;
 }

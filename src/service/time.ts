@@ -1,16 +1,22 @@
-import type { Clock } from '../io/clock.js';
+import { type Clock, sleep } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 
-export interface Limit {
-  /** Aborts when the time is up, or with the outer signal, if there is one. */
-  readonly signal: AbortSignal;
-  cancel(): void;
-}
+const REST_MS = 50;
 
-export function limitTo(ms: number, clock: Clock, outer?: AbortSignal): Limit {
-  const controller = new AbortController();
-  const timer = clock.schedule(ms, () => controller.abort());
-  const signal = outer === undefined ? controller.signal : AbortSignal.any([controller.signal, outer]);
-  return { signal, cancel: () => timer.cancel() };
+/** Asks again and again, and once more when the time is up or the signal aborts. Resolves with the last answer. */
+export function waitUntil(
+  isDone: () => Promise<boolean>,
+  timeoutMs: number,
+  clock: Clock,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  return withDeadline(clock, timeoutMs, signal, async (limit) => {
+    while (!(await isDone())) {
+      if (limit.aborted) return false;
+      await sleep(clock, REST_MS, limit);
+    }
+    return true;
+  });
 }
 
 /** Formats a duration for a sentence, such as `0.2 s`. */

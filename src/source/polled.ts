@@ -1,6 +1,7 @@
-import { ConfetdError, messageOf } from '../base/errors.js';
+import { messageOf } from '../base/errors.js';
 import { backoffMs } from '../client/backoff.js';
 import { type Clock, sleep } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 import type { Random } from '../io/random.js';
 import { Followings } from './followings.js';
 import type { Snapshot, Source, SourceListener, SourceTiming, Subtree } from './types.js';
@@ -69,28 +70,6 @@ export function retryMs(random: Random, failures: number, timing: SourceTiming =
     timing.firstRetryMs ?? FIRST_RETRY_MS,
     timing.maxRetryMs ?? MAX_RETRY_MS,
   );
-}
-
-/** Runs `task` with a signal that aborts when the outer one does, or after `timeoutMs`. */
-export async function withDeadline<Result>(
-  clock: Clock,
-  timeoutMs: number,
-  signal: AbortSignal,
-  task: (signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
-  const abort = new AbortController();
-  const end = (): void => abort.abort(signal.reason);
-  if (signal.aborted) end();
-  else signal.addEventListener('abort', end, { once: true });
-  const timer = clock.schedule(timeoutMs, () =>
-    abort.abort(new ConfetdError('source', `no response within ${timeoutMs / 1000} s`)),
-  );
-  try {
-    return await task(abort.signal);
-  } finally {
-    timer.cancel();
-    signal.removeEventListener('abort', end);
-  }
 }
 
 export const READ_TIMEOUT_MS = 15_000;

@@ -1,5 +1,6 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
-import type { Clock } from '../io/clock.js';
+import { type Clock, unlessAborted } from '../io/clock.js';
+import { withDeadline } from '../io/deadline.js';
 import { describeLookup, type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
 import type { RenderContext, Template } from './types.js';
 
@@ -48,27 +49,17 @@ async function fetchLookup(
   lookup: Lookup,
   answers: LookupCache,
   resolver: Resolver,
-  limits: LookupLimits,
+  { clock, timeoutMs, signal }: LookupLimits,
 ): Promise<void> {
-  const abort = new AbortController();
-  // Rejects by itself, because a resolver that ignores its signal must not block the render.
-  const ended = new Promise<never>((_resolve, reject) => {
-    abort.signal.addEventListener('abort', () => reject(abort.signal.reason));
-  });
-  const timer = limits.clock.schedule(limits.timeoutMs, () => {
-    abort.abort(new Error(`no answer within ${limits.timeoutMs} ms`));
-  });
-  const cancel = (): void => abort.abort(new Error('cancelled'));
-  limits.signal?.addEventListener('abort', cancel, { once: true });
-  if (limits.signal?.aborted) cancel();
   try {
-    answers.set(lookup, { value: await Promise.race([resolver.resolve(lookup, abort.signal), ended]) });
+    // A resolver that ignores its signal must not block the render.
+    const value = await withDeadline(clock, timeoutMs, signal, (limit) =>
+      unlessAborted(resolver.resolve(lookup, limit), limit),
+    );
+    if (value === undefined) throw new Error(`no answer within ${timeoutMs} ms`);
+    answers.set(lookup, { value });
   } catch (error) {
-    if (limits.signal?.aborted)
-      throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
+    if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
     answers.set(lookup, { failure: `${describeLookup(lookup)}: ${messageOf(error)}` });
-  } finally {
-    timer.cancel();
-    limits.signal?.removeEventListener('abort', cancel);
   }
 }

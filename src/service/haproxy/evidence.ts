@@ -1,8 +1,8 @@
 import { systemCode } from '../../base/errors.js';
 import { sleep } from '../../io/clock.js';
+import { withDeadline } from '../../io/deadline.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { Evidence, Judge } from '../proof/evidence.js';
-import { limitTo } from '../time.js';
 import { serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
 import { LeavingServers } from './leaving-servers.js';
@@ -66,21 +66,18 @@ export function haproxyEvidence(configured: string, host: Host): Evidence {
    * Waits for the end of a reload: HAProxy would lose a signal that comes during it. Resolves with undefined if there is
    * no socket.
    */
-  async function settled(main: ProcessInfo, signal: AbortSignal): Promise<Answer | undefined> {
-    const limit = limitTo(DEAF_MS, clock, signal);
-    try {
-      while (!limit.signal.aborted) {
+  function settled(main: ProcessInfo, signal: AbortSignal): Promise<Answer | undefined> {
+    return withDeadline(clock, DEAF_MS, signal, async (limit) => {
+      while (!limit.aborted) {
         try {
-          return await ask(main, limit.signal);
+          return await ask(main, limit);
         } catch (error) {
           if (['ENOENT', 'EACCES'].includes(systemCode(error) ?? '')) return undefined;
         }
-        await sleep(clock, REST_MS, limit.signal);
+        await sleep(clock, REST_MS, limit);
       }
       return undefined;
-    } finally {
-      limit.cancel();
-    }
+    });
   }
 
   const workersOf = async ({ pid, program }: ProcessInfo): Promise<readonly number[]> =>

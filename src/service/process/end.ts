@@ -1,9 +1,6 @@
 import { systemCode } from '../../base/errors.js';
-import { sleep } from '../../io/clock.js';
 import type { Host, ProcessInfo } from '../host.js';
-import { limitTo } from '../time.js';
-
-const REST_MS = 50;
+import { waitUntil } from '../time.js';
 
 /** Ends processes with SIGTERM, and with SIGKILL when the time is up. Throws the system's error, such as EPERM. */
 export async function endProcesses(
@@ -11,7 +8,6 @@ export async function endProcesses(
   timeoutMs: number,
   host: Host,
 ): Promise<void> {
-  const limit = limitTo(timeoutMs, host.clock);
   const signal = (one: ProcessInfo, name: NodeJS.Signals): void => {
     try {
       host.processes.signal(one, name);
@@ -23,12 +19,7 @@ export async function endProcesses(
     const now = await Promise.all(processes.map(({ pid }) => host.processes.find(pid)));
     return processes.filter(({ started }, at) => now[at]?.started === started);
   };
-  try {
-    for (const one of processes) signal(one, 'SIGTERM');
-    while ((await running()).length > 0 && !limit.signal.aborted)
-      await sleep(host.clock, REST_MS, limit.signal);
-    for (const one of await running()) signal(one, 'SIGKILL');
-  } finally {
-    limit.cancel();
-  }
+  for (const one of processes) signal(one, 'SIGTERM');
+  await waitUntil(async () => (await running()).length === 0, timeoutMs, host.clock);
+  for (const one of await running()) signal(one, 'SIGKILL');
 }

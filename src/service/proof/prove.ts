@@ -1,8 +1,9 @@
 import { messageOf } from '../../base/errors.js';
 import { sleep, unlessAborted } from '../../io/clock.js';
+import { withDeadline } from '../../io/deadline.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { Address } from '../process/addresses.js';
-import { limitTo, seconds } from '../time.js';
+import { seconds } from '../time.js';
 import type { Judge, Verdict } from './evidence.js';
 import { type FindAgain, MainWatch } from './main-watch.js';
 
@@ -36,7 +37,9 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const { clock } = task.host;
   const start = clock.monotonicMs();
   const watch = new MainWatch(main, task.find, clock);
-  const { state, reason, output = '' } = await verdictOf(task, watch, signal);
+  const verdictWithin = (ms: number): Promise<Verdict> =>
+    withDeadline(clock, ms, signal, (limit) => verdictOf(task, watch, limit));
+  const { state, reason, output = '' } = await verdictWithin(task.timeoutMs);
   const taken = `${reason} after ${seconds(clock.monotonicMs() - start)}`;
   if (!watch.hasEnded) await watch.during(state === 'taken' || state === 'unproven' ? SETTLE_MS : 0, signal);
   if (watch.hasEnded) {
@@ -46,7 +49,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   if (signal.aborted) return { status: 'unproven', reason: STOPPING, output, main: watch.main };
   if (state === 'taken') {
     // Some write that they reload before they write what is wrong, and systemd starts a unit that has ended again.
-    const later = await verdictOf({ ...task, timeoutMs: SETTLE_MS }, watch, signal);
+    const later = await verdictWithin(SETTLE_MS);
     if (later.state !== 'refused') return { status: state, reason: taken, output, main: watch.main };
     return { status: 'refused', reason: later.reason, output: later.output ?? '', main: watch.main };
   }
@@ -56,26 +59,22 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
 }
 
 /** Asks until the verdict is final, the service has ended or the time is up. */
-async function verdictOf(task: ProofTask, watch: MainWatch, outer: AbortSignal): Promise<Verdict> {
-  const { host, judge, timeoutMs } = task;
-  const limit = limitTo(timeoutMs, host.clock, outer);
+async function verdictOf(task: ProofTask, watch: MainWatch, limit: AbortSignal): Promise<Verdict> {
+  const { host, judge } = task;
   let last: Verdict = { state: 'pending', reason: 'no answer' };
-  for (
-    let restMs = FIRST_REST_MS;
-    !limit.signal.aborted && !watch.hasEnded;
-    restMs = Math.min(restMs * 1.5, MAX_REST_MS)
-  ) {
+  let restMs = FIRST_REST_MS;
+  while (!limit.aborted && !watch.hasEnded) {
     if (await watch.look()) {
-      const asked = judge(watch.main, limit.signal).catch(
+      const asked = judge(watch.main, limit).catch(
         (error): Verdict => ({ state: 'unproven', reason: messageOf(error) }),
       );
-      last = (await unlessAborted(asked, limit.signal)) ?? last;
+      last = (await unlessAborted(asked, limit)) ?? last;
       if (last.state === 'taken') last = await withAddresses(last, task, watch.main);
       if (last.state !== 'pending') break;
     }
-    await sleep(host.clock, restMs, limit.signal);
+    await sleep(host.clock, restMs, limit);
+    restMs = Math.min(restMs * 1.5, MAX_REST_MS);
   }
-  limit.cancel();
   return last;
 }
 

@@ -1,7 +1,7 @@
 import { byteText } from '../../base/text/byte-text.js';
 import { fieldsOf, parseJson } from '../../base/text/json.js';
 import type { Clock } from '../../io/clock.js';
-import { withDeadline } from '../polled.js';
+import { withDeadline } from '../../io/deadline.js';
 import { beginningOf, cleanKey, inSubtree } from '../subtree.js';
 import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';

@@ -1,9 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { type Clock, sleep } from '../../io/clock.js';
+import { withDeadline } from '../../io/deadline.js';
 import { CountedKeys } from '../counted-keys.js';
 import { Followings } from '../followings.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryMs, withDeadline } from '../polled.js';
+import { type PollPorts, READ_TIMEOUT_MS, retryMs } from '../polled.js';
 import { outermost } from '../subtree.js';
 import type { Following, Snapshot, Source, SourceListener, SourceTiming, Subtree } from '../types.js';
 import type { Rereading } from './spec.js';

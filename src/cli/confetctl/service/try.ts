@@ -6,11 +6,11 @@ import type { Recipes } from '../../../confdir/recipes/recipes.js';
 import { readService } from '../../../confdir/recipes/service.js';
 import { openDocument } from '../../../confdir/toml/document.js';
 import type { Problem } from '../../../confdir/types.js';
+import { withDeadline } from '../../../io/deadline.js';
 import type { Host } from '../../../service/host.js';
 import { probe } from '../../../service/probe.js';
 import { type Finding as FoundMain, findMain } from '../../../service/process/find.js';
 import { evidenceFor } from '../../../service/proof/select.js';
-import { limitTo } from '../../../service/time.js';
 import type { ServiceSpec } from '../../../service/types.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
@@ -135,17 +135,12 @@ async function proof(spec: ServiceSpec, host: Host, found: FoundMain): Promise<O
   // The reload command says whether it has succeeded.
   if (found.state === 'done') return { ok: true, text: 'can be read' };
   if (found.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
-  const limit = limitTo(spec.proofTimeoutMs, host.clock, new AbortController().signal);
-  try {
+  return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (limit) => {
     const evidence = evidenceFor(spec, host);
-    await evidence.mark(found.main, limit.signal);
+    await evidence.mark(found.main, limit);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
-    const judge = await evidence.mark(undefined, limit.signal);
-    const { state, reason } = await judge(found.main, limit.signal);
+    const judge = await evidence.mark(undefined, limit);
+    const { state, reason } = await judge(found.main, limit);
     return state === 'taken' ? { ok: true, text: 'can be read' } : { ok: false, text: reason };
-  } catch (error) {
-    return { ok: false, text: messageOf(error) };
-  } finally {
-    limit.cancel();
-  }
+  }).catch((error: unknown) => ({ ok: false, text: messageOf(error) }));
 }
