@@ -1,8 +1,7 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert } from '../base/assert.js';
 import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
-import { Aliases } from './aliases.js';
-import { cleanKey } from './subtree.js';
+import { cleanKey, keyOf } from './subtree.js';
 import type { ChangeBatch, Pair, Snapshot } from './types.js';
 
 /**
@@ -21,7 +20,11 @@ export interface Children {
  */
 export class Mirror {
   #pairs = inserted([]);
-  #aliases = new Aliases();
+  /**
+   * For the names of keys that aren't clean, such as `/a//b` and `/a/`: the pairs of all keys with that name. The lists
+   * never change, because clones share them.
+   */
+  #namesakes = new Map<string, readonly Pair[]>();
   #origin = '';
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
@@ -49,8 +52,7 @@ export class Mirror {
 
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
-    this.#aliases = new Aliases();
-    this.#pairs = this.#build(snapshot.pairs);
+    this.#build(snapshot.pairs);
     this.#origin = snapshot.origin;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
@@ -65,8 +67,7 @@ export class Mirror {
     );
     const changed = new Set<string>();
     for (const change of batch.changes) {
-      const name =
-        change.type === 'put' ? this.#put(this.#pairs, change.pair) : this.#delete(this.#pairs, change.key);
+      const name = this.#set(keyOf(change), change.type === 'put' ? change.pair : undefined);
       if (name !== undefined) changed.add(name);
     }
     this.#revision = batch.revision;
@@ -135,7 +136,7 @@ export class Mirror {
   clone(): Mirror {
     const copy = new Mirror();
     copy.#pairs = this.#pairs.clone();
-    copy.#aliases = this.#aliases.clone();
+    copy.#namesakes = new Map(this.#namesakes);
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
@@ -148,7 +149,7 @@ export class Mirror {
     return this.#pairs.get(name) ?? this.#pairs.nextHigherPair(name)?.[1];
   }
 
-  #build(pairs: readonly Pair[]): Tree {
+  #build(pairs: readonly Pair[]): void {
     const names: string[] = [];
     const clean: Pair[] = [];
     const unclean: Pair[] = [];
@@ -165,45 +166,36 @@ export class Mirror {
       names.push(pair.key);
       clean.push(pair);
     }
-    const tree = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : inserted(clean);
-    for (const pair of unclean) this.#put(tree, pair);
-    return tree;
+    this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : inserted(clean);
+    this.#namesakes = new Map();
+    for (const pair of unclean) this.#set(pair.key, pair);
   }
 
-  #put(tree: Tree, pair: Pair): string | undefined {
-    const name = cleanKey(pair.key);
-    if (isLeftOut(name)) return undefined;
-    if (name === pair.key) {
-      tree.set(name, pair);
-      this.#aliases.hide(name);
-      return name;
-    }
-    this.#aliases.add(name, pair);
-    return this.#showAlias(tree, name);
-  }
-
-  #delete(tree: Tree, key: string): string | undefined {
+  /** Puts a key, or deletes it if there is no pair. Returns its name, unless that is certain to look as before. */
+  #set(key: string, pair: Pair | undefined): string | undefined {
     const name = cleanKey(key);
-    if (name !== key) {
-      if (!this.#aliases.remove(name, key)) return undefined;
-    } else if (this.#aliases.shown(name) || !tree.has(name)) {
-      return undefined;
-    } else {
-      tree.delete(name);
-    }
-    return this.#showAlias(tree, name);
+    if (isLeftOut(name)) return undefined;
+    if (name !== key || this.#namesakes.has(name)) return this.#setNamesake(name, key, pair);
+    if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
+    this.#pairs.set(name, pair);
+    return name;
   }
 
-  /**
-   * Makes the first alias of a name visible, or removes the name if there is none. A key with exactly that name is
-   * kept.
-   */
-  #showAlias(tree: Tree, name: string): string | undefined {
-    const before = tree.get(name);
-    if (before !== undefined && !this.#aliases.shown(name)) return undefined;
-    const alias = this.#aliases.show(name);
-    if (alias === undefined) tree.delete(name);
-    else tree.set(name, { ...alias, key: name });
+  /** The same for a name that several keys may have. */
+  #setNamesake(name: string, key: string, pair: Pair | undefined): string | undefined {
+    const alone = this.#pairs.get(name);
+    const before = this.#namesakes.get(name) ?? (alone === undefined ? [] : [alone]);
+    const pairs = before.filter((other) => other.key !== key);
+    if (pair !== undefined) pairs.push(pair);
+    else if (pairs.length === before.length) return undefined;
+    if (pairs.some((one) => one.key !== name)) this.#namesakes.set(name, pairs);
+    else this.#namesakes.delete(name);
+
+    const exact = pairs.find((one) => one.key === name);
+    if (exact !== undefined && key !== name) return undefined;
+    const visible = exact ?? pairs.sort((a, b) => compare(a.key, b.key))[0];
+    if (visible === undefined) this.#pairs.delete(name);
+    else this.#pairs.set(name, { ...visible, key: name });
     return name;
   }
 }
