@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { formatFloat } from '../../base/text/go-float.js';
 import { cleanKey } from '../subtree.js';
 
 /** More than any real configuration needs, and well within the call stack's limit. */
@@ -49,14 +50,5 @@ function textOf(value: unknown): string | undefined {
 
 /** Formats a number with the fewest digits that read back as the same number, without an exponent. */
 export function numberText(value: number): string {
-  if (Number.isNaN(value)) return 'NaN';
-  if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
-  const text = Object.is(value, -0) ? '-0' : String(value);
-  const parts = /^(-?)(\d)(?:\.(\d+))?e([+-]\d+)$/.exec(text);
-  if (parts === null) return text;
-  const [, sign = '', first = '', fraction = '', exponent = '0'] = parts;
-  const digits = first + fraction;
-  const point = 1 + Number(exponent);
-  if (point <= 0) return `${sign}0.${'0'.repeat(-point)}${digits}`;
-  return `${sign}${digits.padEnd(point, '0')}${digits.length > point ? `.${digits.slice(point)}` : ''}`;
+  return formatFloat(value, 'f', -1);
 }

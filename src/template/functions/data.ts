@@ -1,4 +1,5 @@
 import { byteLength, bytesOf, byteText, compareBytes } from '../../base/text/byte-text.js';
+import { parseBool } from '../../base/text/go-bool.js';
 import { goQuote } from '../../base/text/go-quote.js';
 import { define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { base64Fault } from '../text/base64.js';
@@ -64,8 +65,8 @@ export const dataFunctions = [
     );
   }),
   define('parseBool', ['text'], 'boolean', (context, text) => {
-    if (['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text)) return true;
-    if (['0', 'f', 'F', 'FALSE', 'false', 'False'].includes(text)) return false;
+    const value = parseBool(text);
+    if (value !== undefined) return value;
     const fault = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
     throw new FunctionError(fault + hint(context, 'true or false was expected'));
   }),

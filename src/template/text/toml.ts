@@ -1,3 +1,4 @@
+import { formatFloat } from '../../base/text/go-float.js';
 import { type FunctionContext, FunctionError, goPrefix } from '../function.js';
 import {
   describe,
@@ -10,7 +11,6 @@ import {
   type Value,
   type ValueMap,
 } from '../values.js';
-import { formatFloat } from './format/float.js';
 import { sortedEntries } from './format/format.js';
 import { sizeCounter } from './json.js';
 

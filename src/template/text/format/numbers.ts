@@ -1,6 +1,6 @@
+import { type FloatVerb, formatFloat } from '../../../base/text/go-float.js';
 import { goQuoteRune, isPrintable } from '../../../base/text/go-quote.js';
 import type { Complex128, Int } from '../../values.js';
-import { type FloatVerb, formatFloat } from './float.js';
 import { pad, type Spec } from './spec.js';
 
 /**

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { formatFloat } from '../../../../src/template/text/format/float.js';
+import { formatFloat } from '../../../../src/base/text/go-float.js';
 import { sprintf } from '../../../../src/template/text/format/printf.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../src/template/values.js';
 import { render } from '../../render/support.js';

@@ -1,4 +1,5 @@
-import { goQuote, isPrintable } from '../../../../base/text/go-quote.js';
+import { goQuote } from '../../../../base/text/go-quote.js';
+import { sprintf } from '../../../text/format/printf.js';
 import { isKeyword, type Token, type TokenType } from './tokens.js';
 
 const LEFT = '{{';
@@ -193,7 +194,5 @@ function trimsRight(text: string, at: number): boolean {
 
 /** Formats a character like Go's %#U, such as `U+0040 '@'`. */
 function showRune(char: string): string {
-  const code = char.codePointAt(0) ?? 0;
-  const hex = `U+${code.toString(16).toUpperCase().padStart(4, '0')}`;
-  return isPrintable(char) ? `${hex} '${char}'` : hex;
+  return sprintf('%#U', [char.codePointAt(0)]).text;
 }
