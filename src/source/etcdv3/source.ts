@@ -1,5 +1,5 @@
 import { type KeyRange, toBytes } from '../../base/bytes.js';
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError, codeOf, messageOf } from '../../base/errors.js';
 import { inParts } from '../../base/in-parts.js';
 import { storeOrigin } from '../../base/store-history.js';
 import { bytesOf, byteText } from '../../base/text/byte-text.js';
@@ -7,14 +7,14 @@ import { backoffMs } from '../../client/backoff.js';
 import { Client } from '../../client/client.js';
 import type { ClientOptions } from '../../client/pool.js';
 import type { WatchEnd, Watching } from '../../client/watch.js';
-import { type Clock, sleep, unlessAborted } from '../../io/clock.js';
+import { sleep, unlessAborted } from '../../io/clock.js';
 import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.js';
-import { KVService, RangeRequest, type WatchResponse } from '../../proto/generated/etcd_rpc.js';
+import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { Followings } from '../followings.js';
 import { hullOf, rangesOf, selects } from '../ranges.js';
-import { keyOf } from '../subtree.js';
 import type {
   Change,
+  ChangeBatch,
   Following,
   History,
   Pair,
@@ -38,15 +38,11 @@ export interface EtcdV3Options extends ClientOptions {
 export class EtcdV3Source implements Source {
   readonly name = 'etcdv3';
   readonly history: History;
-  readonly #options: EtcdV3Options;
-  readonly #client: Client;
-  readonly #loader: Loader;
+  readonly #cluster: Cluster;
   readonly #followings = new Followings();
 
   constructor(options: EtcdV3Options) {
-    this.#options = options;
-    this.#client = new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options });
-    this.#loader = new Loader(this.#client, options);
+    this.#cluster = { ...options, client: new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options }) };
     this.history = {
       loadAt: (subtrees, revision, signal) => this.#loadAt(subtrees, revision, signal),
       deletedAt: (key, from, to, signal) => this.#deletedAt(key, from, to, signal),
@@ -55,24 +51,22 @@ export class EtcdV3Source implements Source {
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     try {
-      return (await this.#loader.load(subtrees, signal)).snapshot;
+      return (await readNewest(this.#cluster, subtrees, signal)).snapshot;
     } catch (error) {
       const why = messageOf(error);
-      throw this.#failure(accessRemedy(why, subtrees, this.#options.login) ?? why, error);
+      throw this.#failure(accessRemedy(why, subtrees, this.#cluster.login) ?? why, error);
     }
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    const following = new EtcdV3Following(this.#client, this.#options, subtrees, listener);
-    return this.#followings.start((signal) => following.run(this.#loader, signal));
+    return this.#followings.start((signal) => follow(this.#cluster, subtrees, listener, signal));
   }
 
   async #loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot> {
     try {
-      return (await this.#loader.loadAt(subtrees, revision, signal)).snapshot;
+      return (await readAt(this.#cluster, subtrees, revision, signal)).snapshot;
     } catch (error) {
-      if (!(error instanceof ConfetdError) || error.code !== 'out_of_range')
-        throw this.#failure(messageOf(error), error);
+      if (codeOf(error) !== 'out_of_range') throw this.#failure(messageOf(error), error);
       // Only the newest revision tells whether the requested one is compacted or in the future.
       const { revision: newest } = await this.load([], signal);
       const why =
@@ -87,7 +81,7 @@ export class EtcdV3Source implements Source {
   async #deletedAt(key: string, from: number, to: number, signal: AbortSignal): Promise<number | undefined> {
     const isThere = async (revision: number): Promise<boolean> => {
       const request = { key: bytesOf(key), countOnly: true, revision };
-      return (await this.#client.range(request, { signal })).count > 0;
+      return (await this.#cluster.client.range(request, { signal })).count > 0;
     };
     try {
       if (!(await isThere(from))) return undefined;
@@ -104,13 +98,18 @@ export class EtcdV3Source implements Source {
   }
 
   #failure(why: string, cause: unknown): ConfetdError {
-    return new ConfetdError('source', `etcdv3 (${this.#options.endpoints.join(', ')}): ${why}`, { cause });
+    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${why}`, { cause });
   }
 
   async close(): Promise<void> {
     await this.#followings.close();
-    this.#client.close();
+    this.#cluster.client.close();
   }
+}
+
+/** The connection to a cluster, and the settings of its source. */
+interface Cluster extends EtcdV3Options {
+  readonly client: Client;
 }
 
 interface Loaded {
@@ -119,143 +118,110 @@ interface Loaded {
   readonly raftTerm: number;
 }
 
-/** Reads subtrees at one revision, in pages. */
-class Loader {
-  readonly #client: Client;
-  readonly #clock: Clock;
-  readonly #pageSize: number;
-
-  constructor(client: Client, { clock, pageSize = PAGE_SIZE }: EtcdV3Options) {
-    this.#client = client;
-    this.#clock = clock;
-    this.#pageSize = pageSize;
-  }
-
-  /** Starts over if the revision is compacted, or the cluster replaced, during the read. */
-  async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Loaded> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.loadAt(subtrees, NEWEST, signal);
-      } catch (error) {
-        const again =
-          error instanceof ConfetdError && error.code === 'out_of_range' && attempt < MAX_ATTEMPTS;
-        if (!again) throw error;
-      }
+/** Starts over if the revision is compacted, or the cluster replaced, during the read. */
+async function readNewest(
+  cluster: Cluster,
+  subtrees: readonly Subtree[],
+  signal: AbortSignal,
+): Promise<Loaded> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readAt(cluster, subtrees, NEWEST, signal);
+    } catch (error) {
+      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_ATTEMPTS) throw error;
     }
   }
+}
 
-  /** Fails with `out_of_range` if the revision is compacted or in the future. */
-  async loadAt(subtrees: readonly Subtree[], asked: number, signal: AbortSignal): Promise<Loaded> {
-    const [first = NO_KEY, ...others] = rangesOf(subtrees);
-    // The revision of the first page applies to all others.
-    const opening = await this.#page(first, asked, signal);
-    const { clusterId, raftTerm } = opening.header;
-    const revision = asked === NEWEST ? opening.header.revision : asked;
-    const read = async (range: KeyRange, page: PairsPage): Promise<Pair[][]> => {
-      const pages: Pair[][] = [];
-      let current = page;
-      for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
-        const next = this.#page({ key: from.toString('latin1'), end: range.end }, revision, signal);
-        // Decodes this page while the next one is in flight: one turn later, when its request has been sent.
-        const decoded = this.#clock.yield().then(current.pairs);
-        const [pairs, following] = await Promise.all([decoded, next]);
-        if (following.header.clusterId !== clusterId)
-          throw new ConfetdError('out_of_range', 'another cluster responded');
-        pages.push(pairs);
-        current = following;
-      }
-      pages.push(current.pairs());
-      return pages;
-    };
-    const start = { header: opening.header, pairs: () => [] };
-    const parts = await inParts(others, RANGES_AT_ONCE, (range) =>
-      read(range, { ...start, nextKey: toBytes(range.key) }),
-    );
-    const pairs = (await read(first, opening)).concat(...parts).flat();
-    return { snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs }, clusterId, raftTerm };
-  }
-
-  #page(range: KeyRange, revision: number, signal: AbortSignal): Promise<PairsPage> {
-    const request = RangeRequest.fromPartial({
-      key: toBytes(range.key),
-      rangeEnd: toBytes(range.end),
-      limit: this.#pageSize,
-      revision,
-    });
+/** Reads subtrees at one revision, in pages. Fails with `out_of_range` if the revision is compacted or in the future. */
+async function readAt(
+  { client, clock, pageSize: limit = PAGE_SIZE }: Cluster,
+  subtrees: readonly Subtree[],
+  asked: number,
+  signal: AbortSignal,
+): Promise<Loaded> {
+  const page = ({ key, end }: KeyRange, revision: number): Promise<PairsPage> => {
+    const request = RangeRequest.fromPartial({ key: toBytes(key), rangeEnd: toBytes(end), limit, revision });
     // Doesn't read from a member that is cut off: that could block, or return older data than was seen before.
-    return this.#client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
-  }
+    return client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
+  };
+  const [first = NO_KEY, ...others] = rangesOf(subtrees);
+  // The revision of the first page applies to all others.
+  const opening = await page(first, asked);
+  const { clusterId, raftTerm } = opening.header;
+  const revision = asked === NEWEST ? opening.header.revision : asked;
+  const read = async (range: KeyRange, begun: PairsPage): Promise<Pair[][]> => {
+    const pages: Pair[][] = [];
+    let current = begun;
+    for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
+      const next = page({ key: from.toString('latin1'), end: range.end }, revision);
+      // Decodes this page while the next one is in flight: one turn later, when its request has been sent.
+      const decoded = clock.yield().then(current.pairs);
+      const [pairs, following] = await Promise.all([decoded, next]);
+      if (following.header.clusterId !== clusterId)
+        throw new ConfetdError('out_of_range', 'another cluster responded');
+      pages.push(pairs);
+      current = following;
+    }
+    pages.push(current.pairs());
+    return pages;
+  };
+  const start = { header: opening.header, pairs: () => [] };
+  const parts = await inParts(others, RANGES_AT_ONCE, (range) =>
+    read(range, { ...start, nextKey: toBytes(range.key) }),
+  );
+  const pairs = (await read(first, opening)).concat(...parts).flat();
+  return { snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs }, clusterId, raftTerm };
 }
 
 /**
  * One following: it loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
  * can't continue.
  */
-class EtcdV3Following {
-  readonly #client: Client;
-  readonly #options: EtcdV3Options;
-  readonly #subtrees: readonly Subtree[];
-  readonly #listener: SourceListener;
+async function follow(
+  cluster: Cluster,
+  subtrees: readonly Subtree[],
+  listener: SourceListener,
+  signal: AbortSignal,
+): Promise<void> {
+  const {
+    client,
+    clock,
+    random,
+    login,
+    firstRetryMs = FIRST_BACKOFF_MS,
+    maxRetryMs = MAX_BACKOFF_MS,
+  } = cluster;
   /** Why the connection is lost; undefined if it isn't. */
-  #lost: string | undefined;
-  /** The newest revision that was delivered to the listener. */
-  #told = 0;
+  let lost: string | undefined;
 
-  constructor(
-    client: Client,
-    options: EtcdV3Options,
-    subtrees: readonly Subtree[],
-    listener: SourceListener,
-  ) {
-    this.#client = client;
-    this.#options = options;
-    this.#subtrees = subtrees;
-    this.#listener = listener;
-  }
-
-  async run(loader: Loader, signal: AbortSignal): Promise<void> {
-    const { clock, random, firstRetryMs = FIRST_BACKOFF_MS, maxRetryMs = MAX_BACKOFF_MS } = this.#options;
-    for (let attempt = 0; !signal.aborted; attempt++) {
-      try {
-        const loaded = await loader.load(this.#subtrees, signal);
-        if (signal.aborted) return;
-        this.#told = loaded.snapshot.revision;
-        this.#listener.snapshot(loaded.snapshot);
-        // The read was linearizable, so this is the store's newest revision.
-        this.#listener.newest?.(loaded.snapshot.revision);
-        const startMs = clock.monotonicMs();
-        const end = await this.#watch(loaded, signal);
-        if (end === undefined) return;
-        if (clock.monotonicMs() - startMs > MAX_BACKOFF_MS) attempt = 0;
-        // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
-        // have been replaced.
-        if (end.kind !== 'compacted') this.#lose(end.reason);
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#lose(messageOf(error));
-      }
-      await sleep(clock, backoffMs(random, attempt, firstRetryMs, maxRetryMs), signal);
-    }
-  }
-
-  #lose(why: string): void {
-    const remedy = accessRemedy(why, this.#subtrees, this.#options.login);
+  function lose(why: string): void {
+    const remedy = accessRemedy(why, subtrees, login);
     const reason = remedy ?? why;
     // A cluster that can be reached again may have another reason to refuse this daemon, which someone must remedy.
-    if (reason === this.#lost || (this.#lost !== undefined && remedy === undefined)) return;
-    this.#lost = reason;
-    this.#listener.lost(reason);
+    if (reason === lost || (lost !== undefined && remedy === undefined)) return;
+    lost = reason;
+    listener.lost(reason);
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
-  async #watch(loaded: Loaded, signal: AbortSignal): Promise<WatchEnd | undefined> {
+  async function watch({
+    snapshot: { revision },
+    clusterId,
+    raftTerm,
+  }: Loaded): Promise<WatchEnd | undefined> {
     if (signal.aborted) return undefined;
-    const { snapshot, clusterId, raftTerm } = loaded;
-    const { revision } = snapshot;
-    const { key, end } = hullOf(this.#subtrees);
+    /** The newest revision that was delivered to the listener. */
+    let told = revision;
+    const tell = (batch: ChangeBatch): void => {
+      if (batch.revision <= told) return;
+      told = batch.revision;
+      listener.changes(batch);
+    };
+    const { key, end } = hullOf(subtrees);
     let watching: Watching | undefined;
     const ended = new Promise<WatchEnd>((resolve) => {
-      watching = this.#client.watch(
+      watching = client.watch(
         {
           key: toBytes(key),
           rangeEnd: toBytes(end),
@@ -266,15 +232,16 @@ class EtcdV3Following {
         },
         {
           created: (_response, endpoint) => {
-            this.#lost = undefined;
-            this.#listener.found(endpoint);
+            lost = undefined;
+            listener.found(endpoint);
           },
-          events: (response) => {
-            this.#tell(response);
+          events: ({ events }) => {
+            tell(batchOf(events, subtrees));
           },
           // Progress notifications advance an idle watch, so that its revision isn't compacted.
-          progress: ({ header }) => this.#goOn(header?.revision ?? 0, []),
-          lost: (reason) => this.#lose(reason),
+          progress: ({ header }) =>
+            tell({ revision: header?.revision ?? 0, changes: [], committedAtMs: undefined }),
+          lost: lose,
           ended: resolve,
         },
       );
@@ -284,35 +251,42 @@ class EtcdV3Following {
     return reason;
   }
 
-  /**
-   * Delivers revisions that touch none of the subtrees as batches without changes, because callers may be waiting for
-   * them.
-   */
-  #tell(response: WatchResponse): void {
-    const changes: Change[] = [];
-    let revision = 0;
-    for (const event of response.events) {
-      const change = changeOf(event);
-      revision = Math.max(revision, event.kv?.modRevision ?? 0);
-      if (change !== undefined && selects(this.#subtrees, keyOf(change))) changes.push(change);
+  for (let attempt = 0; !signal.aborted; attempt++) {
+    try {
+      const loaded = await readNewest(cluster, subtrees, signal);
+      if (signal.aborted) return;
+      listener.snapshot(loaded.snapshot);
+      // The read was linearizable, so this is the store's newest revision.
+      listener.newest?.(loaded.snapshot.revision);
+      const startMs = clock.monotonicMs();
+      const end = await watch(loaded);
+      if (end === undefined) return;
+      if (clock.monotonicMs() - startMs > MAX_BACKOFF_MS) attempt = 0;
+      // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
+      // have been replaced.
+      if (end.kind !== 'compacted') lose(end.reason);
+    } catch (error) {
+      if (signal.aborted) return;
+      lose(messageOf(error));
     }
-    this.#goOn(revision, changes);
-  }
-
-  #goOn(revision: number, changes: readonly Change[]): void {
-    if (revision <= this.#told) return;
-    this.#told = revision;
-    this.#listener.changes({ revision, changes, committedAtMs: undefined });
+    await sleep(clock, backoffMs(random, attempt, firstRetryMs, maxRetryMs), signal);
   }
 }
 
-function changeOf(event: Event): Change | undefined {
-  const { kv, type } = event;
-  if (kv === undefined) return undefined;
-  const key = byteText(kv.key);
-  const { modRevision } = kv;
-  if (type === Event_EventType.DELETE) return { type: 'delete', key, modRevision };
-  return { type: 'put', pair: { key, value: byteText(kv.value), modRevision } };
+/** Revisions that touch none of the subtrees become batches without changes, because callers may be waiting for them. */
+function batchOf(events: readonly Event[], subtrees: readonly Subtree[]): ChangeBatch {
+  const changes: Change[] = [];
+  let revision = 0;
+  for (const { type, kv } of events) {
+    if (kv === undefined) continue;
+    const { modRevision } = kv;
+    const key = byteText(kv.key);
+    revision = Math.max(revision, modRevision);
+    if (!selects(subtrees, key)) continue;
+    if (type === Event_EventType.DELETE) changes.push({ type: 'delete', key, modRevision });
+    else changes.push({ type: 'put', pair: { key, value: byteText(kv.value), modRevision } });
+  }
+  return { revision, changes, committedAtMs: undefined };
 }
 
 /** etcd's notation for the newest revision. */
