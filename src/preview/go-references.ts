@@ -1,6 +1,5 @@
 import { placeAt } from '../base/text/text-place.js';
-import { partsOf } from '../template/engines/gotemplate/inclusions.js';
-import type { CommandNode, Node } from '../template/engines/gotemplate/parse/nodes.js';
+import { type CommandNode, nodesOf } from '../template/engines/gotemplate/parse/nodes.js';
 import { parseTemplate } from '../template/engines/gotemplate/parse/parser.js';
 import { asksStore, type KeyReference } from './references.js';
 
@@ -17,7 +16,7 @@ export function goReferences(text: string, fileName: string): GoReferences {
   const trees = parseTemplate({ name: fileName, text });
   const keys: KeyReference[] = [];
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
-  const visit = (node: Node): void => {
+  for (const node of nodesOf(trees.values())) {
     if (node.type === 'template' && !trees.has(node.name))
       undefinedTemplates.push({ name: node.name, ...placeAt(text, node.at) });
     if (node.type === 'pipe') {
@@ -28,9 +27,7 @@ export function goReferences(text: string, fileName: string): GoReferences {
         if (key !== undefined) keys.push({ name: first.name, key, ...placeAt(text, first.at) });
       }
     }
-    for (const part of partsOf(node)) if (part !== undefined) visit(part);
-  };
-  for (const root of trees.values()) visit(root);
+  }
   return { keys, undefinedTemplates };
 }
 

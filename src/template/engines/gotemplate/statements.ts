@@ -3,7 +3,7 @@ import { isList, isMap, isTrue, listType, type Value } from '../../values.js';
 import { printed } from './builtins/text.js';
 import { ExpressionCompiler } from './expressions.js';
 import { BREAK, CONTINUE, type Evaluate, type Frame, NEXT, type Signal, type Step } from './frame.js';
-import type { BranchNode, ListNode, StatementNode, TemplateNode } from './parse/nodes.js';
+import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
 import type { Run } from './run.js';
 import { Scope } from './scope.js';
 
@@ -16,7 +16,7 @@ export interface Body {
   readonly variables: number;
 }
 
-export function compileBody(root: ListNode, call: CallTemplate): Body {
+export function compileBody(root: Statements, call: CallTemplate): Body {
   const scope = new Scope();
   const step = new StatementCompiler(scope, call).list(root);
   return { step, variables: scope.size };
@@ -33,8 +33,8 @@ class StatementCompiler {
     this.#expressions = new ExpressionCompiler(scope);
   }
 
-  list(node: ListNode | undefined): Step {
-    const steps = (node?.nodes ?? []).map((statement) => this.#statement(statement));
+  list(nodes: Statements): Step {
+    const steps = nodes.map((statement) => this.#statement(statement));
     const [only] = steps;
     if (only === undefined) return () => NEXT;
     if (steps.length === 1) return only;
@@ -51,9 +51,9 @@ class StatementCompiler {
    * Compiles a list with its own scope: the else part can't use its variables, although the parser accepts their names
    * there.
    */
-  #scoped(node: ListNode): Step {
+  #scoped(nodes: Statements): Step {
     const mark = this.#scope.mark();
-    const step = this.list(node);
+    const step = this.list(nodes);
     this.#scope.pop(mark);
     return step;
   }

@@ -14,32 +14,22 @@ export interface ActionNode extends Place {
   readonly type: 'action';
   readonly pipe: PipeNode;
 }
-export interface BranchNode extends Place {
+export interface BranchNode {
   readonly type: 'if' | 'with' | 'range';
   readonly pipe: PipeNode;
-  readonly list: ListNode;
-  readonly elseList: ListNode | undefined;
+  readonly list: Statements;
+  readonly elseList: Statements;
 }
 export interface TemplateNode extends Place {
   readonly type: 'template';
   readonly name: string;
   readonly pipe: PipeNode | undefined;
 }
-export interface JumpNode extends Place {
+export interface JumpNode {
   readonly type: 'break' | 'continue';
 }
-export interface ListNode extends Place {
-  readonly type: 'list';
-  readonly nodes: StatementNode[];
-}
 export type StatementNode = TextNode | ActionNode | BranchNode | TemplateNode | JumpNode;
-
-/**
- * The end of a list, which isn't part of it. For `else`, it may contain the keyword that follows in the same action.
- */
-export interface EndNode extends Place {
-  readonly type: 'end' | 'else';
-}
+export type Statements = readonly StatementNode[];
 
 export interface PipeNode extends Place {
   readonly type: 'pipe';
@@ -99,7 +89,28 @@ export type OperandNode =
   | PlainNode
   | PipeNode;
 
-export type Node = StatementNode | ListNode | EndNode | PipeNode | CommandNode | OperandNode;
+/** A node to which an error can refer. */
+export type Node = TextNode | ActionNode | TemplateNode | CommandNode | OperandNode;
+
+/** Returns all nodes of some templates in the order of the text, except for branches and jumps. */
+export function nodesOf(templates: Iterable<Statements>): readonly Node[] {
+  const found: Node[] = [];
+  const visit = (node: Node | StatementNode): void => {
+    if ('at' in node) found.push(node);
+    partsOf(node).forEach(visit);
+  };
+  for (const statements of templates) statements.forEach(visit);
+  return found;
+}
+
+/** Returns the direct children of a node. */
+function partsOf(node: Node | StatementNode): readonly (Node | StatementNode)[] {
+  if ('list' in node) return [node.pipe, ...node.list, ...node.elseList];
+  if ('pipe' in node) return node.pipe === undefined ? [] : [node.pipe];
+  if (node.type === 'pipe') return node.commands;
+  if (node.type === 'command') return node.operands;
+  return node.type === 'chain' ? [node.node] : [];
+}
 
 /** Formats a node as Go's error messages show it. */
 export function showNode(node: Node): string {
@@ -108,21 +119,8 @@ export function showNode(node: Node): string {
       return node.text;
     case 'action':
       return `{{${showNode(node.pipe)}}}`;
-    case 'if':
-    case 'with':
-    case 'range': {
-      const other = node.elseList === undefined ? '' : `{{else}}${showNode(node.elseList)}`;
-      return `{{${node.type} ${showNode(node.pipe)}}}${showNode(node.list)}${other}{{end}}`;
-    }
     case 'template':
       return `{{template ${goQuote(node.name)}${node.pipe === undefined ? '' : ` ${showNode(node.pipe)}`}}}`;
-    case 'break':
-    case 'continue':
-    case 'end':
-    case 'else':
-      return `{{${node.type}}}`;
-    case 'list':
-      return node.nodes.map(showNode).join('');
     case 'pipe': {
       const variables = node.variables.map(showNode).join(', ');
       const commands = node.commands.map(showNode).join(' | ');

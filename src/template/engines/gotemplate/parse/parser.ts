@@ -1,18 +1,21 @@
 import { goQuote } from '../../../../base/text/go-quote.js';
 import { unquote } from '../../../../base/text/go-unquote.js';
-import type { BranchNode, EndNode, ListNode, PipeNode, StatementNode, TemplateNode } from './nodes.js';
+import type { BranchNode, StatementNode, Statements, TemplateNode } from './nodes.js';
 import { PipelineParser } from './pipelines.js';
 import { MAX_NESTING, type Source, TokenStream } from './token-stream.js';
 
 /** The templates of a file by name; the file's own comes first. */
-export type Trees = ReadonlyMap<string, ListNode>;
+export type Trees = ReadonlyMap<string, Statements>;
+
+/** The keyword that ends a list of statements. */
+type End = 'end' | 'else';
 
 /**
  * Parses a file. Throws a ParseError with Go's message. Also accepts `{{else with}}` and `{{else range}}`, as newer
  * versions of Go do.
  */
 export function parseTemplate(source: Source): Trees {
-  const trees = new Map<string, ListNode>();
+  const trees = new Map<string, Statements>();
   new TreeParser(new TokenStream(source), trees).parseFile();
   return trees;
 }
@@ -20,12 +23,12 @@ export function parseTemplate(source: Source): Trees {
 /** Parses one template of a file, with its own variables and loops. */
 class TreeParser {
   readonly #tokens: TokenStream;
-  readonly #trees: Map<string, ListNode>;
+  readonly #trees: Map<string, Statements>;
   readonly #pipelines: PipelineParser;
   #ranges = 0;
   #depth = 0;
 
-  constructor(tokens: TokenStream, trees: Map<string, ListNode>, depth = 0) {
+  constructor(tokens: TokenStream, trees: Map<string, Statements>, depth = 0) {
     this.#tokens = tokens;
     this.#trees = trees;
     this.#depth = depth;
@@ -34,7 +37,7 @@ class TreeParser {
 
   parseFile(): void {
     const tokens = this.#tokens;
-    const root: ListNode = { type: 'list', at: tokens.peek().at, nodes: [] };
+    const root: StatementNode[] = [];
     while (tokens.peek().type !== 'eof') {
       if (tokens.peek().type === 'left delimiter') {
         const delimiter = tokens.next();
@@ -46,8 +49,8 @@ class TreeParser {
         tokens.handBack(delimiter, word);
       }
       const node = this.#textOrAction();
-      if (isEnd(node)) tokens.fail(`unexpected {{${node.type}}}`);
-      else root.nodes.push(node);
+      if (typeof node === 'string') tokens.fail(`unexpected {{${node}}}`);
+      else root.push(node);
     }
     this.#add(tokens.source.name, root);
   }
@@ -68,11 +71,11 @@ class TreeParser {
   /** Parses the body of a defined template up to its end. */
   #body(name: string, context: string): void {
     const { list, end } = this.#list();
-    if (end.type !== 'end') this.#tokens.fail(`unexpected {{${end.type}}} in ${context}`);
+    if (end !== 'end') this.#tokens.fail(`unexpected {{${end}}} in ${context}`);
     this.#add(name, list);
   }
 
-  #add(name: string, root: ListNode): void {
+  #add(name: string, root: Statements): void {
     const known = this.#trees.get(name);
     if (known === undefined || isBlank(known)) this.#trees.set(name, root);
     else if (!isBlank(root)) {
@@ -81,22 +84,24 @@ class TreeParser {
   }
 
   /** Parses nodes up to `{{end}}` or `{{else}}`. */
-  #list(): { list: ListNode; end: EndNode } {
+  #list(): { list: Statements; end: End } {
     const tokens = this.#tokens;
-    const list: ListNode = { type: 'list', at: tokens.peekNonSpace().at, nodes: [] };
+    const list: StatementNode[] = [];
+    // An error names the line of the token that was read last.
+    tokens.peekNonSpace();
     if (++this.#depth > MAX_NESTING) tokens.fail(`more than ${MAX_NESTING} nested blocks`);
     while (tokens.peekNonSpace().type !== 'eof') {
       const node = this.#textOrAction();
-      if (isEnd(node)) {
+      if (typeof node === 'string') {
         this.#depth--;
         return { list, end: node };
       }
-      list.nodes.push(node);
+      list.push(node);
     }
     return tokens.fail('unexpected EOF');
   }
 
-  #textOrAction(): StatementNode | EndNode {
+  #textOrAction(): StatementNode | End {
     const token = this.#tokens.nextNonSpace();
     if (token.type === 'text') return { type: 'text', at: token.at, text: token.value };
     if (token.type !== 'left delimiter') this.#tokens.unexpected(token, 'input');
@@ -106,33 +111,31 @@ class TreeParser {
     return node;
   }
 
-  #action(): StatementNode | EndNode {
+  #action(): StatementNode | End {
     const tokens = this.#tokens;
     const token = tokens.nextNonSpace();
     const { type } = token;
     if (type === 'if' || type === 'range' || type === 'with') return this.#branch(type);
-    if (type === 'end') {
-      return { type, at: tokens.expect(['right delimiter'], 'end').at };
-    }
-    if (type === 'else') return this.#else();
+    if (type === 'end' || type === 'else') return this.#end(type);
     if (type === 'template') return this.#template();
     if (type === 'block') return this.#block();
-    if (type === 'break' || type === 'continue') return this.#jump(type, token.at);
+    if (type === 'break' || type === 'continue') return this.#jump(type);
     tokens.handBack(token);
-    return { type: 'action', at: tokens.peek().at, pipe: this.#pipelines.pipeline('command') };
+    return { type: 'action', at: token.at, pipe: this.#pipelines.pipeline('command') };
   }
 
-  #jump(type: 'break' | 'continue', at: number): StatementNode {
+  #jump(type: 'break' | 'continue'): StatementNode {
     this.#tokens.expect(['right delimiter'], `{{${type}}}`);
     if (this.#ranges === 0) this.#tokens.fail(`{{${type}}} outside {{range}}`);
-    return { type, at };
+    return { type };
   }
 
-  /** Parses `else`. For `{{else if}}`, the branch parses the `if`. */
-  #else(): EndNode {
-    const next = this.#tokens.peekNonSpace();
-    if (next.type === 'if' || next.type === 'with') return { type: 'else', at: next.at };
-    return { type: 'else', at: this.#tokens.expect(['right delimiter'], 'else').at };
+  /** For `{{else if}}`, the branch parses the `if`. */
+  #end(keyword: End): End {
+    const { type } = this.#tokens.peekNonSpace();
+    const isChained = keyword === 'else' && (type === 'if' || type === 'with');
+    if (!isChained) this.#tokens.expect(['right delimiter'], keyword);
+    return keyword;
   }
 
   #branch(type: 'if' | 'range' | 'with'): BranchNode {
@@ -142,24 +145,24 @@ class TreeParser {
     if (type === 'range') this.#ranges++;
     const { list, end } = this.#list();
     if (type === 'range') this.#ranges--;
-    let elseList: ListNode | undefined;
-    if (end.type === 'else') {
+    let elseList: Statements = [];
+    if (end === 'else') {
       const chained = tokens.peek().type;
       if (type !== 'range' && chained === type) {
         // `{{else if b}}` is equivalent to `{{else}}{{if b}}` with a single end for both.
         tokens.next();
         if (++this.#depth > MAX_NESTING) tokens.fail(`more than ${MAX_NESTING} nested blocks`);
-        elseList = { type: 'list', at: end.at, nodes: [this.#branch(type)] };
+        elseList = [this.#branch(type)];
         this.#depth--;
       } else {
         if (chained === 'if' || chained === 'with') this.#tokens.unexpected(tokens.next(), 'input');
         const rest = this.#list();
         elseList = rest.list;
-        if (rest.end.type !== 'end') tokens.fail(`expected end; found {{${rest.end.type}}}`);
+        if (rest.end !== 'end') tokens.fail(`expected end; found {{${rest.end}}}`);
       }
     }
     this.#pipelines.scope.pop(mark);
-    return { type, at: pipe.at, pipe, list, elseList };
+    return { type, pipe, list, elseList };
   }
 
   /** Parses `{{block "name" pipeline}}…{{end}}`, which defines a template and calls it. */
@@ -174,12 +177,7 @@ class TreeParser {
   #template(): TemplateNode {
     const context = 'template clause';
     const { name, at } = this.#templateName(context);
-    let pipe: PipeNode | undefined;
-    const next = this.#tokens.nextNonSpace();
-    if (next.type !== 'right delimiter') {
-      this.#tokens.handBack(next);
-      pipe = this.#pipelines.pipeline(context);
-    }
+    const pipe = this.#tokens.take('right delimiter') ? undefined : this.#pipelines.pipeline(context);
     return { type: 'template', at, name, pipe };
   }
 
@@ -189,11 +187,7 @@ class TreeParser {
   }
 }
 
-function isEnd(node: StatementNode | EndNode): node is EndNode {
-  return node.type === 'end' || node.type === 'else';
-}
-
 /** Whether a template has only whitespace and comments; such a template may be defined again. */
-function isBlank(list: ListNode): boolean {
-  return list.nodes.every((node) => node.type === 'text' && /^[\s\x85]*$/.test(node.text));
+function isBlank(list: Statements): boolean {
+  return list.every((node) => node.type === 'text' && /^[\s\x85]*$/.test(node.text));
 }

@@ -8,22 +8,6 @@ import { readNumber } from './numbers.js';
 import { MAX_NESTING, type TokenStream } from './token-stream.js';
 import type { Token, TokenType } from './tokens.js';
 
-/** Tokens with which a command may begin. */
-const OPERANDS: ReadonlySet<TokenType> = new Set([
-  'bool',
-  'char constant',
-  'complex',
-  '.',
-  'field',
-  'identifier',
-  'number',
-  'nil',
-  'raw string',
-  'string',
-  'variable',
-  'left paren',
-]);
-
 /**
  * Parses pipelines, which consist of declarations, commands and operands, and keeps track of the variables in scope.
  */
@@ -43,13 +27,7 @@ export class PipelineParser {
     const variables: VariableNode[] = [];
     const assigns = this.#declarations(variables, context);
     const commands: CommandNode[] = [];
-    for (;;) {
-      const token = tokens.nextNonSpace();
-      if (token.type === end) break;
-      if (!OPERANDS.has(token.type)) tokens.unexpected(token, context);
-      tokens.handBack(token);
-      commands.push(this.#command());
-    }
+    while (!tokens.take(end)) commands.push(this.#command(context));
     if (commands.length === 0) tokens.fail(`missing value for ${context}`);
     for (const [index, command] of commands.entries()) {
       if (index > 0 && ['bool', 'dot', 'nil', 'number', 'string'].includes(command.operands[0].type)) {
@@ -95,22 +73,18 @@ export class PipelineParser {
   }
 
   /** Parses operands up to a pipe, which is consumed, or to the pipeline's end, which isn't. */
-  #command(): CommandNode {
+  #command(context: string): CommandNode {
     const tokens = this.#tokens;
     const { at } = tokens.peekNonSpace();
-    const operands: OperandNode[] = [];
-    for (;;) {
-      tokens.peekNonSpace();
+    const first = this.#operand() ?? tokens.unexpected(tokens.next(), context);
+    const others: OperandNode[] = [];
+    while (tokens.peek().type === 'space') {
       const operand = this.#operand();
-      if (operand !== undefined) operands.push(operand);
-      const token = tokens.next();
-      if (token.type === 'space') continue;
-      if (token.type === 'right delimiter' || token.type === 'right paren') tokens.handBack(token);
-      else if (token.type !== 'pipe') tokens.unexpected(token, 'operand');
-      break;
+      if (operand !== undefined) others.push(operand);
     }
-    const [first, ...others] = operands;
-    if (first === undefined) return tokens.fail('empty command');
+    const next = tokens.peek();
+    const isLast = next.type === 'right delimiter' || next.type === 'right paren';
+    if (!isLast && !tokens.take('pipe')) tokens.unexpected(next, 'operand');
     return { type: 'command', at, operands: [first, ...others] };
   }
 

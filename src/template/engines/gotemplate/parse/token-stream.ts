@@ -70,6 +70,13 @@ export class TokenStream {
     return token;
   }
 
+  /** Skips spaces, and reads the next token if it has this type. */
+  take(type: TokenType): boolean {
+    const isNext = this.peekNonSpace().type === type;
+    if (isNext) this.next();
+    return isNext;
+  }
+
   /** Puts tokens back, so that the first of them is read next. */
   handBack(...tokens: readonly Token[]): void {
     this.#pending.push(...tokens.toReversed());
