@@ -5,22 +5,20 @@ import type { Run } from './run.js';
 /** Options that Handlebars passes to a block helper. */
 export interface BlockOptions {
   readonly data: unknown;
-  fn(context: unknown, options?: { data: unknown; blockParams: readonly unknown[] }): string;
+  readonly fn: {
+    (context: unknown, options?: { data: unknown; blockParams: readonly unknown[] }): string;
+    /** The number of block parameters that the body uses, in the order of scope.ts. */
+    readonly blockParams: number;
+  };
   inverse(context: unknown): string;
 }
 
 /**
  * `{{#each}}` over a list or a map, whose integer-like keys come first, in numeric order, and then the others in insertion
- * order, as in JavaScript. `params` is the number of block parameters that its body uses, in the order of scope.ts. The
- * output of a loop is flattened as soon as it is complete, because keeping it as a rope would cost more than creating it.
+ * order, as in JavaScript. The output of a loop is flattened as soon as it is complete, because keeping it as a rope would
+ * cost more than creating it.
  */
-export function each(
-  run: Run,
-  context: unknown,
-  value: Value,
-  params: number,
-  options: BlockOptions,
-): string {
+export function each(run: Run, context: unknown, value: Value, options: BlockOptions): string {
   const list = isList(value) ? value : undefined;
   const map = isMap(value) ? value : undefined;
   if (list === undefined && map === undefined) {
@@ -32,7 +30,7 @@ export function each(
   const keys = map && Object.keys(map);
   const count = (keys ?? list ?? []).length;
   if (count === 0) return options.inverse(context);
-  const { data } = options;
+  const { data, fn } = options;
   const texts: string[] = [];
   let size = 0;
   for (let index = 0; index < count; index++) {
@@ -40,8 +38,8 @@ export function each(
     const key = keys?.[index];
     const item = key === undefined ? list?.[index] : map?.[key];
     const blockParams =
-      params === 1 ? [item] : [item, key ?? index, index, key, index === 0, index === count - 1];
-    const text = options.fn(context, { data, blockParams });
+      fn.blockParams === 1 ? [item] : [item, key ?? index, index, key, index === 0, index === count - 1];
+    const text = fn(context, { data, blockParams });
     size += text.length;
     run.reserve(size);
     texts.push(text);

@@ -72,20 +72,7 @@ export function makeHelpers(running: Running, sites: Sites): Record<string, Help
   block('if', (context, value, options) => when(truth(value), context, options));
   block('unless', (context, value, options) => when(!truth(value), context, options));
   block('with', withValue);
-
-  helpers['#each'] = function (
-    this: unknown,
-    site: number,
-    value: Value,
-    params: number,
-    options: BlockOptions,
-  ): string {
-    try {
-      return each(current(), this, value, params, options);
-    } catch (error) {
-      throw located(error, sites.at(site), 'each');
-    }
-  };
+  block('each', (context, value, options) => each(current(), context, value, options));
 
   const printer =
     (print: (value: Value, written: Written) => string) =>

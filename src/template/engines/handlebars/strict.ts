@@ -92,7 +92,7 @@ class StrictPass {
     const rewritten = {
       ...node,
       path: path(`#${block}`),
-      params: [number(site), value.node, ...(block === 'each' ? [number(inner.params().length)] : [])],
+      params: [number(site), value.node],
       hash: undefined,
       ...program,
       ...(node.inverse ? { inverse: this.program(node.inverse, scope.aside()) } : {}),
