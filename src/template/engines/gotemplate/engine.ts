@@ -9,7 +9,7 @@ import { type Inclusion, inclusions } from './inclusions.js';
 import { type Contents, cleanName, Library } from './library.js';
 import { lineAt, ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
-import { GoTemplate } from './template.js';
+import { goTemplate } from './template.js';
 
 export interface GoTemplateOptions {
   /** Resolves symbolic links; without it, links aren't checked. */
@@ -54,7 +54,7 @@ export class GoTemplateEngine implements Engine {
     if (computed !== undefined) {
       for (const file of await this.#readDirectory(library, directory, computed)) files.add(file);
     }
-    return new GoTemplate([...files], main, library, self);
+    return goTemplate([...files], main, library, self);
   }
 
   /** Reads all files that a computed name could refer to. */

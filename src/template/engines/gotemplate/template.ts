@@ -12,44 +12,39 @@ import { ExecError, Run } from './run.js';
 const MAX_INCLUDES = 10;
 const MAX_SHOWN = 256;
 
-/** A `.tmpl` file and the files that it includes. */
-export class GoTemplate implements Template {
-  readonly files: readonly string[];
-  readonly #main: Program;
-  readonly #library: Library;
-  /** The main file's path below the templates directory, by which it could include itself. */
-  readonly #self: string | undefined;
-
-  constructor(files: readonly string[], main: Program, library: Library, self: string | undefined) {
-    this.files = files;
-    this.#main = main;
-    this.#library = library;
-    this.#self = self;
-  }
-
-  render(context: RenderContext): string {
-    const { source } = this.#main;
-    const run = new Run(context, { name: source.name, source }, this.#include);
+/**
+ * A `.tmpl` file and the files that it includes. `self` is the main file's path below the templates directory, by which
+ * it could include itself.
+ */
+export function goTemplate(
+  files: readonly string[],
+  main: Program,
+  library: Library,
+  self: string | undefined,
+): Template {
+  function render(context: RenderContext): string {
+    const { source } = main;
+    const run = new Run(context, { name: source.name, source }, include);
     return run.complete(
       () => {
-        this.#main.call(run, source.name, () => undefined);
+        main.call(run, source.name, () => undefined);
         return run.text;
       },
       (error) => renderError(run, error),
     );
   }
 
-  readonly #include = (run: Run, name: string, data: Value): string => {
+  function include(run: Run, name: string, data: Value): string {
     const local = run.including.at(-1);
-    const current = local === undefined ? this.#main : this.#library.program(local);
+    const current = local === undefined ? main : library.program(local);
     if (current !== undefined && name !== current.source.name && current.has(name))
       return run.capture(() => current.call(run, name, () => data));
     const path = cleanName(name);
     if (path === undefined)
       throw new FunctionError(`include path ${quoted(name)} is outside template directory`);
-    if (path === this.#self || run.including.includes(path))
+    if (path === self || run.including.includes(path))
       throw new FunctionError(`include cycle detected: ${name} is already being processed`);
-    const program = this.#library.program(path);
+    const program = library.program(path);
     if (program === undefined) throw new FunctionError(`there is no template ${quoted(name)}`);
     if (run.including.length >= MAX_INCLUDES) {
       throw new FunctionError(`maximum include depth (${MAX_INCLUDES}) exceeded`);
@@ -66,7 +61,9 @@ export class GoTemplate implements Template {
     } finally {
       run.including.pop();
     }
-  };
+  }
+
+  return { files, render };
 }
 
 /** Quotes a name, because it may come from a key. */

@@ -5,7 +5,7 @@ import { MAX_FILES, readTemplateFile } from '../files.js';
 import { parse } from './parse.js';
 import { failure, type Reference, type Site, Sites } from './sites.js';
 import { makeStrict } from './strict.js';
-import { HandlebarsTemplate } from './template.js';
+import { handlebarsTemplate } from './template.js';
 
 /** `.hbs`: Handlebars in a strict form; see strict.ts. */
 export class HandlebarsEngine implements Engine {
@@ -34,7 +34,7 @@ export class HandlebarsEngine implements Engine {
       files.push(file);
       open.push(...partial.references);
     }
-    return new HandlebarsTemplate(files, main.program, partials, sites);
+    return handlebarsTemplate(files, main.program, partials, sites);
   }
 
   /** `asked` is the position at which another file includes this one. */

@@ -23,11 +23,6 @@ import { located, type Sites } from './sites.js';
  */
 export type Helper = (this: unknown, site: number, ...rest: readonly never[]) => unknown;
 
-/** The current render. A template's helpers are created once and shared by all of its renders. */
-export interface Running {
-  run: Run | undefined;
-}
-
 /**
  * All helpers that the strict pass calls. Templates can't call them, because no name in a template can begin with `#`.
  */
@@ -43,12 +38,11 @@ export const helperNames: readonly string[] = [
   ...[...functions.keys()].map((name) => `#call:${name}`),
 ];
 
-/** Creates the helpers of one template. The object has no prototype, so that only these names are found. */
-export function makeHelpers(running: Running, sites: Sites): Record<string, Helper> {
-  const current = (): Run => {
-    if (running.run === undefined) throw new Error('a helper was called outside of a render');
-    return running.run;
-  };
+/**
+ * Creates the helpers that all renders of one template share. The object has no prototype, so that only these names are
+ * found.
+ */
+export function makeHelpers(current: () => Run, sites: Sites): Record<string, Helper> {
   const helpers: Record<string, Helper> = Object.create(null);
   const block = (
     name: string,

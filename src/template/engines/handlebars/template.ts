@@ -1,7 +1,8 @@
+import { assert } from '../../../base/assert.js';
 import { FunctionError } from '../../function.js';
 import type { RenderContext, Template } from '../../types.js';
-import { newMap, type Value } from '../../values.js';
-import { type Helper, helperNames, makeHelpers, type Running } from './helpers.js';
+import { newMap } from '../../values.js';
+import { helperNames, makeHelpers } from './helpers.js';
 import { Handlebars } from './parse.js';
 import { checkedName } from './partial-name.js';
 import { Run } from './run.js';
@@ -32,35 +33,31 @@ function compileProgram(program: hbs.AST.Program): Code {
   return compiled;
 }
 
-/** A compiled template with its partials. */
-export class HandlebarsTemplate implements Template {
-  readonly files: readonly string[];
-  readonly #main: Code;
-  readonly #partials: Record<string, Code> = Object.create(null);
-  readonly #helpers: Record<string, Helper>;
-  readonly #running: Running = { run: undefined };
-
-  /** `programs` are the strict trees of the template and of its partials by name. */
-  constructor(
-    files: readonly string[],
-    main: hbs.AST.Program,
-    partials: ReadonlyMap<string, hbs.AST.Program>,
-    sites: Sites,
-  ) {
-    this.files = files;
-    const place = { file: files[0] ?? '', line: 1, column: 1, text: '' };
-    try {
-      this.#main = compileProgram(main);
-      for (const [name, program] of partials) this.#partials[name] = this.#partial(compileProgram(program));
-    } catch (error) {
-      throw located(error, place, 'the template cannot be compiled');
-    }
-    this.#helpers = makeHelpers(this.#running, sites);
+/** Compiles the strict trees of a template and of its partials by name. */
+export function handlebarsTemplate(
+  files: readonly string[],
+  main: hbs.AST.Program,
+  programs: ReadonlyMap<string, hbs.AST.Program>,
+  sites: Sites,
+): Template {
+  const start = { file: files[0] ?? '', line: 1, column: 1, text: '' };
+  let running: Run | undefined;
+  const current = (): Run => {
+    assert(running !== undefined, 'a helper was called outside of a render');
+    return running;
+  };
+  const helpers = makeHelpers(current, sites);
+  const partials: Record<string, Code> = Object.create(null);
+  let code: Code;
+  try {
+    code = compileProgram(main);
+    for (const [name, program] of programs) partials[name] = asPartial(compileProgram(program), current);
+  } catch (error) {
+    throw located(error, start, 'the template cannot be compiled');
   }
 
-  render(context: RenderContext): string {
-    if (this.#running.run !== undefined)
-      throw new Error('a template was rendered from within its own render');
+  function render(context: RenderContext): string {
+    if (running !== undefined) throw new Error('a template was rendered from within its own render');
     const data = Object.assign(Object.create(null), {
       revision: context.keys.revision,
       src: context.src,
@@ -70,52 +67,38 @@ export class HandlebarsTemplate implements Template {
       nl: '\n',
       tab: '\t',
     });
-    const run = new Run(context, (name, value) => this.#include(name, value, data));
-    this.#running.run = run;
+    // With `partial: true`, Handlebars uses the helpers as they are. Otherwise it would wrap each of them again for
+    // every render, add its own, and create a `root` that templates could access.
+    const options = { partial: true, helpers, partials, data, hooks: {}, protoAccessControl: NO_PROTOTYPES };
+    running = new Run(context, (name, value) => {
+      const checked = checkedName(name);
+      const partial = typeof checked === 'string' ? partials[checked] : undefined;
+      if (partial === undefined) throw new FunctionError(`there is no ${name}`);
+      current().enterPartial();
+      return partial(value === undefined ? newMap([]) : value, options);
+    });
     try {
-      return run.complete(
-        () => this.#main(newMap([]), this.#options(data)),
-        (error) => located(error, { file: this.files[0] ?? '', line: 1, column: 1, text: '' }, 'render'),
+      return running.complete(
+        () => code(newMap([]), options),
+        (error) => located(error, start, 'render'),
       );
     } finally {
-      this.#running.run = undefined;
+      running = undefined;
     }
   }
 
-  /**
-   * With `partial: true`, Handlebars uses the helpers as they are. Otherwise it would wrap each of them again for every
-   * render, add its own, and create a `root` that templates could access.
-   */
-  #options(data: object): object {
-    return {
-      partial: true,
-      helpers: this.#helpers,
-      partials: this.#partials,
-      data,
-      hooks: {},
-      protoAccessControl: NO_PROTOTYPES,
-    };
-  }
+  return { files, render };
+}
 
-  #partial(code: Code): Code {
-    return (context, options) => {
-      const { run } = this.#running;
-      try {
-        const text = code(context, options);
-        run?.reserve(text.length);
-        return text;
-      } finally {
-        run?.leavePartial();
-      }
-    };
-  }
-
-  #include(name: string, value: Value, data: object): string {
-    const checked = checkedName(name);
-    const partial = typeof checked === 'string' ? this.#partials[checked] : undefined;
-    const { run } = this.#running;
-    if (partial === undefined || run === undefined) throw new FunctionError(`there is no ${name}`);
-    run.enterPartial();
-    return partial(value === undefined ? newMap([]) : value, this.#options(data));
-  }
+function asPartial(code: Code, current: () => Run): Code {
+  return (context, options) => {
+    const run = current();
+    try {
+      const text = code(context, options);
+      run.reserve(text.length);
+      return text;
+    } finally {
+      run.leavePartial();
+    }
+  };
 }
