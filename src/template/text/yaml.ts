@@ -34,43 +34,42 @@ export function parseYaml(context: FunctionContext, text: string): Value {
   const [error] = document.errors;
   if (error !== undefined)
     throw new FunctionError(`yaml: ${(error.message.split('\n')[0] ?? '').replace(/:$/, '')}`);
-  return new Conversion(context, yaml).value(document.contents, 0);
+  return converted(context, yaml, document.contents);
 }
 
 /** Converts the library's nodes to values, in document order. */
-class Conversion {
-  readonly #context: FunctionContext;
-  readonly #yaml: Library;
+function converted(context: FunctionContext, yaml: Library, root: unknown): Value {
   /** The value of each anchor; a later anchor replaces an earlier one with the same name. */
-  readonly #anchors = new Map<string, unknown>();
-  #count = 0;
+  const anchors = new Map<string, unknown>();
+  let count = 0;
 
-  constructor(context: FunctionContext, yaml: Library) {
-    this.#context = context;
-    this.#yaml = yaml;
-  }
-
-  value(node: unknown, depth: number): Value {
-    const yaml = this.#yaml;
-    this.#context.tick();
-    if (++this.#count > MAX_VALUES) throw new FunctionError(`yaml: more than ${MAX_VALUES} values`);
+  function convert(node: unknown, depth: number): Value {
+    context.tick();
+    if (++count > MAX_VALUES) throw new FunctionError(`yaml: more than ${MAX_VALUES} values`);
     if (depth > MAX_DEPTH) throw new FunctionError(`yaml: more than ${MAX_DEPTH} levels`);
-    if (yaml.isAlias(node)) return this.value(this.#anchored(node.source), depth + 1);
-    if (yaml.isNode(node) && 'anchor' in node && node.anchor !== undefined) {
-      this.#anchors.set(node.anchor, node);
+    if (yaml.isAlias(node)) {
+      if (!anchors.has(node.source))
+        throw new FunctionError(`yaml: unknown anchor '${node.source}' referenced`);
+      return convert(anchors.get(node.source), depth + 1);
     }
-    if (yaml.isSeq(node)) return node.items.map((item) => this.value(item, depth + 1));
+    if (yaml.isNode(node) && 'anchor' in node && node.anchor !== undefined) anchors.set(node.anchor, node);
+    if (yaml.isSeq(node)) return node.items.map((item) => convert(item, depth + 1));
     if (yaml.isScalar(node)) return scalar(node.value, node.source);
-    return yaml.isMap(node) ? this.#map(node.items, depth + 1) : null;
+    return yaml.isMap(node) ? convertMap(node.items, depth + 1) : null;
   }
 
-  #map(items: readonly { readonly key: unknown; readonly value: unknown }[], depth: number): Value {
+  function convertMap(
+    items: readonly { readonly key: unknown; readonly value: unknown }[],
+    depth: number,
+  ): Value {
     const entries: [string, Value][] = [];
     /** Entries from `<<: *base`, which only fill in missing keys. */
     const merged: [string, Value][] = [];
     for (const { key, value } of items) {
-      const name = this.#key(key);
-      const item = this.value(value, depth);
+      if (!yaml.isScalar(key))
+        throw new FunctionError('yaml: a key that is a list or a map is not supported');
+      const name = key.source ?? String(key.value);
+      const item = convert(value, depth);
       if (name !== '<<') entries.push([name, item]);
       else
         for (const base of isList(item) ? item : [item])
@@ -79,15 +78,7 @@ class Conversion {
     return newMap([...merged.reverse(), ...entries]);
   }
 
-  #key(node: unknown): string {
-    if (this.#yaml.isScalar(node)) return node.source ?? String(node.value);
-    throw new FunctionError('yaml: a key that is a list or a map is not supported');
-  }
-
-  #anchored(name: string): unknown {
-    if (this.#anchors.has(name)) return this.#anchors.get(name);
-    throw new FunctionError(`yaml: unknown anchor '${name}' referenced`);
-  }
+  return convert(root, 0);
 }
 
 function scalar(value: unknown, source: string | undefined): Value {
