@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
+import type { Login } from '../../client/authenticate.js';
 import type { Log } from '../../io/log.js';
 import type { VaultLogin } from '../../source/remote/spec.js';
 import type { SourceSpec } from '../../source/spec.js';
@@ -55,14 +56,13 @@ function timingOf(flags: DaemonFlags): SourceTiming {
 function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
   const { backend, username, password } = flags;
   const tls = tlsOf(flags);
-  const rereading = { intervalMs: flags.interval, watch: flags.watch };
+  const nodes = nodesOf(flags, env);
+  const remote = { nodes, intervalMs: flags.interval, watch: flags.watch };
   switch (backend) {
     case 'etcd':
     case 'etcdv3': {
-      // confd requires --basic-auth for this; here --username is enough.
-      const login = username === '' ? {} : { login: { username, password } };
-      if (flags['basic-auth'] && username === '') throw missing('basic-auth', 'username');
-      return { type: 'etcdv3', endpoints: nodesOf(flags, env), ...login, ...tls };
+      const login = loginOf(flags);
+      return { type: 'etcdv3', endpoints: nodes, ...(login && { login }), ...tls };
     }
     case 'env':
       return { type: 'env' };
@@ -76,39 +76,30 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
       return { type: 'file', paths: flags.file.map((path) => resolve(path)), filter: flags.filter };
     case 'consul': {
       const token = consulToken(flags, env);
-      if (flags['basic-auth'] && username === '') throw missing('basic-auth', 'username');
-      const basicAuth = username === '' ? {} : { basicAuth: { username, password } };
+      const basicAuth = loginOf(flags);
       return {
         type: 'consul',
-        nodes: nodesOf(flags, env),
         scheme: flags.scheme,
         token,
-        ...basicAuth,
+        ...(basicAuth && { basicAuth }),
         ...tls,
-        ...rereading,
+        ...remote,
       };
     }
     case 'redis':
       return {
         type: 'redis',
-        nodes: nodesOf(flags, env),
         username,
         // confd reads the password from --client-key, which without a certificate can't be a TLS key.
         password: password || (flags['client-cert'] === '' ? flags['client-key'] : ''),
         separator: flags.separator,
         ...tls,
-        ...rereading,
+        ...remote,
       };
     case 'zookeeper':
-      return { type: 'zookeeper', nodes: nodesOf(flags, env), ...rereading };
+      return { type: 'zookeeper', ...remote };
     case 'vault':
-      return {
-        type: 'vault',
-        nodes: nodesOf(flags, env),
-        login: vaultLogin(flags, env),
-        ...tls,
-        ...rereading,
-      };
+      return { type: 'vault', login: vaultLogin(flags, env), ...tls, ...remote };
     default:
       return { type: 'embedded' };
   }
@@ -137,6 +128,12 @@ function nodesOf({ backend, node }: DaemonFlags, env: Environment): readonly str
   return backend in DEFAULT_NODES ? DEFAULT_NODES[backend as keyof typeof DEFAULT_NODES] : [];
 }
 
+/** confd requires --basic-auth for a login; here --username is enough. */
+function loginOf({ username, password, 'basic-auth': isRequired }: DaemonFlags): Login | undefined {
+  if (isRequired && username === '') throw missing('basic-auth', 'username');
+  return username === '' ? undefined : { username, password };
+}
+
 function tlsOf(flags: DaemonFlags): { readonly tls?: TlsFiles } {
   const { 'client-cert': certFile, 'client-key': keyFile, 'client-ca-keys': caFile } = flags;
   const certified = certFile !== '';
@@ -160,33 +157,30 @@ const JWT_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 /** The authentication method for vault that the flags describe. Fails with `usage` if a required flag is missing. */
 function vaultLogin(flags: DaemonFlags, env: Environment): VaultLogin {
   const token = flags['auth-token'] || (env.VAULT_TOKEN ?? '');
-  const need = (flag: 'role-id' | 'secret-id' | 'app-id' | 'user-id' | 'username' | 'password'): string => {
-    if (flags[flag] !== '') return flags[flag];
+  const need = (flag: keyof DaemonFlags): string => {
+    const value = flag === 'auth-token' ? token : String(flags[flag]);
+    if (value !== '') return value;
     throw new ConfetdError('usage', `the vault backend with --auth-type ${type} needs --${flag}`);
-  };
-  const needToken = (): string => {
-    if (token !== '') return token;
-    throw new ConfetdError('usage', `the vault backend with --auth-type ${type} needs --auth-token`);
   };
   // A token implies its own type.
   const type = flags['auth-type'] || (token === '' ? '' : 'token');
   const path = flags.path || (type === 'app-role' ? 'approle' : type);
   switch (type) {
     case 'token':
-      return { type, token: needToken() };
+      return { type, token: need('auth-token') };
     case 'app-role':
       return { type, path, roleId: need('role-id'), secretId: need('secret-id') };
     case 'app-id':
       return { type, path, appId: need('app-id'), userId: need('user-id') };
     case 'github':
-      return { type, path, token: needToken() };
+      return { type, path, token: need('auth-token') };
     case 'userpass':
       return { type, path, username: need('username'), password: need('password') };
     case 'kubernetes':
       return { type, path, role: need('role-id'), jwtFile: JWT_FILE };
     case 'cert':
-      if (flags['client-cert'] !== '') return { type, path };
-      throw new ConfetdError('usage', 'the vault backend with --auth-type cert needs --client-cert');
+      need('client-cert');
+      return { type, path };
     default:
       throw new ConfetdError(
         'usage',
