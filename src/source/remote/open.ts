@@ -22,8 +22,8 @@ async function storeOf(spec: RemoteStore, { clock }: PollPorts, tls?: LatestTls)
       return new RedisStore(spec, tls);
     }
     case 'zookeeper': {
-      const { ZookeeperStore } = await withPackage('node-zookeeper-client', () => import('./zookeeper.js'));
-      return new ZookeeperStore(spec, clock);
+      const { zookeeperStore } = await withPackage('node-zookeeper-client', () => import('./zookeeper.js'));
+      return zookeeperStore(spec, clock);
     }
     case 'vault': {
       const { VaultStore } = await import('./vault.js');

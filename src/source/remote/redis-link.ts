@@ -47,7 +47,10 @@ export class RedisLink {
     const client = makeClient(target, database, spec, tls);
     // An error event without a listener would end the process.
     client.on('error', () => undefined);
-    await orAborted(client.connect(), signal, () => client.destroy());
+    await orAborted(client.connect(), signal).catch((error: unknown) => {
+      end(client);
+      throw error;
+    });
     return new RedisLink(node, client, database);
   }
 

@@ -13,8 +13,7 @@ export class SharedLink<Link extends { destroy(): void }> {
     this.#opening ??= open();
     const opening = this.#opening;
     try {
-      const link = await opening;
-      return await orAborted(read(link), signal, () => link.destroy());
+      return await orAborted(read(await opening), signal);
     } catch (error) {
       if (this.#opening === opening) this.#opening = undefined;
       opening.then(

@@ -38,14 +38,9 @@ export class ChangeSignal {
   }
 }
 
-/** Settles like the task, but rejects as soon as the signal aborts, and then calls `stop` to end the task. */
-export async function orAborted<Result>(
-  task: Promise<Result>,
-  signal: AbortSignal,
-  stop: () => void,
-): Promise<Result> {
+/** Settles like the task, but rejects as soon as the signal aborts. The caller then has to end the task. */
+export async function orAborted<Result>(task: Promise<Result>, signal: AbortSignal): Promise<Result> {
   const result = await unlessAborted(task, signal);
-  if (!signal.aborted) return result as Result;
-  stop();
-  throw signal.reason instanceof Error ? signal.reason : new Error('cancelled');
+  signal.throwIfAborted();
+  return result as Result;
 }

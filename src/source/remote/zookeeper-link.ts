@@ -1,7 +1,7 @@
 import zookeeper, { type Client, type Exception } from 'node-zookeeper-client';
 import { ConfetdError } from '../../base/errors.js';
 import { byteText } from '../../base/text/byte-text.js';
-import type { Clock, Timer } from '../../io/clock.js';
+import { type Clock, type Timer, within } from '../../io/clock.js';
 import { ChangeSignal, orAborted } from './signals.js';
 
 const CONNECT_TIMEOUT_MS = 5_000;
@@ -50,27 +50,19 @@ export class ZookeeperLink {
     dialTimeoutMs = CONNECT_TIMEOUT_MS,
   ): Promise<ZookeeperLink> {
     const client = zookeeper.createClient(servers, { sessionTimeout: SESSION_TIMEOUT_MS, retries: 0 });
-    let timer: Timer | undefined;
-    const connected = new Promise<void>((resolve, reject) => {
-      client.once('connected', resolve);
+    const connected = new Promise<true>((resolve, reject) => {
+      client.once('connected', () => resolve(true));
       client.once('authenticationFailed', () => reject(new Error('the login was refused')));
-      timer = clock.schedule(dialTimeoutMs, () =>
-        reject(
-          new ConfetdError(
-            'unavailable',
-            `no connection within ${dialTimeoutMs / 1000} s: start it, or name another with --node`,
-          ),
-        ),
-      );
     });
     client.connect();
     try {
-      await orAborted(connected, signal, () => client.close());
+      if ((await within(clock, dialTimeoutMs, orAborted(connected, signal))) === undefined) {
+        const why = `no connection within ${dialTimeoutMs / 1000} s: start it, or name another with --node`;
+        throw new ConfetdError('unavailable', why);
+      }
     } catch (error) {
       client.close();
       throw error;
-    } finally {
-      timer?.cancel();
     }
     return new ZookeeperLink(servers, client, clock);
   }

@@ -16,29 +16,18 @@ const MAX_NODES = 1_000_000;
  * ignored. Changes are detected with a watch on every node that was read (zookeeper.apache.org: Programmer's Guide,
  * Watches).
  */
-export class ZookeeperStore implements KeyStore {
-  readonly name = 'zookeeper';
-  readonly nodes: string;
-  readonly #clock: Clock;
-  readonly #dialTimeoutMs: number | undefined;
-  readonly #link = new SharedLink<ZookeeperLink>();
-
-  constructor({ nodes, timing }: ZookeeperSpec, clock: Clock) {
-    this.#dialTimeoutMs = timing?.dialTimeoutMs;
-    this.nodes = nodes.join(', ');
-    this.#clock = clock;
-  }
-
-  read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
-    const servers = this.nodes.replaceAll(' ', '');
-    const open = (): Promise<ZookeeperLink> =>
-      ZookeeperLink.open(servers, this.#clock, signal, this.#dialTimeoutMs);
-    return this.#link.read(open, (link) => readFrom(link, subtrees, watch), signal);
-  }
-
-  close(): Promise<void> {
-    return this.#link.close();
-  }
+export function zookeeperStore({ nodes, timing }: ZookeeperSpec, clock: Clock): KeyStore {
+  const shared = new SharedLink<ZookeeperLink>();
+  const servers = nodes.join(',').replaceAll(' ', '');
+  return {
+    name: 'zookeeper',
+    nodes: nodes.join(', '),
+    read(subtrees, watch, signal) {
+      const open = () => ZookeeperLink.open(servers, clock, signal, timing?.dialTimeoutMs);
+      return shared.read(open, (link) => readFrom(link, subtrees, watch), signal);
+    },
+    close: () => shared.close(),
+  };
 }
 
 async function readFrom(link: ZookeeperLink, subtrees: readonly Subtree[], watch: boolean): Promise<Reading> {
