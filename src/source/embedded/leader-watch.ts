@@ -40,12 +40,7 @@ export class LeaderWatch {
 
   /** Checks immediately, and then periodically. */
   start(): void {
-    if (this.#timer !== undefined) return;
-    this.#timer = this.#options.clock.schedule(LEADER_SAMPLE_MS, () => {
-      this.#timer = undefined;
-      this.start();
-    });
-    this.#look();
+    if (this.#timer === undefined) this.#look();
   }
 
   stop(): void {
@@ -55,6 +50,7 @@ export class LeaderWatch {
 
   #look(): void {
     const { clock, leaderKnown, onChange } = this.#options;
+    this.#timer = clock.schedule(LEADER_SAMPLE_MS, () => this.#look());
     const before = this.#state;
     if (leaderKnown()) {
       this.#unknownSince = undefined;
@@ -62,10 +58,7 @@ export class LeaderWatch {
     } else {
       const now = clock.monotonicMs();
       this.#unknownSince ??= { monotonicMs: now, wallMs: clock.wallMs() };
-      // During an election the state from before it is kept.
-      const lasts = now - this.#unknownSince.monotonicMs >= CUT_OFF_AFTER_MS;
-      if (lasts) this.#state = 'cut off';
-      else if (before !== 'cut off') this.#state = 'unknown';
+      this.#state = now - this.#unknownSince.monotonicMs >= CUT_OFF_AFTER_MS ? 'cut off' : 'unknown';
     }
     if (this.#state !== before) onChange();
   }
