@@ -52,7 +52,7 @@ function unicode(spec: Spec, value: Int): string {
   const code = BigInt.asUintN(64, BigInt(value));
   const hex = code.toString(16).toUpperCase();
   const char = character(value);
-  const shown = spec.sharp && code <= 0x10ffffn && isPrintable(char) ? ` '${char}'` : '';
+  const shown = spec.sharp && char.codePointAt(0) === Number(code) && isPrintable(char) ? ` '${char}'` : '';
   return pad(spec, `U+${hex.padStart(Math.max(spec.precision ?? 4, 4), '0')}${shown}`, false);
 }
 
