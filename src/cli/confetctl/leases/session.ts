@@ -157,6 +157,7 @@ export function watchUntil(
       },
     );
     interrupted.addEventListener('abort', done, { once: true });
+    if (interrupted.aborted) done();
   });
 }
 
