@@ -1,3 +1,4 @@
+import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { etcdMessage } from '../base/etcd-errors.js';
 import { isSameHistory } from '../base/store-history.js';
@@ -6,12 +7,14 @@ import {
   KVService,
   RangeRequest,
   WatchCreateRequest,
+  type WatchRequest,
   type WatchResponse,
+  WatchService,
 } from '../proto/generated/etcd_rpc.js';
 import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
+import { callError } from './errors.js';
 import type { ClientPorts, Pool } from './pool.js';
-import { WatchStream } from './watch-stream.js';
 
 export interface WatchOptions {
   readonly key: Buffer;
@@ -76,7 +79,7 @@ export class ResumingWatch implements Watching {
   readonly #options: WatchOptions;
   readonly #listener: WatchListener;
   readonly #abort = new AbortController();
-  #stream: WatchStream<WatchEnd> | undefined;
+  #stream: ClientDuplexStream<WatchRequest, WatchResponse> | undefined;
   /** Resolves when the listener has processed the last events, possibly after their stream has ended. */
   #busy: Promise<void> = Promise.resolve();
   #progressWanted = false;
@@ -98,12 +101,12 @@ export class ResumingWatch implements Watching {
 
   requestProgress(): void {
     if (this.#stream === undefined) this.#progressWanted = true;
-    else this.#stream.requestProgress();
+    else this.#stream.write({ requestUnion: { $case: 'progressRequest', value: {} } });
   }
 
   close(): void {
     this.#abort.abort();
-    this.#stream?.cancel();
+    this.#dropStream();
   }
 
   async #run(): Promise<void> {
@@ -166,42 +169,60 @@ export class ResumingWatch implements Watching {
   /** Follows one stream until the watch ends; rejects if only the stream ended. */
   async #follow(connection: Connection): Promise<WatchEnd> {
     await this.#busy;
+    this.#abort.signal.throwIfAborted();
+    const { clock, requestTimeoutMs } = this.#ports;
     const { key, rangeEnd, prevKv = false, progressNotify = false } = this.#options;
     const startRevision = this.#nextRevision;
-    const stream = new WatchStream<WatchEnd>(connection, {
-      request: WatchCreateRequest.fromPartial({ key, rangeEnd, prevKv, progressNotify, startRevision }),
-      clock: this.#ports.clock,
-      patienceMs: this.#ports.requestTimeoutMs,
-      take: (response) => this.#take(response, connection.endpoint.text),
-    });
-    if (this.#abort.signal.aborted) stream.cancel();
+    const endpoint = connection.endpoint.text;
+    const stream = connection.duplex(WatchService.watch);
     this.#stream = stream;
-    try {
-      return await stream.ended;
-    } finally {
-      this.#stream = undefined;
-    }
+    return await new Promise((resolve, reject) => {
+      const fail = (error: ConfetdError): void => {
+        patience.cancel();
+        if (this.#stream === stream) this.#dropStream();
+        reject(error);
+      };
+      // A proxy may keep the connection alive although the server is down.
+      const late = `${endpoint} did not begin the watch within ${requestTimeoutMs / 1000}s`;
+      const patience = clock.schedule(requestTimeoutMs, () =>
+        fail(new ConfetdError('deadline_exceeded', late)),
+      );
+      stream.on('data', (response: WatchResponse) => {
+        if (this.#stream !== stream) return;
+        patience.cancel();
+        const end = this.#endIn(response);
+        if (end !== undefined) {
+          this.#dropStream();
+          resolve(end);
+        } else if (response.created) this.#created(response, endpoint);
+        else if (response.events.length === 0) this.#progress(response);
+        else this.#events(response);
+      });
+      stream.on('error', (error: Error) => fail(callError(error, endpoint)));
+      stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the watch`)));
+      const value = WatchCreateRequest.fromPartial({ key, rangeEnd, prevKv, progressNotify, startRevision });
+      stream.write({ requestUnion: { $case: 'createRequest', value } });
+    });
   }
 
-  #take(response: WatchResponse, endpoint: string): { readonly end: WatchEnd } | Promise<void> | undefined {
-    const { header, events } = response;
-    if (this.#abort.signal.aborted) return undefined;
+  #dropStream(): void {
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.cancel();
+    // Discards responses that have already been received.
+    stream?.resume();
+  }
+
+  /** Undefined unless the response ends the watch. */
+  #endIn(response: WatchResponse): WatchEnd | undefined {
+    const { header, canceled, compactRevision, cancelReason } = response;
     if (header !== undefined && header.clusterId !== 0n) {
       this.#clusterId ??= header.clusterId;
-      if (header.clusterId !== this.#clusterId) {
-        return { end: otherCluster(header.clusterId, this.#clusterId) };
-      }
+      if (header.clusterId !== this.#clusterId) return otherCluster(header.clusterId, this.#clusterId);
     }
-    if (response.canceled) {
-      const { compactRevision, cancelReason } = response;
-      if (compactRevision !== 0) return { end: { kind: 'compacted', reason: COMPACTED, response } };
-      return { end: { kind: 'cancelled', reason: cancelReason, response } };
-    }
-    if (response.created) {
-      this.#created(response, endpoint);
-      return undefined;
-    }
-    return events.length === 0 ? this.#progress(response) : this.#events(response);
+    if (!canceled) return undefined;
+    if (compactRevision !== 0) return { kind: 'compacted', reason: COMPACTED, response };
+    return { kind: 'cancelled', reason: cancelReason, response };
   }
 
   #created(response: WatchResponse, endpoint: string): void {
@@ -215,22 +236,24 @@ export class ResumingWatch implements Watching {
     this.#listener.created?.(response, endpoint);
   }
 
-  #progress(response: WatchResponse): undefined {
+  #progress(response: WatchResponse): void {
     const revision = response.header?.revision ?? 0;
     // A response to requestProgress has no watch ID, and etcd may send it ahead of pending events.
     if (this.#options.progressNotify === true && response.watchId !== NO_WATCH) this.#reached(revision);
     this.#listener.progress?.(response);
   }
 
-  #events(response: WatchResponse): Promise<void> | undefined {
+  #events(response: WatchResponse): void {
     const from = this.#nextRevision;
     // Skips events that the server repeats.
     const events = response.events.filter(({ kv }) => (kv?.modRevision ?? 0) >= from);
-    if (events.length === 0) return undefined;
+    if (events.length === 0) return;
     this.#reached(events.at(-1)?.kv?.modRevision ?? 0);
     const taken = this.#listener.events({ ...response, events });
-    if (taken !== undefined) this.#busy = taken.catch(() => {});
-    return taken;
+    if (taken === undefined) return;
+    const stream = this.#stream?.pause();
+    const goOn = (): void => void stream?.resume();
+    this.#busy = taken.then(goOn, goOn);
   }
 
   /** Records that everything up to a revision has been delivered. */
