@@ -28,7 +28,7 @@ import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generate
 import type { CallOptions, Method } from './connection.js';
 import { parseEndpoint } from './endpoint.js';
 import { type KeepAliveOptions, keepAlive } from './keepalive.js';
-import { type ClientOptions, type ClientPorts, type Effect, Pool } from './pool.js';
+import { type ClientOptions, type Effect, Pool } from './pool.js';
 import { ResumingWatch, type Watching, type WatchListener, type WatchOptions } from './watch.js';
 
 /**
@@ -38,12 +38,9 @@ import { ResumingWatch, type Watching, type WatchListener, type WatchOptions } f
  */
 export class Client {
   readonly #pool: Pool;
-  readonly #ports: ClientPorts;
 
   constructor(options: ClientOptions) {
-    const { requestTimeoutMs = 5_000, clock, random } = options;
     this.#pool = new Pool(options);
-    this.#ports = { clock, random, requestTimeoutMs };
   }
 
   range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
@@ -79,11 +76,11 @@ export class Client {
 
   /** Renews the lease until it has expired or the signal aborts: see {@link keepAlive}. */
   keepAlive(options: KeepAliveOptions): Promise<'expired' | 'renewed' | 'stopped'> {
-    return keepAlive(this.#pool, this.#ports, options);
+    return keepAlive(this.#pool, options);
   }
 
   watch(options: WatchOptions, listener: WatchListener): Watching {
-    return new ResumingWatch(this.#pool, this.#ports, options, listener);
+    return new ResumingWatch(this.#pool, options, listener);
   }
 
   memberList(linearizable = true): Promise<MemberListResponse> {
@@ -113,7 +110,7 @@ export class Client {
   /** Downloads a snapshot of the member at this endpoint: in the blobs, etcd's database followed by its SHA-256. */
   async *snapshot(endpoint: string, signal?: AbortSignal): AsyncGenerator<SnapshotResponse, void, undefined> {
     const connection = await this.#pool.connection(parseEndpoint(endpoint));
-    await connection.ready(this.#ports.requestTimeoutMs, signal);
+    await connection.ready(this.#pool.options.requestTimeoutMs, signal);
     yield* connection.stream(MaintenanceService.snapshot, {}, signal);
   }
 
@@ -130,9 +127,9 @@ export class Client {
   async renderWait(revision: number, timeoutMs: number, key: Buffer): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.connection(this.#pool.current);
-    await connection.ready(this.#ports.requestTimeoutMs);
+    await connection.ready(this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
-    const bound = { timeoutMs: timeoutMs + this.#ports.requestTimeoutMs };
+    const bound = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(RenderService.wait, { revision, timeoutMs, key }, bound);
   }
 
@@ -143,8 +140,7 @@ export class Client {
     effect: Effect,
     options: Partial<CallOptions> = {},
   ): Promise<Response> {
-    const timeoutMs = options.timeoutMs ?? this.#ports.requestTimeoutMs;
-    return this.#pool.call(method, request, effect, { ...options, timeoutMs });
+    return this.#pool.call(method, request, effect, options);
   }
 
   /** Closes the client; it can't be used afterwards. */
@@ -156,7 +152,7 @@ export class Client {
     endpoint: string,
     method: Method<Request, Response>,
     request: Request,
-    timeoutMs = this.#ports.requestTimeoutMs,
+    timeoutMs = this.#pool.options.requestTimeoutMs,
   ): Promise<Response> {
     const connection = await this.#pool.connection(parseEndpoint(endpoint));
     await connection.ready(timeoutMs);

@@ -4,7 +4,7 @@ import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/et
 import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
-import type { ClientPorts, Pool } from './pool.js';
+import type { Pool } from './pool.js';
 
 export interface KeepAliveOptions {
   readonly id: bigint;
@@ -24,10 +24,9 @@ export interface KeepAliveOptions {
  */
 export async function keepAlive(
   pool: Pool,
-  ports: ClientPorts,
   options: KeepAliveOptions,
 ): Promise<'expired' | 'renewed' | 'stopped'> {
-  const { clock, random, requestTimeoutMs } = ports;
+  const { clock, random, requestTimeoutMs } = pool.options;
   const { signal } = options;
   let lost = false;
   let hasNewLogin = false;
@@ -35,7 +34,7 @@ export async function keepAlive(
     let connection: Connection | undefined;
     try {
       connection = await pool.ready(requestTimeoutMs, signal);
-      return await renewals(connection, ports, {
+      return await renewals(connection, pool.options, {
         ...options,
         renewed: (response) => {
           attempt = 0;
@@ -67,10 +66,9 @@ export async function keepAlive(
  */
 function renewals(
   connection: Connection,
-  ports: ClientPorts,
+  { clock, requestTimeoutMs }: Pool['options'],
   options: KeepAliveOptions,
 ): Promise<'expired' | 'renewed'> {
-  const { clock, requestTimeoutMs } = ports;
   const { id, signal, once } = options;
   const endpoint = connection.endpoint.text;
   return new Promise((resolve, reject) => {

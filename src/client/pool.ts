@@ -29,23 +29,20 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
   readonly login?: Login;
 }
 
-/** What calls and streams need besides a connection. */
-export type ClientPorts = Required<Pick<ClientOptions, 'clock' | 'random' | 'requestTimeoutMs'>>;
-
 /** Whether a call may be repeated: a `write` whose outcome is unknown is never sent again. */
 export type Effect = 'read' | 'write';
 
 /** The members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
   readonly endpoints: readonly Endpoint[];
-  readonly #options: ClientOptions;
+  readonly options: ClientOptions & { readonly requestTimeoutMs: number };
   readonly #connections = new Map<string, Connection>();
   #grpc: Promise<Grpc> | undefined;
   #current = 0;
   #closed = false;
 
   constructor(options: ClientOptions) {
-    this.#options = options;
+    this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
     const given = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
     // Duplicate endpoints are removed, so that the next one is always a different one.
     const targets = given.map(({ target }) => target);
@@ -60,13 +57,13 @@ export class Pool {
     // Loading takes 33 ms, so it is deferred until flags have been validated; `version` never needs it.
     this.#grpc ??= import('@grpc/grpc-js');
     const grpc = await this.#grpc;
-    const tls = await this.#options.tls?.();
+    const tls = await this.options.tls?.();
     if (this.#closed) throw new ConfetdError('cancelled', 'the client is closed');
     let connection = this.#connections.get(endpoint.text);
     if (connection === undefined || connection.tls !== tls) {
       // A channel can't switch to renewed certificates. Calls in progress finish on the previous one.
       connection?.close();
-      connection = new Connection(grpc, endpoint, { ...this.#options, tls });
+      connection = new Connection(grpc, endpoint, { ...this.options, tls });
       this.#connections.set(endpoint.text, connection);
     }
     return connection;
@@ -74,7 +71,7 @@ export class Pool {
 
   /** Returns an established connection. Rejects with `unavailable` and lists the endpoints that were tried. */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
-    const { clock, random, dialTimeoutMs = 2_000 } = this.#options;
+    const { clock, random, dialTimeoutMs = 2_000 } = this.options;
     const boundMs = Math.min(dialTimeoutMs, timeoutMs);
     const startMs = clock.monotonicMs();
     const failures = new Map<string, string>();
@@ -131,10 +128,10 @@ export class Pool {
     method: Method<Request, Response>,
     request: Request,
     effect: Effect,
-    options: CallOptions,
+    options: Partial<CallOptions>,
   ): Promise<Response> {
-    const { clock, random } = this.#options;
-    const { timeoutMs, signal } = options;
+    const { clock, random, requestTimeoutMs } = this.options;
+    const { timeoutMs = requestTimeoutMs, signal } = options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const left = (): number => deadlineMs - clock.monotonicMs();
     /** Kept because "no leader" is more helpful than the timeout of the last, shorter attempt. */

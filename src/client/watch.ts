@@ -14,7 +14,7 @@ import {
 import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
-import type { ClientPorts, Pool } from './pool.js';
+import type { Pool } from './pool.js';
 
 export interface WatchOptions {
   readonly key: Buffer;
@@ -75,7 +75,6 @@ export interface Watching {
 /** Watches until it is closed or ended. After a broken stream it resumes at the next revision. */
 export class ResumingWatch implements Watching {
   readonly #pool: Pool;
-  readonly #ports: ClientPorts;
   readonly #options: WatchOptions;
   readonly #listener: WatchListener;
   readonly #abort = new AbortController();
@@ -88,9 +87,8 @@ export class ResumingWatch implements Watching {
   #seen: { readonly revision: number; readonly raftTerm: number };
   #lost = false;
 
-  constructor(pool: Pool, ports: ClientPorts, options: WatchOptions, listener: WatchListener) {
+  constructor(pool: Pool, options: WatchOptions, listener: WatchListener) {
     this.#pool = pool;
-    this.#ports = ports;
     this.#options = options;
     this.#listener = listener;
     this.#nextRevision = options.startRevision;
@@ -110,13 +108,13 @@ export class ResumingWatch implements Watching {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.#ports;
+    const { clock, random } = this.#pool.options;
     const { signal } = this.#abort;
     for (let attempt = 0; !signal.aborted; attempt++) {
       let connection: Connection | undefined;
       const startMs = clock.monotonicMs();
       try {
-        connection = await this.#pool.ready(this.#ports.requestTimeoutMs, signal);
+        connection = await this.#pool.ready(this.#pool.options.requestTimeoutMs, signal);
         const end = (await this.#wentBack(connection)) ?? (await this.#follow(connection));
         if (!signal.aborted) this.#listener.ended(end);
         return;
@@ -145,7 +143,7 @@ export class ResumingWatch implements Watching {
     const { key } = this.#options;
     const request = RangeRequest.fromPartial({ key: key.length > 0 ? key : ANY_KEY, keysOnly: true });
     const { header } = await connection.unary(KVService.range, request, {
-      timeoutMs: this.#ports.requestTimeoutMs,
+      timeoutMs: this.#pool.options.requestTimeoutMs,
       signal: this.#abort.signal,
       requireLeader: true,
     });
@@ -170,7 +168,7 @@ export class ResumingWatch implements Watching {
   async #follow(connection: Connection): Promise<WatchEnd> {
     await this.#busy;
     this.#abort.signal.throwIfAborted();
-    const { clock, requestTimeoutMs } = this.#ports;
+    const { clock, requestTimeoutMs } = this.#pool.options;
     const { key, rangeEnd, prevKv = false, progressNotify = false } = this.#options;
     const startRevision = this.#nextRevision;
     const endpoint = connection.endpoint.text;
