@@ -228,7 +228,7 @@ export class Connection {
    * call immediately without sending it.
    */
   async #failure(timeoutMs: number): Promise<ConfetdError> {
-    const address = usesTls(this.endpoint, this.tls) ? hostAndPort(this.endpoint) : undefined;
+    const address = usesTls(this.endpoint, this.tls) ? this.endpoint.address : undefined;
     const fault = address && (await tlsFault(address, this.tls ?? {}, this.#clock));
     if (fault !== undefined) return new ConfetdError('unavailable', `${this.endpoint.text}: ${fault}`);
     try {
@@ -269,15 +269,8 @@ const CHANNEL_OPTIONS = {
 const NAME_OF_ADDRESSES = 'localhost';
 
 /** The IP address of an endpoint; undefined for a name or a socket. */
-function addressOf(endpoint: Endpoint): string | undefined {
-  const { host } = hostAndPort(endpoint) ?? { host: '' };
-  return isIP(host) === 0 ? undefined : host;
-}
-
-/** Undefined for a socket. */
-function hostAndPort({ target }: Endpoint): { readonly host: string; readonly port: number } | undefined {
-  const [, host, port] = /^\[?([^\]]*?)\]?:(\d+)$/.exec(target) ?? [];
-  return host === undefined ? undefined : { host, port: Number(port) };
+function addressOf({ address }: Endpoint): string | undefined {
+  return address !== undefined && isIP(address.host) !== 0 ? address.host : undefined;
 }
 
 function usesTls(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {

@@ -6,6 +6,8 @@ export interface Endpoint {
   readonly text: string;
   /** The target for gRPC: `host:port` or `unix:PATH`. */
   readonly target: string;
+  /** Undefined for a socket. An IPv6 address has no brackets. */
+  readonly address?: { readonly host: string; readonly port: number };
   /** Undefined if the endpoint has no scheme; TLS is then used if certificates are configured. */
   readonly tls: boolean | undefined;
   /** Whether the host is a name, which may resolve to several members. */
@@ -15,28 +17,24 @@ export interface Endpoint {
 /** Parses `host:port`, `http://host:port`, `https://host:port` or `unix://path`. Throws a `usage` error. */
 export function parseEndpoint(given: string): Endpoint {
   const text = given.trim();
-  const [, scheme, rest = text] = /^([a-z]+):\/\/(.*)$/i.exec(text) ?? [];
-  switch (scheme?.toLowerCase()) {
-    case 'unix':
-    case 'unixs':
-      return { text, target: `unix:${rest}`, tls: scheme?.toLowerCase() === 'unixs', named: false };
-    case undefined:
-    case 'http':
-    case 'https':
-      break;
-    default:
-      throw new ConfetdError(
-        'usage',
-        `endpoint ${text}: ${scheme}:// is not supported: use http://, https:// or host:port`,
-      );
+  const [, written, rest = text] = /^([a-z]+):\/\/(.*)$/i.exec(text) ?? [];
+  const scheme = written?.toLowerCase();
+  if (scheme === 'unix' || scheme === 'unixs')
+    return { text, target: `unix:${rest}`, tls: scheme === 'unixs', named: false };
+  if (scheme !== undefined && scheme !== 'http' && scheme !== 'https') {
+    throw new ConfetdError(
+      'usage',
+      `endpoint ${text}: ${written}:// is not supported: use http://, https:// or host:port`,
+    );
   }
   const target = rest.replace(/\/+$/, '');
-  if (!/^(\[[0-9a-f:.%]+\]|[^:/\s[\]]+):\d{1,5}$/i.test(target)) {
+  const [, ipv6, host = ipv6, port] = /^(?:\[([0-9a-f:.%]+)\]|([^:/\s[\]]+)):(\d{1,5})$/i.exec(target) ?? [];
+  if (host === undefined) {
     throw new ConfetdError(
       'usage',
       `endpoint ${JSON.stringify(text)}: expected host:port or http://host:port`,
     );
   }
-  const tls = scheme === undefined ? undefined : scheme.toLowerCase() === 'https';
-  return { text, target, tls, named: !/^(\[|[\d.]+:)/.test(target) };
+  const tls = scheme === undefined ? undefined : scheme === 'https';
+  return { text, target, address: { host, port: Number(port) }, tls, named: !/^(\[|[\d.]+:)/.test(target) };
 }
