@@ -1,6 +1,7 @@
 import { prefixEnd, toByteString, toBytes } from '../../base/bytes.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { flag } from '../flag.js';
+import type { FlagValues } from '../flags.js';
 import { badArguments, type Invocation } from './command.js';
 
 /** A key range in etcd's form. */
@@ -12,28 +13,27 @@ export interface Selection {
 const ZERO = Buffer.of(0);
 const NOTHING = Buffer.alloc(0);
 
-/** Returns the range that `<key> [range_end]` selects, with --prefix or --from-key. */
-export function selection(
-  key: Buffer,
-  end: Buffer | undefined,
-  prefix: boolean,
-  fromKey: boolean,
-): Selection {
-  if (prefix) {
-    if (key.length === 0) return { key: ZERO, rangeEnd: ZERO };
-    return { key, rangeEnd: toBytes(prefixEnd(toByteString(key))) };
-  }
-  if (fromKey) return { key: key.length === 0 ? ZERO : key, rangeEnd: ZERO };
-  return { key, rangeEnd: end ?? NOTHING };
+export const RANGE_FLAGS = {
+  prefix: flag.boolean('all keys that begin with <key>'),
+  'from-key': flag.boolean('all keys from <key> on, in byte order'),
+};
+
+export type RangeFlags = Partial<FlagValues<typeof RANGE_FLAGS>>;
+
+/** All keys that begin with a prefix. */
+export function prefixRange(key: Buffer): Selection {
+  return { key: key.length === 0 ? ZERO : key, rangeEnd: toBytes(prefixEnd(toByteString(key))) };
 }
 
-/** Validates `<key> [range_end]` in combination with --prefix and --from-key. */
-export function checkRange(args: readonly string[], prefix: boolean, fromKey: boolean): void {
+/** Returns the range that `<key> [range_end]` selects, with --prefix or --from-key. Fails if they contradict. */
+export function selection(key: Buffer, end: Buffer | undefined, flags: RangeFlags): Selection {
+  const { prefix, 'from-key': fromKey } = flags;
+  if (!prefix && !fromKey) return { key, rangeEnd: end ?? NOTHING };
   if (prefix && fromKey)
     throw badArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one');
-  if (args.length > 1 && (prefix || fromKey)) {
+  if (end !== undefined)
     throw badArguments('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
-  }
+  return prefix ? prefixRange(key) : { key: key.length === 0 ? ZERO : key, rangeEnd: ZERO };
 }
 
 export const CONSISTENCY = {

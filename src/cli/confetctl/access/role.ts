@@ -1,18 +1,12 @@
 import { prefixEnd, toByteString, toBytes } from '../../../base/bytes.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
 import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/etcd_rpc.js';
-import { flag } from '../../flag.js';
 import { line } from '../../output/fields.js';
 import { omitEmpty } from '../../output/go-json.js';
 import { goQuote } from '../../output/go-text.js';
-import { onlyArgument, type Selection, selection, utf8 } from '../arguments.js';
+import { onlyArgument, RANGE_FLAGS, type RangeFlags, type Selection, selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { change, show } from '../request.js';
-
-const RANGE_FLAGS = {
-  prefix: flag.boolean('all keys that begin with <key>'),
-  'from-key': flag.boolean('all keys from <key> on, in byte order'),
-};
 
 const TYPES: Readonly<Record<string, Type>> = {
   read: Type.Read,
@@ -102,7 +96,7 @@ export const roleGrantPermission = command({
     const permType = TYPES[type.toLowerCase()];
     if (permType === undefined)
       throw badArguments(`invalid permission type: ${type}: expected read, write or readwrite`);
-    const perm = { permType, ...permittedRange(keys, flags.prefix, flags['from-key']) };
+    const perm = { permType, ...permittedRange(keys, flags) };
     await change(invocation, AuthService.roleGrantPermission, { name, perm }, `Role ${name} updated\n`);
   },
 });
@@ -118,7 +112,7 @@ export const roleRevokePermission = command({
         'role revoke-permission command requires role name and key [endkey] as its argument',
       );
     }
-    const { key, rangeEnd } = permittedRange(keys, flags.prefix, flags['from-key']);
+    const { key, rangeEnd } = permittedRange(keys, flags);
     const end = rangeEnd.toString('utf8');
     const what =
       end === '' ? `key ${keys[0]}` : `range [${keys[0]}, ${end === '\0' ? '<open ended>' : `${end})`}`;
@@ -128,16 +122,13 @@ export const roleRevokePermission = command({
   },
 });
 
-function permittedRange(
-  [key = '', end, ...more]: readonly string[],
-  prefix: boolean,
-  fromKey: boolean,
-): Selection {
+function permittedRange([key = '', end, ...more]: readonly string[], flags: RangeFlags): Selection {
+  const { prefix, 'from-key': fromKey } = flags;
   if (prefix && fromKey) throw badArguments('--from-key and --prefix flags are mutually exclusive');
   if (end !== undefined && prefix) throw badArguments('unexpected endkey argument with --prefix flag');
   if (end !== undefined && fromKey) throw badArguments('unexpected endkey argument with --from-key flag');
   if (more.length > 0) throw badArguments(`unexpected argument ${JSON.stringify(more[0])} after endkey`);
-  const range = selection(utf8(key), end === undefined ? undefined : utf8(end), prefix, fromKey);
+  const range = selection(utf8(key), end === undefined ? undefined : utf8(end), flags);
   // The lowest key stands for the empty one, which can't exist.
   return range.key.length > 0 ? range : { ...range, key: Buffer.of(0) };
 }

@@ -4,7 +4,7 @@ import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import type { FlagValues } from '../../flags.js';
 import { goQuote } from '../../output/go-text.js';
-import { selection, utf8 } from '../arguments.js';
+import { prefixRange, type Selection, utf8 } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
 import { tlsOf } from '../globals.js';
 import { type Load, PutLoad } from './load.js';
@@ -127,7 +127,7 @@ async function runLoad(
 ): Promise<PutLoad> {
   const { clock, random } = invocation.ports;
   const client = await invocation.client();
-  const range = selection(utf8(load.prefix), undefined, true, false);
+  const range = prefixRange(utf8(load.prefix));
   const { kvs } = await client.range({ ...range, limit: 1, keysOnly: true });
   if (kvs.length > 0) {
     const prefix = JSON.stringify(load.prefix);
@@ -157,7 +157,7 @@ async function runLoad(
 async function cleanUp(
   invocation: Invocation,
   client: Client,
-  range: ReturnType<typeof selection>,
+  range: Selection,
   flags: CheckFlags,
 ): Promise<void> {
   const { header } = await client.deleteRange(range, { timeoutMs: CLEANUP_MS });

@@ -1,7 +1,7 @@
 import { EXIT, ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { loginOf } from '../access/password.js';
-import { onlyArgument } from '../arguments.js';
+import { onlyArgument, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { tlsOf } from '../globals.js';
 import { Mirror } from './mirror.js';
@@ -53,8 +53,8 @@ export const makeMirror = command({
     const mirror = new Mirror({
       source,
       target,
-      prefix,
-      newPrefix: noPrefix ? '' : newPrefix || prefix,
+      prefix: utf8(prefix),
+      newPrefix: utf8(noPrefix ? '' : newPrefix || prefix),
       maxTxnOps: flags['max-txn-ops'],
       clock: ports.clock,
       random: ports.random,

@@ -1,4 +1,3 @@
-import { prefixEnd, toByteString, toBytes, utf8ToByteString } from '../../../base/bytes.js';
 import { ConfetdError, messageOf } from '../../../base/errors.js';
 import { etcdMessage } from '../../../base/etcd-errors.js';
 import { backoffMs } from '../../../client/backoff.js';
@@ -8,16 +7,16 @@ import type { Random } from '../../../io/random.js';
 import type { Event } from '../../../proto/generated/etcd_kv.js';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp } from '../../../proto/operations.js';
-import type { Selection } from '../arguments.js';
+import { prefixRange } from '../arguments.js';
 import { pagesOf, transactionsOf } from '../keys/bulk.js';
 import { isDeletion } from '../leases/session.js';
 
 export interface MirrorOptions {
   readonly source: Client;
   readonly target: Client;
-  readonly prefix: string;
+  readonly prefix: Buffer;
   /** Replaces the prefix at the target. */
-  readonly newPrefix: string;
+  readonly newPrefix: Buffer;
   readonly maxTxnOps: number;
   readonly clock: Clock;
   readonly random: Random;
@@ -33,13 +32,9 @@ export class Mirror {
   /** The newest revision of the source that is completely copied; 0 until all keys are. */
   revision = 0;
   readonly #options: MirrorOptions;
-  readonly #prefix: string;
-  readonly #newPrefix: string;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
-    this.#prefix = utf8ToByteString(options.prefix);
-    this.#newPrefix = utf8ToByteString(options.newPrefix);
   }
 
   /** Runs until it is interrupted. With `startRevision`, copies only changes from that revision on. */
@@ -50,16 +45,12 @@ export class Mirror {
     await this.#follow();
   }
 
-  get #range(): Selection {
-    return { key: toBytes(this.#prefix || '\0'), rangeEnd: toBytes(prefixEnd(this.#prefix)) };
-  }
-
   /** Copies all keys as they are at one revision, and returns that revision. */
   async #copyAll(): Promise<number> {
-    const { source } = this.#options;
+    const { source, prefix } = this.#options;
     const read = (request: Parameters<Client['range']>[0]) => this.#persist(() => source.range(request));
     let revision = 0;
-    for await (const page of pagesOf(read, this.#range)) {
+    for await (const page of pagesOf(read, prefixRange(prefix))) {
       revision = page.revision;
       await this.#write(page.kvs.map(({ key, value }) => putOp({ key: this.#renamed(key), value })));
     }
@@ -67,14 +58,14 @@ export class Mirror {
   }
 
   #follow(): Promise<void> {
-    const { source, interrupted, lost } = this.#options;
+    const { source, prefix, interrupted, lost } = this.#options;
     return new Promise((resolve, reject) => {
       const stop = (): void => {
         watching.close();
         resolve();
       };
       const watching = source.watch(
-        { ...this.#range, startRevision: this.revision + 1 },
+        { ...prefixRange(prefix), startRevision: this.revision + 1 },
         {
           events: async ({ events }) => {
             try {
@@ -104,7 +95,8 @@ export class Mirror {
   }
 
   #renamed(key: Buffer): Buffer {
-    return toBytes(this.#newPrefix + toByteString(key).slice(this.#prefix.length));
+    const { prefix, newPrefix } = this.#options;
+    return Buffer.concat([newPrefix, key.subarray(prefix.length)]);
   }
 
   async #write(operations: readonly RequestOp[]): Promise<void> {

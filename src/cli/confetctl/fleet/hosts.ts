@@ -1,16 +1,14 @@
-import { prefixEnd, toBytes } from '../../../base/bytes.js';
+import { toBytes } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import { RESERVED_DIRECTORY } from '../../../base/reserved-keys.js';
 import { byteText } from '../../../base/text/byte-text.js';
 import type { Client } from '../../../client/client.js';
 import { type Host, hostsIn } from '../../../fleet/hosts.js';
 import { failure } from '../../exit-error.js';
+import { prefixRange } from '../arguments.js';
 
 /** The range of confetd's own keys. */
-export const RESERVED = {
-  key: toBytes(RESERVED_DIRECTORY),
-  rangeEnd: toBytes(prefixEnd(RESERVED_DIRECTORY)),
-} as const;
+export const RESERVED = prefixRange(toBytes(RESERVED_DIRECTORY));
 
 /** Reads the last report of every host. */
 export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly Host[]> {

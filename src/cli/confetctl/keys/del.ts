@@ -3,7 +3,7 @@ import type { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import { flag } from '../../flag.js';
 import type { FlagValues } from '../../flags.js';
 import { goQuote } from '../../output/go-text.js';
-import { checkRange, selection, utf8 } from '../arguments.js';
+import { RANGE_FLAGS, selection, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { ANY_KEY } from '../render/rendered-files.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
@@ -13,22 +13,17 @@ const SECOND_THOUGHTS_MS = 2_000;
 
 /** Flags that are also valid for a del inside a transaction. */
 export const DEL_FLAGS = {
-  prefix: flag.boolean('all keys that begin with <key>'),
-  'from-key': flag.boolean('all keys from <key> on, in byte order'),
+  ...RANGE_FLAGS,
   'prev-kv': flag.boolean('print the deleted key-value pairs'),
 };
 
 /** Builds the request for `del <key> [range_end]`. */
-export function delRequest(
-  args: readonly (string | Buffer)[],
-  flags: FlagValues<typeof DEL_FLAGS>,
-): DeleteRangeRequest {
-  const [key, end] = args.map((arg) => (typeof arg === 'string' ? utf8(arg) : arg));
+export function delRequest(args: readonly Buffer[], flags: FlagValues<typeof DEL_FLAGS>): DeleteRangeRequest {
+  const [key, end] = args;
   if (key === undefined || args.length > 2) {
     throw badArguments('del command needs one argument as key and an optional argument as range_end');
   }
-  checkRange(args.map(String), flags.prefix, flags['from-key']);
-  return { ...selection(key, end, flags.prefix, flags['from-key']), prevKv: flags['prev-kv'] };
+  return { ...selection(key, end, flags), prevKv: flags['prev-kv'] };
 }
 
 export const del = command({
@@ -41,7 +36,7 @@ export const del = command({
   async run(invocation, flags) {
     const { args, ports } = invocation;
     checkWait(flags);
-    const request = delRequest(args, flags);
+    const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
       await ports.stderr(
         `Warning: Keys between ${goQuote(args[0] ?? '')} and ${goQuote(args[1] ?? '')} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,

@@ -51,13 +51,13 @@ export const execWatch = command({
         }
       },
     });
-    const { key: from, rangeEnd } = selection(utf8(key), undefined, flags.prefix || flags.recursive, false);
+    const range = selection(utf8(key), undefined, { prefix: flags.prefix || flags.recursive });
     // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
     const belongs = (text: string): boolean =>
       !flags.recursive || text === key || text.startsWith(directoryOf(key));
     const end = await new Promise<WatchEnd | undefined>((resolve) => {
       const watching = client.watch(
-        { key: from, rangeEnd, startRevision: flags.rev },
+        { ...range, startRevision: flags.rev },
         {
           events: (response) => {
             runner.push(batchOf(response, belongs));

@@ -6,7 +6,7 @@ import {
 import { EXIT, ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import type { FlagValues } from '../../flags.js';
-import { CONSISTENCY, checkRange, isLinearizable, selection, utf8 } from '../arguments.js';
+import { CONSISTENCY, isLinearizable, RANGE_FLAGS, selection, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 
 /** Flags that are also valid for a get inside a transaction. */
@@ -17,8 +17,7 @@ export const GET_FLAGS = {
     suggestions: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
   }),
   limit: flag.integer('maximum number of results; 0 means no limit'),
-  prefix: flag.boolean('all keys that begin with <key>'),
-  'from-key': flag.boolean('all keys from <key> on, in byte order'),
+  ...RANGE_FLAGS,
   rev: flag.integer('revision to use; 0 means the newest'),
   'keys-only': flag.boolean('print only the keys'),
   'count-only': flag.boolean('print only the number of keys; requires --write-out=fields'),
@@ -30,15 +29,12 @@ export const GET_FLAGS = {
 };
 
 /** Builds the request for `get <key> [range_end]`. */
-export function getRequest(
-  args: readonly (string | Buffer)[],
-  flags: FlagValues<typeof GET_FLAGS>,
-): RangeRequest {
-  const [key, end] = args.map((arg) => (typeof arg === 'string' ? utf8(arg) : arg));
+export function getRequest(args: readonly Buffer[], flags: FlagValues<typeof GET_FLAGS>): RangeRequest {
+  const [key, end] = args;
   if (key === undefined) {
     throw badArguments('get command needs one argument as key and an optional argument as range_end');
   }
-  checkRange(args.map(String), flags.prefix, flags['from-key']);
+  const range = selection(key, end, flags);
   if (flags['keys-only'] && flags['count-only'])
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   const sortTarget = flags['sort-by'] === '' ? Target.Key : TARGETS[flags['sort-by'].toUpperCase()];
@@ -54,7 +50,7 @@ export function getRequest(
       );
   }
   return {
-    ...selection(key, end, flags.prefix, flags['from-key']),
+    ...range,
     limit: flags.limit,
     revision: flags.rev,
     sortOrder,
@@ -83,7 +79,7 @@ export const get = command({
   synopsis: '[flags] <key> [range_end]',
   flags: GET_FLAGS,
   async run(invocation, flags) {
-    const request = getRequest(invocation.args, flags);
+    const request = getRequest(invocation.args.map(utf8), flags);
     const valueOnly = flags['print-value-only'];
     if (valueOnly && invocation.globals['write-out'] !== 'simple') {
       throw badArguments('print-value-only is only for `--write-out=simple`');

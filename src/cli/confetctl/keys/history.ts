@@ -34,7 +34,7 @@ export const history = command({
     if (format !== 'simple' && format !== 'table' && format !== 'json')
       throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);
     const request = ChangesRequest.fromPartial({
-      ...selection(utf8(key), undefined, prefix, false),
+      ...selection(utf8(key), undefined, { prefix }),
       revision: rev,
       serializable: consistency === 's',
     });

@@ -16,11 +16,11 @@ export const PUT_FLAGS = {
 
 /** Builds the request for `put <key> [value]`; calls `readValue` if the value isn't an argument. */
 export async function putRequest(
-  args: readonly (string | Buffer)[],
+  args: readonly Buffer[],
   flags: FlagValues<typeof PUT_FLAGS>,
   readValue: () => Promise<Buffer>,
 ): Promise<PutRequest> {
-  const [key, value] = args.map((arg) => (typeof arg === 'string' ? utf8(arg) : arg));
+  const [key, value] = args;
   const ignoreValue = flags['ignore-value'];
   if (key === undefined) throw badArguments(NEEDS_VALUE);
   if (ignoreValue && value !== undefined) {
@@ -55,7 +55,7 @@ export const put = command({
   },
   async run(invocation, flags) {
     checkWait(flags);
-    const request = await putRequest(invocation.args, flags, () => buffer(invocation.ports.stdin));
+    const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.ports.stdin));
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.put(request);

@@ -4,7 +4,7 @@ import { deleteOp, modifiedAt, putOp } from '../../../proto/operations.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { jsonLine } from '../../output/go-json.js';
-import { onlyArgument, type Selection, selection, utf8 } from '../arguments.js';
+import { onlyArgument, prefixRange, type Selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { ANY_KEY } from '../render/rendered-files.js';
 import { pagesOf, transactionsOf } from './bulk.js';
@@ -32,7 +32,7 @@ export const rollback = command({
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
     checkWait(flags);
     const client = await invocation.client();
-    const range = selection(utf8(prefix), undefined, true, false);
+    const range = prefixRange(utf8(prefix));
     const now = await read(client, range, 0);
     const then = await read(client, range, flags.revision);
     const { changes, leased } = restorations(then, now);

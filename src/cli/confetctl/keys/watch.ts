@@ -69,7 +69,7 @@ function wantedOf(
   if (end !== undefined && flags.prefix)
     throw badArguments('`range_end` and `--prefix` are mutually exclusive');
   return {
-    ...selection(key, end, flags.prefix, false),
+    ...selection(key, end, flags),
     startRevision: flags.rev,
     prevKv: flags['prev-kv'],
     progressNotify: flags['progress-notify'],

@@ -1,8 +1,9 @@
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { flag } from '../../flag.js';
+import { prefixRange } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { endOf, inTurn, isDeletion, oldestOf, watchUntil } from './session.js';
+import { inTurn, isDeletion, oldestOf, watchUntil } from './session.js';
 
 /** Seconds until the others elect a new leader if this process dies; as in etcdctl. */
 const SESSION_TTL = 60;
@@ -53,12 +54,7 @@ async function observe(invocation: Invocation, prefix: Buffer): Promise<void> {
     const startRevision = (header?.revision ?? 0) + 1;
     const [leader] = kvs;
     if (leader === undefined) {
-      await watchUntil(
-        client,
-        { key: prefix, rangeEnd: endOf(prefix), startRevision },
-        interrupted,
-        () => true,
-      );
+      await watchUntil(client, { ...prefixRange(prefix), startRevision }, interrupted, () => true);
       continue;
     }
     await show(header, leader);

@@ -1,4 +1,3 @@
-import { prefixEnd, toByteString, toBytes } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
 import { unlessAborted } from '../../../io/clock.js';
@@ -15,6 +14,7 @@ import { createdAt, putOp, rangeOp } from '../../../proto/operations.js';
 import { failure } from '../../exit-error.js';
 import { hexId } from '../../output/cells.js';
 import { waited } from '../../progress.js';
+import { prefixRange } from '../arguments.js';
 import type { Invocation } from '../command.js';
 
 export interface Turn {
@@ -164,16 +164,11 @@ export function watchUntil(
 /** Reads the key of the prefix with the lowest create revision. */
 export function oldestOf(prefix: Buffer): RangeRequest {
   return RangeRequest.fromPartial({
-    key: prefix,
-    rangeEnd: endOf(prefix),
+    ...prefixRange(prefix),
     limit: 1,
     sortTarget: RangeRequest_SortTarget.Create,
     sortOrder: RangeRequest_SortOrder.Ascend,
   });
-}
-
-export function endOf(prefix: Buffer): Buffer {
-  return toBytes(prefixEnd(toByteString(prefix)));
 }
 
 function kvsOf({ responses }: TxnResponse, at: number): readonly KeyValue[] {
