@@ -1,5 +1,9 @@
+import { toByteString, toBytes } from '../../base/bytes.js';
 import { bytesOf } from '../../base/text/byte-text.js';
 import { unquote } from '../../base/text/go-unquote.js';
+import type { FlagSet } from '../flag.js';
+import { parseFlags } from '../flags.js';
+import { settle } from '../settings.js';
 
 /** Splits a line into words: `"…"` with Go's escapes, `'…'` literally, and anything else up to the next space. */
 export function wordsOf(line: string): Buffer[] {
@@ -9,6 +13,14 @@ export function wordsOf(line: string): Buffer[] {
       return Buffer.from(word.slice(1, -1), 'utf8');
     return Buffer.from(word, 'utf8');
   });
+}
+
+/** Parses the flags and arguments of a request that was read from standard input. */
+export function parseWords<Flags extends FlagSet>(flags: Flags, words: readonly Buffer[]) {
+  // Flags are text but arguments may be arbitrary bytes; latin1 preserves both through the parser.
+  const given = parseFlags(flags, words.map(toByteString), { interspersed: true });
+  const args = given.rest.map(toBytes);
+  return { flags: settle(flags, given).values, args, argsBeforeDashes: given.restBeforeDashes };
 }
 
 /** The bytes of a Go string literal, `"…"` or `` `…` ``; undefined if it isn't one. */

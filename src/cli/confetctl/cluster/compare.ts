@@ -1,5 +1,5 @@
 import {
-  type Compare,
+  Compare,
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
@@ -30,13 +30,8 @@ export function compareOf(line: string): Compare {
     if (parsed === undefined) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
     return parsed;
   };
-  const of = (kind: Target, targetUnion: Compare['targetUnion']): Compare => ({
-    result,
-    target: kind,
-    key,
-    targetUnion,
-    rangeEnd: Buffer.alloc(0),
-  });
+  const of = (kind: Target, targetUnion: Compare['targetUnion']): Compare =>
+    Compare.fromPartial({ result, target: kind, key, targetUnion });
   switch (target) {
     case 'ver':
     case 'version':

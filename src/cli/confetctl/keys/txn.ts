@@ -1,13 +1,11 @@
-import type { Compare, RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { type FlagSet, flag } from '../../flag.js';
-import { parseFlags } from '../../flags.js';
-import { settle } from '../../settings.js';
+import { flag } from '../../flag.js';
 import { compareOf } from '../cluster/compare.js';
 import { badArguments, command } from '../command.js';
 import { linesOf } from '../lines.js';
 import { ANY_KEY } from '../render/rendered-files.js';
-import { wordsOf } from '../words.js';
+import { parseWords, wordsOf } from '../words.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
@@ -32,8 +30,7 @@ export const txn = command({
     const prompt = (text: string): Promise<void> =>
       flags.interactive ? invocation.print(`${text}\n`) : Promise.resolve();
     await prompt('compares:');
-    const compare: Compare[] = [];
-    for (const line of await part(lines)) compare.push(compareOf(line));
+    const compare = (await part(lines)).map(compareOf);
     await prompt('success requests (get, put, del):');
     const success = await requests(await part(lines));
     await prompt('failure requests (get, put, del):');
@@ -64,29 +61,17 @@ function requests(lines: readonly string[]): Promise<RequestOp[]> {
 async function requestOf(line: string): Promise<RequestOp> {
   const [verb = Buffer.alloc(0), ...words] = wordsOf(line);
   if (words.length === 0) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
-  // Flags are text but arguments may be arbitrary bytes; latin1 preserves both through the parser.
-  const parse = <Flags extends FlagSet>(flags: Flags) => {
-    const given = parseFlags(
-      flags,
-      words.map((word) => word.toString('latin1')),
-      { interspersed: true },
-    );
-    return {
-      flags: settle(flags, given).values,
-      args: given.rest.map((word) => Buffer.from(word, 'latin1')),
-    };
-  };
   switch (verb.toString('utf8')) {
     case 'put': {
-      const { args, flags } = parse(PUT_FLAGS);
+      const { args, flags } = parseWords(PUT_FLAGS, words);
       return { request: { $case: 'requestPut', value: await putRequest(args, flags, NO_INPUT) } };
     }
     case 'get': {
-      const { args, flags } = parse(GET_FLAGS);
+      const { args, flags } = parseWords(GET_FLAGS, words);
       return { request: { $case: 'requestRange', value: getRequest(args, flags) } };
     }
     case 'del': {
-      const { args, flags } = parse(DEL_FLAGS);
+      const { args, flags } = parseWords(DEL_FLAGS, words);
       return { request: { $case: 'requestDeleteRange', value: delRequest(args, flags) } };
     }
     default:

@@ -4,15 +4,14 @@ import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
-import { type FlagValues, parseFlags } from '../../flags.js';
+import type { FlagValues } from '../../flags.js';
 import type { Printer } from '../../output/format.js';
 import { goQuote } from '../../output/go-text.js';
-import { settle } from '../../settings.js';
 import { selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { linesOf } from '../lines.js';
 import type { ChildEnd, Ports } from '../ports.js';
-import { wordsOf } from '../words.js';
+import { parseWords, wordsOf } from '../words.js';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
@@ -152,7 +151,8 @@ async function interactive(invocation: Invocation, printer: Printer): Promise<vo
   const failed = new AbortController();
   for await (const line of linesOf(ports.stdin)) {
     if (failed.signal.aborted) break;
-    const [verb, ...words] = wordsOf(line).map((word) => word.toString('latin1'));
+    const [first, ...words] = wordsOf(line);
+    const verb = first?.toString('utf8');
     if (verb === 'progress' && words.length === 0) {
       for (const each of followed) each.watching.requestProgress();
     } else if (verb === undefined) {
@@ -162,11 +162,10 @@ async function interactive(invocation: Invocation, printer: Printer): Promise<vo
     } else if (words.length === 0) {
       await ports.stderr(`Invalid command ${line} (command type or key is not provided)\n`);
     } else {
-      const given = parseFlags(WATCH_FLAGS, words, { interspersed: true });
-      const bytes = given.rest.map((word) => Buffer.from(word, 'latin1'));
-      const keys = bytes.slice(0, given.restBeforeDashes);
-      const exec = bytes.slice(keys.length).map((word) => word.toString('utf8'));
-      const each = follow(client, wantedOf(keys, exec, settle(WATCH_FLAGS, given).values), printer, ports);
+      const { flags, args, argsBeforeDashes } = parseWords(WATCH_FLAGS, words);
+      const keys = args.slice(0, argsBeforeDashes);
+      const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
+      const each = follow(client, wantedOf(keys, exec, flags), printer, ports);
       followed.push(each);
       each.ended.then(
         (end) => tellEnd(end, printer, ports),
