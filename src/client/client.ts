@@ -47,6 +47,12 @@ export class Client {
     return this.call(KVService.range, RangeRequest.fromPartial(request), 'read', options);
   }
 
+  /** Uses a linearizable read, so that the revision includes every write that was acknowledged before. */
+  async newestRevision(): Promise<number> {
+    const { header } = await this.range({ key: Buffer.of(0), keysOnly: true });
+    return header?.revision ?? 0;
+  }
+
   put(request: Partial<PutRequest>): Promise<PutResponse> {
     return this.call(KVService.put, PutRequest.fromPartial(request), 'write');
   }

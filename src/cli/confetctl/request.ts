@@ -1,5 +1,7 @@
+import { codeOf } from '../../base/errors.js';
 import type { Method } from '../../client/connection.js';
 import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
+import { failure } from '../exit-error.js';
 import type { Message } from '../output/format.js';
 import type { Invocation } from './command.js';
 
@@ -28,4 +30,11 @@ export async function show<Request, Response extends { readonly header: Response
   const printer = await invocation.printer();
   const message = { ...parts, header: response.header, encoded: responseSerialize(response) };
   await invocation.print(printer.message(message));
+}
+
+/** Awaits a call that not every server has, and fails with the explanation if this one doesn't. */
+export function ifImplemented<Response>(call: Promise<Response>, explanation: string): Promise<Response> {
+  return call.catch((error: unknown) => {
+    throw codeOf(error) === 'unimplemented' ? failure(explanation) : error;
+  });
 }

@@ -27,8 +27,7 @@ export const fleetWait = command({
   async run(invocation, { timeout }) {
     const asked = revisionOf(invocation, 'fleet wait');
     const client = await invocation.client();
-    const revision =
-      asked ?? (await client.range({ key: Buffer.of(0), keysOnly: true })).header?.revision ?? 0;
+    const revision = asked ?? (await client.newestRevision());
     if (!(await awaitHosts(invocation, { revision }, timeout))) throw failure(NO_HOSTS);
   },
 });

@@ -3,14 +3,8 @@ import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
 import type { Invocation } from '../command.js';
-import {
-  awaitRender,
-  fileLines,
-  filesJson,
-  isWithoutRenderer,
-  milliseconds,
-  shownError,
-} from '../render/rendered-files.js';
+import { awaitRender, fileLines, filesJson, milliseconds, shownError } from '../render/rendered-files.js';
+import { ifImplemented } from '../request.js';
 
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */
 export async function waitForRender(
@@ -19,12 +13,7 @@ export async function waitForRender(
   revision: number,
   timeoutMs: number,
 ): Promise<void> {
-  let response: RenderWaitResponse;
-  try {
-    response = await awaitRender(invocation, revision, timeoutMs, key);
-  } catch (error) {
-    throw isWithoutRenderer(error) ? failure(NO_RENDERER) : error;
-  }
+  const response = await ifImplemented(awaitRender(invocation, revision, timeoutMs, key), NO_RENDERER);
   await invocation.print(
     invocation.globals['write-out'] === 'json' ? json(response) : lines(response, key.toString('utf8')),
   );

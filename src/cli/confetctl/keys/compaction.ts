@@ -22,8 +22,7 @@ export const compaction = command({
       throw failure(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
     }
     const client = await invocation.client();
-    // The header of any linearizable read holds the newest revision.
-    const revision = given ?? (await client.range({ key: Buffer.of(0) })).header?.revision ?? 0;
+    const revision = given ?? (await client.newestRevision());
     await client.compact({ revision, physical: flags.physical }).catch((error: unknown) => {
       // Nothing has changed since the last compaction, so there is nothing left to compact.
       if (flags.latest && messageOf(error) === etcdError('compacted').message) return;

@@ -1,4 +1,3 @@
-import { codeOf } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
 import {
   ChangesRequest,
@@ -6,10 +5,11 @@ import {
   HistoryService,
   type KeyChange,
 } from '../../../proto/generated/history.js';
-import { EXIT, ExitError, failure } from '../../exit-error.js';
+import { EXIT, ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { onlyArgument, selection, utf8 } from '../arguments.js';
 import { command } from '../command.js';
+import { ifImplemented } from '../request.js';
 import { changeLines, changesJson, changesTable, type HistoryEnd, historyEnd } from './history-output.js';
 
 export const history = command({
@@ -62,9 +62,8 @@ async function* pagesOf(
 ): AsyncGenerator<ChangesResponse, void, undefined> {
   let count = 0;
   for (let next = request.next; ; ) {
-    const page = await client
-      .call(HistoryService.changes, { ...request, next, limit: limit && limit - count }, 'read')
-      .catch(explain);
+    const wanted = { ...request, next, limit: limit && limit - count };
+    const page = await ifImplemented(client.call(HistoryService.changes, wanted, 'read'), NO_HISTORY);
     yield page;
     next = page.next;
     count += page.changes.length;
@@ -72,9 +71,5 @@ async function* pagesOf(
   }
 }
 
-function explain(error: unknown): never {
-  if (codeOf(error) !== 'unimplemented') throw error;
-  throw failure(
-    'this server records no authors of changes: it is etcd, or an older confetd; `watch --rev` shows its past changes',
-  );
-}
+const NO_HISTORY =
+  'this server records no authors of changes: it is etcd, or an older confetd; `watch --rev` shows its past changes';

@@ -1,8 +1,7 @@
 import { resolve } from 'node:path';
-import { codeOf } from '../../../base/errors.js';
-import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { badArguments, type Invocation } from '../command.js';
+import { ifImplemented } from '../request.js';
 
 /**
  * Returns the command's file as the daemon names it; a relative path is resolved against this client's working
@@ -20,17 +19,9 @@ export const HOST = {
   host: flag.string('name of another host, as in `fleet status`'),
 };
 
-/** Explains an `unimplemented` error of a call to the renderer; returns any other error unchanged. */
-export function withoutRenderer(error: unknown): unknown {
-  if (codeOf(error) !== 'unimplemented') return error;
-  return failure('this server renders no files: it is etcd, or confetd with --no-render');
-}
+export const NO_RENDERER = 'this server renders no files: it is etcd, or confetd with --no-render';
 
 /** Awaits a call to the renderer, and explains the error if the server has no renderer. */
-export async function askRenderer<T>(call: Promise<T>): Promise<T> {
-  try {
-    return await call;
-  } catch (error) {
-    throw withoutRenderer(error);
-  }
+export function askRenderer<T>(call: Promise<T>): Promise<T> {
+  return ifImplemented(call, NO_RENDERER);
 }

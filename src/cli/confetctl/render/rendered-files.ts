@@ -1,5 +1,4 @@
 import { relative } from 'node:path';
-import { codeOf } from '../../../base/errors.js';
 import type { Client } from '../../../client/client.js';
 import type { Clock } from '../../../io/clock.js';
 import { sleep } from '../../../io/clock.js';
@@ -61,11 +60,6 @@ export async function awaitRender(
     done.abort();
     progress.done();
   }
-}
-
-/** Whether a call failed because the server has no renderer. */
-export function isWithoutRenderer(error: unknown): boolean {
-  return codeOf(error) === 'unimplemented';
 }
 
 /** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */

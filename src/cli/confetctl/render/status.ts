@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { messageOf } from '../../../base/errors.js';
+import { codeOf, messageOf } from '../../../base/errors.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/cells.js';
@@ -8,8 +8,8 @@ import { goQuote } from '../../output/go-text.js';
 import { listed } from '../../output/table.js';
 import { few } from '../../progress.js';
 import { command, type Invocation } from '../command.js';
-import { askRenderer, withoutRenderer } from './dest.js';
-import { isWithoutRenderer, shownPath } from './rendered-files.js';
+import { askRenderer, NO_RENDERER } from './dest.js';
+import { shownPath } from './rendered-files.js';
 import { ASCII, isUnicode, type Marks, SIGNS, statusText, withoutStatus } from './status-text.js';
 import { ago, commandJson, instant, oneLine, serviceJson, sourceLine, timeJson } from './words.js';
 
@@ -64,7 +64,8 @@ async function askHost(invocation: Invocation, endpoint: string): Promise<Host> 
   try {
     return { endpoint, response: filesIn(invocation, await client.renderStatus()), failed: false };
   } catch (error) {
-    return { endpoint, error: messageOf(withoutRenderer(error)), failed: !isWithoutRenderer(error) };
+    const failed = codeOf(error) !== 'unimplemented';
+    return { endpoint, error: failed ? messageOf(error) : NO_RENDERER, failed };
   }
 }
 

@@ -1,5 +1,4 @@
 import { formatDuration } from '../../../base/duration.js';
-import type { Client } from '../../../client/client.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
@@ -11,13 +10,13 @@ import { jsonLine } from '../../output/go-json.js';
 import { few } from '../../progress.js';
 import { revisionOf } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import { ifImplemented } from '../request.js';
 import { askRenderer } from './dest.js';
 import {
   awaitRender,
   type ChangedFile,
   fileLines,
   filesJson,
-  isWithoutRenderer,
   shownError,
   shownPath,
 } from './rendered-files.js';
@@ -38,7 +37,7 @@ export const renderWait = command({
     const format = textOrJson(invocation.globals['write-out'], text, json);
     const client = await invocation.client();
     const before = await askRenderer(client.renderStatus());
-    const revision = asked ?? (await newestRevision(client));
+    const revision = asked ?? (await ifImplemented(client.newestRevision(), NO_STORE));
     const answer = await askRenderer(awaitRender(invocation, revision, timeout));
     const waited = outcomeOf(revision, answer, before, await askRenderer(client.renderStatus()));
     await invocation.print(format(waited));
@@ -110,22 +109,8 @@ function outcomeOf(
   }
 }
 
-/**
- * Reads the store's newest revision with a linearizable read, so that it includes every write that was acknowledged
- * before.
- */
-async function newestRevision(client: Pick<Client, 'range'>): Promise<number> {
-  try {
-    const { header } = await client.range({ key: Buffer.of(0), keysOnly: true });
-    return header?.revision ?? 0;
-  } catch (error) {
-    if (isWithoutRenderer(error))
-      throw failure(
-        'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION',
-      );
-    throw error;
-  }
-}
+const NO_STORE =
+  'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION';
 
 function late({ revision, pending, seen }: Waited, timeoutMs: number): string {
   const files = pending.length === 0 ? '' : `, still pending: ${few(pending.map(shownPath))}`;
