@@ -39,7 +39,8 @@ const KNOWN_VARIABLES = [
 export async function runConfetctl(argv: readonly string[], ports: Ports): Promise<number> {
   try {
     if (isForApi2(argv, ports.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, ports);
-    return await run(argv, ports);
+    await run(argv, ports);
+    return EXIT.ok;
   } catch (error) {
     const message = messageOf(error);
     if (message !== '') await ports.stderr(`Error: ${message}\n`);
@@ -57,16 +58,16 @@ function isForApi2(argv: readonly string[], env: Ports['env']): boolean {
   return !hasName(API_3, first.text) && (isSelected || hasName(API_2, first.text));
 }
 
-async function run(argv: readonly string[], ports: Ports): Promise<number> {
+async function run(argv: readonly string[], ports: Ports): Promise<void> {
   if (argv[0] === COMPLETE) {
-    await ports.stdout(await (await import('./complete.js')).complete(API_3, argv.slice(1)));
-    return EXIT.ok;
+    const { complete } = await import('./complete.js');
+    return ports.stdout(await complete(API_3, argv.slice(1)));
   }
   const { name, words, rest } = findCommand(API_3, argv);
   const command = name === undefined ? undefined : await COMMANDS[name]?.load();
-  if (name === undefined || command === undefined) return general(words, rest, ports);
+  if (name === undefined || command === undefined) return ports.stdout(await help(words, rest, ports));
   const given = await parseCommand(API_3, name, command, rest, ports);
-  if (given === undefined) return EXIT.ok;
+  if (given === undefined) return;
   const { values: globals, warnings } = settle(GLOBAL_FLAGS, given, {
     env: ports.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
@@ -80,37 +81,29 @@ async function run(argv: readonly string[], ports: Ports): Promise<number> {
   } finally {
     invocation.close();
   }
-  return EXIT.ok;
 }
 
-/** Handles `confetctl`, `confetctl help`, a group such as `confetctl lease`, and unknown commands. */
-async function general(words: readonly string[], argv: readonly string[], ports: Ports): Promise<number> {
+/** The help for `confetctl`, `confetctl help` or a group such as `confetctl lease`. Fails for unknown commands. */
+async function help(words: readonly string[], argv: readonly string[], ports: Ports): Promise<string> {
   const [first, second] = words;
-  if (first === 'help' && second !== undefined) {
-    const topic = argv.filter((word) => !word.startsWith('-')).slice(1);
-    const name = [topic.slice(0, 2).join(' '), second].find((each) => Object.hasOwn(COMMANDS, each)) ?? '';
-    const command = await COMMANDS[name]?.load();
-    if (command !== undefined) {
-      await ports.stdout(commandUsage(API_3, name, command));
-      return EXIT.ok;
+  if (first === undefined) {
+    try {
+      parseFlags(GLOBAL_FLAGS, argv, { interspersed: true });
+    } catch (error) {
+      await ports.stderr(usage(undefined));
+      throw error;
     }
+  } else if (first !== 'help') {
+    if (second !== undefined || !hasName(API_3, first)) throw unknownCommand(words);
+    return usage(first);
   }
-  const group = first === 'help' ? second : first;
-  const isGroup = group !== undefined && hasName(API_3, group);
-  if (isGroup && first === group && second !== undefined) throw unknownCommand(words);
-  if (group === undefined || isGroup) {
-    if (first === undefined) {
-      try {
-        parseFlags(GLOBAL_FLAGS, argv, { interspersed: true });
-      } catch (error) {
-        await ports.stderr(usage(undefined));
-        throw error;
-      }
-    }
-    await ports.stdout(usage(group));
-    return EXIT.ok;
-  }
-  throw unknownCommand(first === 'help' ? words.slice(1) : words);
+  if (second === undefined) return usage(undefined);
+  const topic = argv.filter((word) => !word.startsWith('-')).slice(1);
+  const name = [topic.slice(0, 2).join(' '), second].find((each) => Object.hasOwn(COMMANDS, each)) ?? '';
+  const command = await COMMANDS[name]?.load();
+  if (command !== undefined) return commandUsage(API_3, name, command);
+  if (!hasName(API_3, second)) throw unknownCommand([second]);
+  return usage(second);
 }
 
 function unknownCommand(words: readonly string[]): ConfetdError {

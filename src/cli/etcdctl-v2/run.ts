@@ -20,7 +20,8 @@ const VERSION_FLAG = {
 export async function runApi2(argv: readonly string[], ports: Ports): Promise<number> {
   const { name, words, rest } = findCommand(API_2, argv);
   try {
-    await (name === undefined ? general(words, rest, ports) : run(name, rest, ports));
+    if (name === undefined) await ports.stdout(await help(words, rest, ports));
+    else await run(name, rest, ports);
     return EXIT.ok;
   } catch (error) {
     const ending = error instanceof RequestError ? exitOf(error, name) : error;
@@ -49,22 +50,18 @@ async function run(name: string, argv: readonly string[], ports: Ports): Promise
   await command.start(new Invocation(given.rest, globals, ports), given);
 }
 
-/** Handles a command line without a command: help, the version, a group such as `member`, and unknown commands. */
-async function general(words: readonly string[], argv: readonly string[], ports: Ports): Promise<void> {
+/** The text for a command line without a command: help, the version, or a group such as `member`. */
+async function help(words: readonly string[], argv: readonly string[], { program }: Ports): Promise<string> {
   const [topic, unknown] = words[0] === 'help' ? words.slice(1) : words;
-  if (topic !== undefined) {
-    const command = Object.hasOwn(API_2.commands, topic) ? await API_2.commands[topic]?.load() : undefined;
-    if (command !== undefined) await ports.stdout(commandUsage(API_2, topic, command));
-    else if (unknown === undefined && hasName(API_2, topic))
-      await ports.stdout(groupUsage(ports.program, topic));
-    else throw new ExitError(3, `No help topic for '${unknown ?? topic}'`);
-  } else if (parseFlags({ ...GLOBAL_FLAGS, ...VERSION_FLAG }, argv).given.has('version')) {
-    await ports.stdout(versionText(ports.program, '2'));
-  } else {
-    await ports.stdout(
-      `Usage: confetctl [flags] <command> [args…]\n\nCommands:\n${summaryLines(API_2)}\nGlobal flags:\n${flagLines({ ...GLOBAL_FLAGS, ...VERSION_FLAG })}`,
-    );
+  if (topic === undefined) {
+    const flags = { ...GLOBAL_FLAGS, ...VERSION_FLAG };
+    if (parseFlags(flags, argv).given.has('version')) return versionText(program, '2');
+    return `Usage: confetctl [flags] <command> [args…]\n\nCommands:\n${summaryLines(API_2)}\nGlobal flags:\n${flagLines(flags)}`;
   }
+  const command = Object.hasOwn(API_2.commands, topic) ? await API_2.commands[topic]?.load() : undefined;
+  if (command !== undefined) return commandUsage(API_2, topic, command);
+  if (unknown === undefined && hasName(API_2, topic)) return groupUsage(program, topic);
+  throw new ExitError(3, `No help topic for '${unknown ?? topic}'`);
 }
 
 /** What etcdctl says about each group of commands. */
