@@ -1,5 +1,5 @@
 import type { FlagSet } from './flag.js';
-import { type FlagValues, type GivenFlags, parseFlags } from './flags.js';
+import { type FlagValues, flagOf, type GivenFlags, parseFlags } from './flags.js';
 import { settle } from './settings.js';
 import { flagLines } from './usage.js';
 
@@ -89,10 +89,7 @@ export function leadingWords(
 }
 
 function takesNextWord(word: string, flags: FlagSet): boolean {
-  const name = word.replace(/^--?/, '');
-  const spec =
-    flags[name] ??
-    Object.values(flags).find(({ short, aliases = [] }) => short === name || aliases.includes(name));
+  const spec = flagOf(flags, word);
   return spec !== undefined && spec.kind !== 'boolean';
 }
 

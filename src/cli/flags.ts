@@ -4,21 +4,11 @@ import { parseBool } from '../base/text/go-bool.js';
 import { nearest } from '../base/text/nearest.js';
 import type { FlagSet, FlagSpec } from './flag.js';
 
-interface Kinds {
-  readonly string: string;
-  readonly boolean: boolean;
-  readonly integer: number;
-  /** Milliseconds. */
-  readonly duration: number;
-  readonly list: readonly string[];
-}
-
-export type FlagValue = Kinds[keyof Kinds];
+/** A duration is in milliseconds. */
+export type FlagValue = FlagSpec['default'];
 
 /** Values of a set of flags, typed by the kind of each flag. */
-export type FlagValues<Flags extends FlagSet> = {
-  readonly [Name in keyof Flags]: Kinds[Flags[Name]['kind']];
-};
+export type FlagValues<Flags extends FlagSet> = { readonly [Name in keyof Flags]: Flags[Name]['default'] };
 
 /** Flags as given on the command line, before defaults are applied, and the remaining arguments. */
 export interface GivenFlags {
@@ -64,8 +54,9 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
       rest.push(word);
       continue;
     }
-    const { name, shown, attached } = split(word, names, flags);
-    if (name === undefined) {
+    const { name = '', shown, attached } = split(word, names, flags);
+    const spec = flags[name];
+    if (spec === undefined) {
       if (/^--?(h|help)$/.test(word)) {
         help = true;
         continue;
@@ -74,8 +65,6 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
       const hint = near === undefined ? '' : `: did you mean --${near}?`;
       throw new ConfetdError('usage', `unknown flag: ${shown}${hint}`);
     }
-    const spec = flags[name];
-    if (spec === undefined) throw new ConfetdError('usage', `unknown flag: ${shown}`);
     let text = attached;
     if (text === undefined) {
       if (spec.kind === 'boolean') text = 'true';
@@ -109,8 +98,8 @@ export function convert(spec: FlagSpec, text: string, where: string): FlagValue 
       return value;
     }
     case 'integer': {
-      const value = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
-      if (!Number.isSafeInteger(value)) throw bad('a whole number');
+      const value = wholeNumber(text);
+      if (value === undefined) throw bad('a whole number');
       if (spec.min !== undefined && value < spec.min) throw bad(`at least ${spec.min}`);
       if (spec.max !== undefined && value > spec.max) throw bad(`at most ${spec.max}`);
       return value;
@@ -123,6 +112,17 @@ export function convert(spec: FlagSpec, text: string, where: string): FlagValue 
     case 'list':
       return spec.separator === undefined ? [text] : text.split(spec.separator);
   }
+}
+
+/** Parses a decimal integer; returns undefined if the text isn't one. */
+export function wholeNumber(text: string): number | undefined {
+  const value = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
+  return Number.isSafeInteger(value) ? value : undefined;
+}
+
+/** The flag that a word such as `--name`, `-alias` or `-w` stands for. */
+export function flagOf(flags: FlagSet, word: string): FlagSpec | undefined {
+  return flags[namesOf(flags).get(word.replace(/^--?/, '')) ?? ''];
 }
 
 /** Maps every name of a flag (its main name, aliases and letter) to the main name. */

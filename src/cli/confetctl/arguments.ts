@@ -1,7 +1,7 @@
 import { prefixEnd, toByteString, toBytes } from '../../base/bytes.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { flag } from '../flag.js';
-import type { FlagValues } from '../flags.js';
+import { type FlagValues, wholeNumber } from '../flags.js';
 import { badArguments, type Invocation } from './command.js';
 
 /** A key range in etcd's form. */
@@ -78,12 +78,6 @@ export function memberIdOf(text: string, fail: (why: string) => Error): bigint {
   const id = BigInt(`0x${text}`);
   if (id !== BigInt.asUintN(64, id)) throw fail(`strconv.ParseUint: parsing ${quoted}: value out of range`);
   return id;
-}
-
-/** Parses a decimal integer; returns undefined if the text isn't one. */
-export function wholeNumber(text: string): number | undefined {
-  const value = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
-  return Number.isSafeInteger(value) ? value : undefined;
 }
 
 export function utf8(text: string): Buffer {

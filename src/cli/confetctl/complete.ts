@@ -1,5 +1,6 @@
 import { type CommandSet, type Entry, findCommand } from '../command-set.js';
 import type { FlagSet } from '../flag.js';
+import { flagOf } from '../flags.js';
 import type { Invocation } from './command.js';
 
 type Commands = CommandSet<Entry<Invocation>>;
@@ -42,9 +43,8 @@ function withoutSplits(words: readonly string[]): string[] {
 /** The values of a flag that is before the cursor or is being given as `--flag=value`; undefined if there is none. */
 function valuesOf(flags: FlagSet, previous: string, current: string): Offer[] | undefined {
   const [, attached] = /^(--[^=]+=)/.exec(current) ?? [];
-  const given = (attached?.slice(0, -1) ?? previous).replace(/^--?/, '');
   if (attached === undefined && !previous.startsWith('-')) return undefined;
-  const spec = flags[given] ?? Object.values(flags).find(({ short }) => short === given);
+  const spec = flagOf(flags, attached?.slice(0, -1) ?? previous);
   if (spec === undefined || (spec.kind === 'boolean' && attached === undefined)) return undefined;
   const values = spec.kind === 'boolean' ? ['true', 'false'] : (spec.suggestions ?? []);
   return values.map((value) => [`${attached ?? ''}${value}`, spec.usage]);

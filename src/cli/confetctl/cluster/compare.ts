@@ -4,7 +4,7 @@ import {
   Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { wholeNumber } from '../arguments.js';
+import { wholeNumber } from '../../flags.js';
 import { goUnquote } from '../words.js';
 
 const RESULTS: Readonly<Record<string, Result>> = {

@@ -2,7 +2,7 @@ import { messageOf } from '../../../base/errors.js';
 import { etcdError } from '../../../base/etcd-errors.js';
 import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
-import { wholeNumber } from '../arguments.js';
+import { wholeNumber } from '../../flags.js';
 import { badArguments, command } from '../command.js';
 
 export const compaction = command({

@@ -3,8 +3,9 @@ import { etcdMessage } from '../../../base/etcd-errors.js';
 import { LeaseService } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
+import { wholeNumber } from '../../flags.js';
 import { hexLease } from '../../output/cells.js';
-import { leaseId, onlyArgument, wholeNumber } from '../arguments.js';
+import { leaseId, onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { show } from '../request.js';
 
