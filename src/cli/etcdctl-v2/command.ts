@@ -1,14 +1,14 @@
 import { messageOf } from '../../base/errors.js';
-import type { TlsOptions } from '../../client/tls-options.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
 import { ask } from '../confetctl/access/password.js';
 import { tlsOf } from '../confetctl/globals.js';
 import { lineReader } from '../confetctl/lines.js';
 import type { Ports } from '../confetctl/ports.js';
 import { srvEndpoints } from '../endpoints.js';
+import { failure } from '../exit-error.js';
 import { membersOf } from './admin/members.js';
 import { V2Client } from './client.js';
-import { badArguments, EXIT, plainError, RequestError } from './exit.js';
+import { badArguments, EXIT, RequestError } from './exit.js';
 import type { Globals } from './globals.js';
 import type { KeysResponse } from './keys/keys.js';
 import { formatResponse } from './output.js';
@@ -51,13 +51,18 @@ export class Invocation {
 
   async clientWithoutSync(): Promise<V2Client> {
     const { globals, ports } = this;
+    const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key, 'discovery-srv': domain } = globals;
     this.#login ??= this.#askLogin();
+    const tlsFlags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
+    const unusable = (error: unknown): never => {
+      throw failure(messageOf(error));
+    };
     return new V2Client({
-      endpoints: await this.#endpoints(),
+      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, ports.dns).catch(unusable),
       clock: ports.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
-      tls: await this.#tls(),
+      tls: await tlsOf({ cacert, cert, key }, ports, tlsFlags).catch(unusable),
       login: await this.#login,
       trace: this.#trace,
     });
@@ -73,25 +78,6 @@ export class Invocation {
     const { username } = this.globals;
     if (username === '' || username.includes(':')) return username || undefined;
     return `${username}:${await ask(this, 'Password: ')}`;
-  }
-
-  async #endpoints(): Promise<readonly string[]> {
-    if (this.globals['discovery-srv'] === '') return this.globals.endpoints;
-    try {
-      return await srvEndpoints(this.globals, this.ports.dns);
-    } catch (error) {
-      throw plainError(messageOf(error));
-    }
-  }
-
-  async #tls(): Promise<TlsOptions> {
-    const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key } = this.globals;
-    try {
-      const flags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
-      return await tlsOf({ cacert, cert, key }, this.ports, flags);
-    } catch (error) {
-      throw plainError(messageOf(error));
-    }
   }
 
   get #trace() {

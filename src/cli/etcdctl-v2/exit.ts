@@ -9,7 +9,7 @@ export const EXIT = {
   unhealthy: 5,
 } as const;
 
-/** The error that etcdctl prints for a bad argument. */
+/** The error that etcdctl prints for a bad argument. Other messages, made with `failure`, have no `Error:`. */
 export function badArguments(message: string): ExitError {
   return new ExitError(EXIT.badArguments, `Error:  ${message}`);
 }
@@ -38,9 +38,4 @@ export class RequestError extends Error {
     const { detail } = this.reason;
     return new ExitError(exitCode, `Error:  ${this.message}${detail === undefined ? '' : `\n${detail}`}`);
   }
-}
-
-/** Ends a command with a message that etcdctl prints without `Error:`. */
-export function plainError(message: string): ExitError {
-  return new ExitError(EXIT.badArguments, message);
 }

@@ -1,13 +1,13 @@
 import { commandUsage, findCommand, hasName, parseCommand, summaryLines } from '../command-set.js';
 import type { Ports } from '../confetctl/ports.js';
-import { ExitError } from '../exit-error.js';
+import { ExitError, failure } from '../exit-error.js';
 import { flag } from '../flag.js';
 import { parseFlags } from '../flags.js';
 import { settle } from '../settings.js';
 import { flagLines } from '../usage.js';
 import { versionText } from '../version.js';
 import { Invocation } from './command.js';
-import { EXIT, plainError, RequestError } from './exit.js';
+import { EXIT, RequestError } from './exit.js';
 import { GLOBAL_FLAGS } from './globals.js';
 import { API_2 } from './registry.js';
 
@@ -34,7 +34,7 @@ export async function runApi2(argv: readonly string[], ports: Ports): Promise<nu
 
 /** The commands of groups, such as `member list`, print the errors of requests as they are, and end with 1. */
 function exitOf(error: RequestError, name = ''): ExitError {
-  return name.includes(' ') ? plainError(error.message) : error.exit(EXIT.serverError);
+  return name.includes(' ') ? failure(error.message) : error.exit(EXIT.serverError);
 }
 
 async function run(name: string, argv: readonly string[], ports: Ports): Promise<void> {

@@ -1,6 +1,7 @@
 import { fieldsOf } from '../../../base/text/json.js';
+import { failure } from '../../exit-error.js';
 import { command, type Invocation } from '../command.js';
-import { plainError, RequestError } from '../exit.js';
+import { RequestError } from '../exit.js';
 import { bodyOf } from './members.js';
 
 export const authEnable = command({
@@ -33,12 +34,12 @@ export async function authRequest(
 }
 
 export function noArguments({ args }: Invocation): void {
-  if (args.length > 0) throw plainError('No arguments accepted');
+  if (args.length > 0) throw failure('No arguments accepted');
 }
 
 /** The only argument of a command; `what` is missing otherwise. */
 export function onlyName({ args: [name, ...more] }: Invocation, what: string): string {
-  if (name === undefined || more.length > 0) throw plainError(`Please provide a ${what}`);
+  if (name === undefined || more.length > 0) throw failure(`Please provide a ${what}`);
   return name;
 }
 

@@ -1,7 +1,7 @@
+import { failure } from '../../exit-error.js';
 import { goQuote } from '../../output/go-text.js';
 import { peerUrlsOf } from '../../peer-urls.js';
 import { command } from '../command.js';
-import { plainError } from '../exit.js';
 import { noArguments } from './auth.js';
 import { bodyOf, leaderOf, type Member, memberOf, membersOf } from './members.js';
 
@@ -27,7 +27,7 @@ export const memberAdd = command({
   async run(invocation) {
     const [name, url, ...more] = invocation.args;
     if (name === undefined || url === undefined || more.length > 0)
-      throw plainError('Provide a name and a single member peerURL');
+      throw failure('Provide a name and a single member peerURL');
     const json = { peerURLs: peerUrlsOf(url) };
     const client = await invocation.client();
     const added = memberOf(
@@ -48,7 +48,7 @@ export const memberRemove = command({
   synopsis: '<memberID>',
   async run(invocation) {
     const [id, ...more] = invocation.args;
-    if (id === undefined || more.length > 0) throw plainError('Provide a single member ID');
+    if (id === undefined || more.length > 0) throw failure('Provide a single member ID');
     const client = await invocation.client();
     const members = await membersOf(client);
     for (const member of members.filter(({ name }) => name === id)) {
@@ -58,11 +58,11 @@ export const memberRemove = command({
       );
     }
     if (!members.some((member) => member.id === id))
-      throw plainError(`Couldn't find a member in the cluster with an ID of ${id}.`);
+      throw failure(`Couldn't find a member in the cluster with an ID of ${id}.`);
     const { status } = await client.send({ method: 'DELETE', path: `/v2/members/${id}` });
     // 410: the member was removed before.
     if (status !== 204 && status !== 410)
-      throw plainError(`Received an error trying to remove member ${id}: unexpected status code ${status}`);
+      throw failure(`Received an error trying to remove member ${id}: unexpected status code ${status}`);
     await invocation.ports.stdout(`Removed member ${id} from cluster\n`);
   },
 });
@@ -73,7 +73,7 @@ export const memberUpdate = command({
   async run(invocation) {
     const [id, urls, ...more] = invocation.args;
     if (id === undefined || urls === undefined || more.length > 0) {
-      throw plainError(
+      throw failure(
         'Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)',
       );
     }

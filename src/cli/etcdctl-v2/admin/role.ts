@@ -1,8 +1,9 @@
 import { fieldsOf } from '../../../base/text/json.js';
+import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { asLines } from '../../output/go-text.js';
 import { command, type Invocation } from '../command.js';
-import { plainError, RequestError } from '../exit.js';
+import { RequestError } from '../exit.js';
 import { authRequest, namesOf, noArguments, onlyName } from './auth.js';
 
 const PATH_FLAGS = {
@@ -24,7 +25,7 @@ export const roleAdd = command({
       },
     );
     // The server would replace the role.
-    if (exists) throw plainError(`Role ${role} already exists`);
+    if (exists) throw failure(`Role ${role} already exists`);
     await authRequest(invocation, 'PUT', `roles/${role}`, { role });
     await invocation.ports.stdout(`Role ${role} created\n`);
   },
@@ -82,10 +83,10 @@ async function changePaths(
   change: 'grant' | 'revoke',
   { path, read, write, readwrite }: { path: string; read: boolean; write: boolean; readwrite: boolean },
 ): Promise<void> {
-  if (path === '') throw plainError('No path specified; please use `--path`');
-  if (!path.startsWith('/')) throw plainError(`Not canonical path; please use \`--path=/${path}\``);
+  if (path === '') throw failure('No path specified; please use `--path`');
+  if (!path.startsWith('/')) throw failure(`Not canonical path; please use \`--path=/${path}\``);
   if ([read, write, readwrite].filter(Boolean).length !== 1)
-    throw plainError('Please specify exactly one of --read, --write or --readwrite');
+    throw failure('Please specify exactly one of --read, --write or --readwrite');
   const role = onlyName(invocation, 'role name');
   const kv = { read: write ? [] : [path], write: read ? [] : [path] };
   await authRequest(invocation, 'PUT', `roles/${role}`, { role, [change]: { kv } });

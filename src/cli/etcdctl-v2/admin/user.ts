@@ -1,8 +1,8 @@
 import { ask, splitUser } from '../../confetctl/access/password.js';
+import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { asLines } from '../../output/go-text.js';
 import { command, type Invocation } from '../command.js';
-import { plainError } from '../exit.js';
 import { authRequest, namesOf, noArguments, onlyName } from './auth.js';
 
 const ROLES = {
@@ -72,7 +72,7 @@ async function changeRoles(
   change: 'grant' | 'revoke',
   roles: readonly string[],
 ): Promise<void> {
-  if (roles.length === 0) throw plainError('No roles specified; please use `--roles`');
+  if (roles.length === 0) throw failure('No roles specified; please use `--roles`');
   const user = onlyName(invocation, 'username');
   await authRequest(invocation, 'PUT', `users/${user}`, { user, [change]: roles });
   await invocation.ports.stdout(`User ${user} updated\n`);

@@ -1,6 +1,6 @@
+import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { command, type Invocation, keyOf } from '../command.js';
-import { plainError } from '../exit.js';
 import { type KeyNode, type KeysResponse, keysRequest } from './keys.js';
 
 export const get = command({
@@ -11,7 +11,7 @@ export const get = command({
   },
   async run(invocation, flags) {
     const response = await read(invocation, keyOf(invocation), { recursive: false, ...flags });
-    if (response.node.dir === true) throw plainError(`${response.node.key ?? ''}: is a directory`);
+    if (response.node.dir === true) throw failure(`${response.node.key ?? ''}: is a directory`);
     await invocation.print(response);
   },
 });

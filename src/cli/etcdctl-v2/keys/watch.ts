@@ -1,7 +1,8 @@
 import type { ChildEnd } from '../../confetctl/ports.js';
+import { failure } from '../../exit-error.js';
 import { flag } from '../../flag.js';
 import { command, keyOf } from '../command.js';
-import { badArguments, plainError } from '../exit.js';
+import { badArguments } from '../exit.js';
 import { changes } from './keys.js';
 
 /** Flags of the commands that watch. */
@@ -47,7 +48,6 @@ export const execWatch = command({
     const client = await invocation.client();
     const running = new Set<Promise<ChildEnd>>();
     const failed = new AbortController();
-    let failure = '';
     const until = AbortSignal.any([ports.interruption(), failed.signal]);
     for await (const { action, node } of changes(client, { key, recursive, afterIndex }, until)) {
       if (node.dir === true) {
@@ -63,12 +63,10 @@ export const execWatch = command({
       running.add(child);
       void child.then((end) => {
         running.delete(child);
-        if (!('failure' in end)) return;
-        failure = end.failure;
-        failed.abort();
+        if ('failure' in end) failed.abort(failure(end.failure));
       });
       if (running.size >= MAX_RUNNING) await Promise.race(running);
     }
-    if (failed.signal.aborted) throw plainError(failure);
+    failed.signal.throwIfAborted();
   },
 });
