@@ -88,11 +88,7 @@ export class V2Client {
   /** Reads a URL that isn't part of the API, such as a member's `/health`. */
   async read(url: string): Promise<string> {
     const { clock, tls, totalTimeoutMs: total } = this.#options;
-    const response = await exchange(
-      new URL(url),
-      { method: 'GET', headers: {}, body: '' },
-      { clock, tls, limits: { total } },
-    );
+    const response = await exchange(new URL(url), { clock, tls, limits: { total } });
     return response.body;
   }
 
@@ -115,7 +111,7 @@ export class V2Client {
         signal === undefined
           ? { total, ...(timeoutMs > 0 ? { headers: timeoutMs } : {}) }
           : { connect: totalTimeoutMs };
-      const response = await exchange(url, { method, headers, body }, { clock, tls, limits, signal });
+      const response = await exchange(url, { method, headers, body, clock, tls, limits, signal });
       if (response.status >= 500) throw serverError(endpoint, response.status);
       if (response.status < 300 || response.status >= 400) return response;
       const { location } = response.headers;

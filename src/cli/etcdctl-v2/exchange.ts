@@ -3,16 +3,10 @@ import { messageOf, systemCode } from '../../base/errors.js';
 import { tlsFault } from '../../client/tls-fault.js';
 import type { TlsOptions } from '../../client/tls-options.js';
 import type { Clock } from '../../io/clock.js';
-import { RequestError } from './exit.js';
+import { type Reason, RequestError } from './exit.js';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
-
-export interface HttpRequest {
-  readonly method: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: string;
-}
 
 export interface HttpResponse {
   readonly status: number;
@@ -28,7 +22,11 @@ export interface Limits {
   readonly total?: number;
 }
 
-export interface ExchangeOptions {
+export interface HttpRequest {
+  /** GET by default. */
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
   readonly clock: Clock;
   readonly tls: TlsOptions | undefined;
   readonly limits: Limits;
@@ -36,69 +34,47 @@ export interface ExchangeOptions {
 }
 
 /** Sends a request and reads its response, of any status. Rejects with a {@link RequestError}. */
-export async function exchange(url: URL, sent: HttpRequest, options: ExchangeOptions): Promise<HttpResponse> {
-  const { clock, tls, limits, signal } = options;
+export async function exchange(url: URL, sent: HttpRequest): Promise<HttpResponse> {
+  const { method = 'GET', headers = {}, clock, tls, limits, signal } = sent;
   const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
   const { ca, cert, key, skipVerify = false } = tls ?? {};
-  return new Promise((resolve, reject) => {
-    const { method, headers } = sent;
-    const call = request(url, { method, headers, ca, cert, key, rejectUnauthorized: !skipVerify });
-    // Ending a request that has begun to receive its response causes other errors, too.
-    let ended: RequestError | undefined;
-    const end = (error: RequestError): void => {
-      ended = error;
-      call.destroy(error);
-    };
-    const limit = (ms: number | undefined, error: RequestError) =>
-      ms === undefined ? undefined : clock.schedule(ms, () => end(error));
-    const connecting = limit(
-      limits.connect,
-      new RequestError(`dial tcp ${url.host}: i/o timeout`, { unreachable: true }),
-    );
-    const waiting = limit(
-      limits.headers,
-      new RequestError(`client: endpoint ${url.origin} exceeded header timeout`),
-    );
-    const total = limit(
-      limits.total,
-      new RequestError('context deadline exceeded', { unreachable: true, final: true }),
-    );
-    const stop = (): void => end(new RequestError('interrupted', { final: true }));
-    const finish = (): void => {
-      for (const timer of [connecting, waiting, total]) timer?.cancel();
-      signal?.removeEventListener('abort', stop);
-    };
-    const fail = (error: unknown): void => {
-      finish();
-      if (ended !== undefined || url.protocol !== 'https:') {
-        reject(ended ?? requestError(error, url));
-        return;
-      }
-      const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
-      void tlsFault(address, tls ?? {}, clock).then((fault) =>
-        reject(
-          fault === undefined
-            ? requestError(error, url)
-            : new RequestError(`${url.origin}: ${fault}`, { unreachable: true }),
-        ),
-      );
-    };
-    call.once('socket', (socket) => {
-      if (socket.connecting) socket.once('connect', () => connecting?.cancel());
-      else connecting?.cancel();
-    });
-    call.on('error', fail);
-    call.once('response', (response) => {
-      waiting?.cancel();
-      textOf(response).then((body) => {
-        finish();
-        resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
-      }, fail);
-    });
-    signal?.addEventListener('abort', stop, { once: true });
-    if (signal?.aborted === true) stop();
-    call.end(sent.body);
+  const call = request(url, { method, headers, ca, cert, key, rejectUnauthorized: !skipVerify, signal });
+  // Ending a request that has begun to receive its response causes other errors, too.
+  let late: RequestError | undefined;
+  const limit = (ms: number | undefined, message: string, reason?: Reason) =>
+    ms === undefined
+      ? undefined
+      : clock.schedule(ms, () => {
+          late = new RequestError(message, reason);
+          call.destroy(late);
+        });
+  const connecting = limit(limits.connect, `dial tcp ${url.host}: i/o timeout`, { unreachable: true });
+  const waiting = limit(limits.headers, `client: endpoint ${url.origin} exceeded header timeout`);
+  const total = limit(limits.total, 'context deadline exceeded', { unreachable: true, final: true });
+  call.once('socket', (socket) => {
+    if (socket.connecting) socket.once('connect', () => connecting?.cancel());
+    else connecting?.cancel();
   });
+  try {
+    return await new Promise((resolve, reject) => {
+      call.on('error', reject);
+      call.once('response', (response) => {
+        waiting?.cancel();
+        const status = response.statusCode ?? 0;
+        textOf(response).then((body) => resolve({ status, headers: response.headers, body }), reject);
+      });
+      call.end(sent.body);
+    });
+  } catch (error) {
+    if (signal?.aborted === true) throw new RequestError('interrupted', { final: true });
+    if (late !== undefined) throw late;
+    const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
+    const fault = url.protocol === 'https:' ? await tlsFault(address, tls ?? {}, clock) : undefined;
+    if (fault === undefined) throw requestError(error, url);
+    throw new RequestError(`${url.origin}: ${fault}`, { unreachable: true });
+  } finally {
+    for (const timer of [connecting, waiting, total]) timer?.cancel();
+  }
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {

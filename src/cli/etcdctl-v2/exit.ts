@@ -14,7 +14,7 @@ export function badArguments(message: string): ExitError {
   return new ExitError(EXIT.badArguments, `Error:  ${message}`);
 }
 
-interface Reason {
+export interface Reason {
   /** Whether the connection failed, not the server. */
   readonly unreachable?: boolean;
   /** Whether no other endpoint may be tried. */

@@ -181,8 +181,7 @@ async function residentBytes({ globals, ports }: Invocation): Promise<number> {
   const { target, tls = false } = parseEndpoint(endpoint);
   const { exchange } = await import('../../etcdctl-v2/exchange.js');
   const url = new URL(`${tls ? 'https' : 'http'}://${target}/metrics`);
-  const request = { method: 'GET', headers: {}, body: '' };
-  const { body } = await exchange(url, request, {
+  const { body } = await exchange(url, {
     clock: ports.clock,
     tls: await tlsOf(globals, ports),
     limits: { total: globals['command-timeout'] },
