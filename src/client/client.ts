@@ -1,3 +1,4 @@
+import { unlessAborted } from '../io/clock.js';
 import {
   AlarmRequest,
   type AlarmResponse,
@@ -23,13 +24,20 @@ import {
   type StatusResponse,
   type TxnRequest,
   type TxnResponse,
+  type WatchResponse,
 } from '../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
 import type { CallOptions, Method } from './connection.js';
 import { parseEndpoint } from './endpoint.js';
 import { type KeepAliveOptions, keepAlive } from './keepalive.js';
 import { type ClientOptions, type Effect, Pool } from './pool.js';
-import { ResumingWatch, type Watching, type WatchListener, type WatchOptions } from './watch.js';
+import {
+  ResumingWatch,
+  type WatchEnd,
+  type Watching,
+  type WatchListener,
+  type WatchOptions,
+} from './watch.js';
 
 /**
  * A client for etcd's v3 API and confetd's own Render service. Calls reject with a ConfetdError that has the server's
@@ -87,6 +95,26 @@ export class Client {
 
   watch(options: WatchOptions, listener: WatchListener): Watching {
     return new ResumingWatch(this.#pool, options, listener);
+  }
+
+  /**
+   * Watches until the signal aborts or `isLast` is true of a response, and then resolves with undefined; or until the
+   * watch ends by itself. Rejects if `isLast` does.
+   */
+  watchUntil(
+    options: WatchOptions,
+    signal: AbortSignal,
+    isLast: (response: WatchResponse) => Promise<boolean>,
+    lost: (reason: string) => void = () => {},
+  ): Promise<WatchEnd | undefined> {
+    let watching: Watching;
+    const ended = new Promise<WatchEnd | undefined>((resolve, reject) => {
+      const events = async (response: WatchResponse): Promise<void> => {
+        if (await isLast(response).catch(reject)) resolve(undefined);
+      };
+      watching = this.watch(options, { events, lost, ended: resolve });
+    });
+    return unlessAborted(ended, signal).finally(() => watching.close());
   }
 
   memberList(linearizable = true): Promise<MemberListResponse> {

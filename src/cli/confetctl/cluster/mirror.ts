@@ -5,7 +5,7 @@ import type { Client } from '../../../client/client.js';
 import { type Clock, sleep } from '../../../io/clock.js';
 import type { Random } from '../../../io/random.js';
 import type { Event } from '../../../proto/generated/etcd_kv.js';
-import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import type { RequestOp, WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp } from '../../../proto/operations.js';
 import { prefixRange } from '../arguments.js';
 import { pagesOf, transactionsOf } from '../keys/bulk.js';
@@ -57,34 +57,19 @@ export class Mirror {
     return revision;
   }
 
-  #follow(): Promise<void> {
+  async #follow(): Promise<void> {
     const { source, prefix, interrupted, lost } = this.#options;
-    return new Promise((resolve, reject) => {
-      const stop = (): void => {
-        watching.close();
-        resolve();
-      };
-      const watching = source.watch(
-        { ...prefixRange(prefix), startRevision: this.revision + 1 },
-        {
-          events: async ({ events }) => {
-            try {
-              for (const revision of revisionsOf(events)) {
-                await this.#write(revision.map((event) => this.#operation(event)));
-                if (interrupted.aborted) return;
-                this.revision = revision[0]?.kv?.modRevision ?? this.revision;
-              }
-            } catch (error) {
-              watching.close();
-              reject(error);
-            }
-          },
-          lost,
-          ended: ({ reason }) => reject(new ConfetdError('unavailable', reason)),
-        },
-      );
-      interrupted.addEventListener('abort', stop, { once: true });
-    });
+    const options = { ...prefixRange(prefix), startRevision: this.revision + 1 };
+    const copy = async ({ events }: WatchResponse): Promise<boolean> => {
+      for (const revision of revisionsOf(events)) {
+        await this.#write(revision.map((event) => this.#operation(event)));
+        if (interrupted.aborted) return true;
+        this.revision = revision[0]?.kv?.modRevision ?? this.revision;
+      }
+      return false;
+    };
+    const end = await source.watchUntil(options, interrupted, copy, lost);
+    if (end !== undefined) throw new ConfetdError('unavailable', end.reason);
   }
 
   #operation(event: Event): RequestOp {

@@ -1,4 +1,3 @@
-import type { WatchEnd } from '../../../client/watch.js';
 import { commandRunner } from '../../../command/run.js';
 import { HookRunner } from '../../../hooks/runner.js';
 import type { HookBatch, HookEvent } from '../../../hooks/types.js';
@@ -55,24 +54,15 @@ export const execWatch = command({
     // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
     const belongs = (text: string): boolean =>
       !flags.recursive || text === key || text.startsWith(directoryOf(key));
-    const end = await new Promise<WatchEnd | undefined>((resolve) => {
-      const watching = client.watch(
-        { ...range, startRevision: flags.rev },
-        {
-          events: (response) => {
-            runner.push(batchOf(response, belongs));
-          },
-          lost: (reason) => void output(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
-          ended: resolve,
-        },
-      );
-      const stop = (): void => {
-        watching.close();
-        resolve(undefined);
-      };
-      interrupted.addEventListener('abort', stop, { once: true });
-      if (interrupted.aborted) stop();
-    });
+    const end = await client.watchUntil(
+      { ...range, startRevision: flags.rev },
+      interrupted,
+      async (response) => {
+        runner.push(batchOf(response, belongs));
+        return false;
+      },
+      (reason) => void output(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+    );
     // When interrupted, the running command ends with this process; otherwise pending changes are still delivered.
     if (end === undefined) await runner.close();
     else await runner.idle();

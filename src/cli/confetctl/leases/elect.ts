@@ -3,7 +3,7 @@ import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { flag } from '../../flag.js';
 import { prefixRange } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { inTurn, isDeletion, oldestOf, watchUntil } from './session.js';
+import { awaitEvent, inTurn, isDeletion, oldestOf } from './session.js';
 
 /** Seconds until the others elect a new leader if this process dies; as in etcdctl. */
 const SESSION_TTL = 60;
@@ -54,11 +54,11 @@ async function observe(invocation: Invocation, prefix: Buffer): Promise<void> {
     const startRevision = (header?.revision ?? 0) + 1;
     const [leader] = kvs;
     if (leader === undefined) {
-      await watchUntil(client, { ...prefixRange(prefix), startRevision }, interrupted, () => true);
+      await awaitEvent(client, { ...prefixRange(prefix), startRevision }, interrupted, () => true);
       continue;
     }
     await show(header, leader);
-    await watchUntil(client, { key: leader.key, startRevision }, interrupted, async (event) => {
+    await awaitEvent(client, { key: leader.key, startRevision }, interrupted, async (event) => {
       if (isDeletion(event)) return true;
       const { kv } = event;
       if (kv !== undefined) await show(header && { ...header, revision: kv.modRevision }, kv);

@@ -119,7 +119,7 @@ async function waitForOlder(
     const revision = header?.revision ?? 0;
     const [next] = kvs;
     if (next === undefined) return revision;
-    await watchUntil(client, { key: next.key, startRevision: revision + 1 }, interrupted, isDeletion);
+    await awaitEvent(client, { key: next.key, startRevision: revision + 1 }, interrupted, isDeletion);
   }
   return undefined;
 }
@@ -132,33 +132,18 @@ export function isDeletion({ type }: Event): boolean {
  * Passes the events of a key or range to `isLast` until it returns true. Also resolves when interrupted, and if the
  * start was compacted, so that the caller reads again.
  */
-export function watchUntil(
+export async function awaitEvent(
   client: Client,
   range: { readonly key: Buffer; readonly rangeEnd?: Buffer; readonly startRevision: number },
   interrupted: AbortSignal,
   isLast: (event: Event) => boolean | Promise<boolean>,
 ): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const done = (): void => {
-      watching.close();
-      interrupted.removeEventListener('abort', done);
-      resolve();
-    };
-    const watching = client.watch(
-      { rangeEnd: Buffer.alloc(0), ...range },
-      {
-        events: async ({ events }) => {
-          for (const event of events) if (await isLast(event)) return done();
-        },
-        ended: (end) => {
-          if (end.kind === 'compacted') done();
-          else reject(new ConfetdError('unavailable', end.reason));
-        },
-      },
-    );
-    interrupted.addEventListener('abort', done, { once: true });
-    if (interrupted.aborted) done();
+  const options = { rangeEnd: Buffer.alloc(0), ...range };
+  const end = await client.watchUntil(options, interrupted, async ({ events }) => {
+    for (const event of events) if (await isLast(event)) return true;
+    return false;
   });
+  if (end !== undefined && end.kind !== 'compacted') throw new ConfetdError('unavailable', end.reason);
 }
 
 /** Reads the key of the prefix with the lowest create revision. */
