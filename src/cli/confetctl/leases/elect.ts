@@ -26,8 +26,6 @@ export const elect = command({
       return;
     }
     if (flags.listen) throw badArguments('proposal given but -l is set');
-    const printer = await invocation.printer();
-    const client = await invocation.client();
     const session = {
       name,
       value: proposal,
@@ -35,10 +33,7 @@ export const elect = command({
       awaited: `the leader of ${name} to resign`,
       expired: 'elect: session expired',
     };
-    await inTurn(invocation, session, async ({ key, over }) => {
-      await invocation.print(printer.get(await client.range({ key })));
-      await over();
-    });
+    await inTurn(invocation, session, ({ hold }) => hold());
   },
 });
 

@@ -16,8 +16,6 @@ export const lock = command({
     if (name === undefined)
       throw badArguments('lock takes a lock name argument and an optional command to execute');
     const { ports } = invocation;
-    const printer = await invocation.printer();
-    const client = await invocation.client();
     const session = {
       name,
       value: '',
@@ -25,12 +23,8 @@ export const lock = command({
       awaited: `the lock ${name}`,
       expired: 'session expired: the lock may be held by another',
     };
-    await inTurn(invocation, session, async ({ key, revision, over }) => {
-      if (exec.length === 0) {
-        await invocation.print(printer.get(await client.range({ key })));
-        await over();
-        return;
-      }
+    await inTurn(invocation, session, async ({ key, revision, hold }) => {
+      if (exec.length === 0) return await hold();
       const end = await ports.execute(exec, {
         ETCD_LOCK_KEY: key.toString('utf8'),
         ETCD_LOCK_REV: String(revision),

@@ -21,8 +21,11 @@ export interface Turn {
   readonly key: Buffer;
   /** The revision at which the turn began. */
   readonly revision: number;
-  /** Resolves when the user interrupts the command; rejects if the session expires, because others may then follow. */
-  readonly over: () => Promise<void>;
+  /**
+   * Prints the key, and resolves when the user interrupts the command; rejects if the session expires, because others
+   * may then follow.
+   */
+  readonly hold: () => Promise<void>;
 }
 
 export interface SessionOptions {
@@ -47,6 +50,7 @@ export async function inTurn(
   { name, value, ttl, awaited, expired }: SessionOptions,
   body: (turn: Turn) => Promise<void>,
 ): Promise<void> {
+  const printer = await invocation.printer();
   const client = await invocation.client();
   const interrupted = invocation.ports.interruption();
   const { ID: lease } = await client.leaseGrant({ TTL: ttl });
@@ -66,7 +70,11 @@ export async function inTurn(
     progress.done();
     // Interrupted while waiting, so it was never this session's turn.
     if (revision === undefined) throw failure('context canceled');
-    await body({ key, revision, over: () => unlessAborted(gone, interrupted) });
+    const hold = async (): Promise<void> => {
+      await invocation.print(printer.get(await client.range({ key })));
+      await unlessAborted(gone, interrupted);
+    };
+    await body({ key, revision, hold });
   } finally {
     progress.done();
     session.abort();
