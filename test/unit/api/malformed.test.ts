@@ -216,11 +216,13 @@ test(
   'headers for basic authentication',
   async () => {
     const { identify } = authenticator();
-    const login = (authorization: string) =>
-      identify(
-        new HttpCaller({ headers: { authorization }, response: { socket: null } } as unknown as HttpRequest)
-          .credentials,
-      );
+    let hosts = 0;
+    const login = (authorization: string) => {
+      // After a wrong password, the next one from the same address would have to wait.
+      const response = { socket: { remoteAddress: `host-${hosts++}` } };
+      const request = { headers: { authorization }, response } as unknown as HttpRequest;
+      return identify(new HttpCaller(request).credentials);
+    };
     const header = `Basic ${Buffer.from('u:secret').toString('base64')}`;
     const isSame = (broken: string) =>
       /^basic +[\w+/=-]+$/i.test(broken) && Buffer.from(broken.slice(6), 'base64').toString() === 'u:secret';

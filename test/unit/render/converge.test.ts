@@ -109,6 +109,8 @@ it('whatever happens in between: once nothing fails any more, every file is the 
       broken.clear();
       await rig.adopt(...all);
       rig.source.tell();
+      // As a store does after each snapshot. Until then, a file that was edited while it wasn't declared is held.
+      rig.source.confirm();
       rig.source.put({ '/a': 'end', '/b': 'end' });
       // Longer than any retry, wait and reconcile.
       for (let count = 0; count < 40; count++) {
