@@ -53,10 +53,11 @@ const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
 const FIRST_LOOK = { rounds: 3, warmUpCalls: 7_000 };
 
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
-       npm run bench -- quick [PART…] [--record]
+       npm run bench -- quick [PART…] [--check | --record]
 
 Measures these parts, by default all, and writes docs/benchmarks.md. With --quick, only checks that they work.
-quick measures the main figures in a minute, and fails if one has fallen below bench/recorded.json, which --record writes.
+quick prints the main figures in a minute, beside those in bench/recorded.json, which --record writes. --check measures
+again what is more than 15 % lower, and fails if it stays so.
 
 BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of what takes minutes
@@ -96,12 +97,13 @@ async function run(scenarios: readonly Scenario[], name: string, options: Option
 
 async function main(args: readonly string[]): Promise<void> {
   const named = args.filter((arg) => !arg.startsWith('--'));
-  const isQuick = args.includes('--quick');
+  const [flag, ...otherFlags] = args.filter((arg) => arg.startsWith('--'));
+  const isQuick = flag === '--quick';
   const onlyMain = named[0] === 'quick';
   if (onlyMain) named.shift();
   const parts: readonly string[] = named.length > 0 ? named : Object.keys(PARTS);
-  const flag = onlyMain ? '--record' : '--quick';
-  if (!parts.every(isPart) || args.some((arg) => arg.startsWith('--') && arg !== flag)) {
+  const flags = onlyMain ? ['--check', '--record'] : ['--quick'];
+  if (!parts.every(isPart) || otherFlags.length > 0 || (flag !== undefined && !flags.includes(flag))) {
     process.stderr.write(USAGE);
     process.exitCode = 2;
     return;
@@ -127,7 +129,7 @@ async function main(args: readonly string[]): Promise<void> {
       }
       return rows;
     };
-    if (!(await quick(measure, args.includes('--record')))) process.exitCode = 1;
+    if (!(await quick(measure, flag))) process.exitCode = 1;
     return;
   }
   const { version: confetd } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

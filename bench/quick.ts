@@ -21,24 +21,27 @@ export interface MainRow extends Row {
 /** Measures the main figures, by default all, or those with these names. */
 export type Measure = (names?: ReadonlySet<string>) => Promise<readonly MainRow[]>;
 
-/** Prints the main figures beside the recorded ratios, or records new ones. Returns whether none has fallen. */
-export async function quick(measure: Measure, record: boolean): Promise<boolean> {
+/**
+ * Prints the main figures beside the recorded ratios. `--record` replaces those, and `--check` measures again what
+ * seems to have fallen. Returns false if the check has confirmed it.
+ */
+export async function quick(measure: Measure, flag: string | undefined): Promise<boolean> {
   if (existsSync(MEMORY)) {
     const { bavail, bsize } = statfsSync(MEMORY);
     // The time of a synced write varies too much to compare one day with another.
     if (bavail * bsize > NEEDED_BYTES) process.env.TMPDIR = MEMORY;
   }
   const recorded: Ratios = JSON.parse(readFileSync(FILE, 'utf8'));
-  const rows = await measureRepeatedly(measure, record ? {} : recorded);
+  const rows = await (flag === '--check' ? measureRepeatedly(measure, recorded) : measure());
   process.stdout.write(figureTable(rows, recorded));
-  if (record) {
+  if (flag === '--record') {
     const ratios = rows.flatMap(({ name, ratio }) =>
       ratio === undefined ? [] : [[name, Number(ratio.toFixed(2))] as const],
     );
     writeFileSync(FILE, `${JSON.stringify({ ...recorded, ...Object.fromEntries(ratios) }, undefined, 2)}\n`);
     process.stdout.write(`${FILE}\n`);
-    return true;
   }
+  if (flag !== '--check') return true;
   const down = fallen(rows, recorded);
   for (const { name, part, ratio } of down) {
     process.stdout.write(
