@@ -39,7 +39,7 @@ function answer({ messageRequest }: ServerReflectionRequest, services: readonly 
     case 'listServices':
       return { $case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } };
     case 'fileByFilename':
-      return fileAnswer(messageRequest.value in REFLECTED_FILES ? messageRequest.value : undefined);
+      return fileAnswer(Object.keys(REFLECTED_FILES).find((name) => name === messageRequest.value));
     case 'fileContainingSymbol':
       return fileAnswer(fileOf(messageRequest.value));
     case 'fileContainingExtension':

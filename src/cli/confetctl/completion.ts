@@ -52,7 +52,7 @@ export const completion = command({
     '  zsh   echo "source <(confetctl completion zsh)" >> ~/.zshrc     (after compinit)\n' +
     '  fish  confetctl completion fish > ~/.config/fish/completions/confetctl.fish',
   async run({ args: [shell = '', ...more], ports }) {
-    const script = SCRIPTS[shell];
+    const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
     if (script === undefined || more.length > 0)
       throw failure(`completion needs the name of a shell: ${Object.keys(SCRIPTS).join(', ')}`);
     await ports.stdout(script(ports.program));

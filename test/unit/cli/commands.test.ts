@@ -40,10 +40,16 @@ describe('without a server', () => {
     [['memer', 'list'], 'unknown command "memer list" for "confetctl": did you mean member list?'],
     [['member', 'frobnicate'], 'unknown command "member frobnicate" for "confetctl": see confetctl --help'],
     [['put', '--leese', '1'], 'unknown flag: --leese: did you mean --lease?'],
+    [['completion', 'constructor'], 'completion needs the name of a shell: bash, zsh, fish'],
   ])('%j: %s', async (argv, sentence) => {
     const { exitCode, stderr } = await confetctl(argv);
     expect(stderr).toContain(`Error: ${sentence}\n`);
     expect(exitCode).toBe(1);
+  });
+
+  test('a workload that is not known', async () => {
+    const { stderr } = await confetctl(['check', 'perf', '--load=constructor']);
+    expect(stderr).toBe('Error: unknown load option constructor: expected s, m, l or xl\n');
   });
 
   test.each([

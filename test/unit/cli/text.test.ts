@@ -93,6 +93,7 @@ describe("txn's lines", () => {
     'bogus',
     'mod(k) > "0"',
     'mod("k") ? "0"',
+    'mod("k") constructor "0"',
     'mod("k") > 0',
     'x("k") = "0"',
     'mod("\\q") > "0"',

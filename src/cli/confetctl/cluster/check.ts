@@ -105,7 +105,7 @@ export const checkDatascale = command({
 });
 
 function workloadOf(name: string): Workload {
-  const workload = WORKLOAD_NAMES[name];
+  const workload = Object.hasOwn(WORKLOAD_NAMES, name) ? WORKLOAD_NAMES[name] : undefined;
   if (workload === undefined)
     throw new ExitError(EXIT.badFeature, `unknown load option ${name}: expected s, m, l or xl`);
   return workload;

@@ -23,7 +23,7 @@ export function compareOf(line: string): Compare {
   const key = goUnquote(quotedKey);
   const value = goUnquote(quotedValue);
   if (key === undefined || value === undefined) throw malformed('invalid escape sequence in a quoted string');
-  const result = RESULTS[operator];
+  const result = Object.hasOwn(RESULTS, operator) ? RESULTS[operator] : undefined;
   if (result === undefined) throw malformed(`unknown operator ${operator}: expected =, !=, < or >`);
   const number = (): number => {
     const parsed = wholeNumber(value.toString('utf8'));

@@ -64,10 +64,12 @@ test('a symbol’s file comes with its imports; an unknown one is an error in th
   ]);
   // Clients that read the names from here write them as for etcd.
   expect(files[0]?.includes('DESCEND')).toBe(true);
-  expect(await ask({ $case: 'fileByFilename', value: 'none.proto' })).toEqual({
-    $case: 'errorResponse',
-    value: { errorCode: 5, errorMessage: 'no such file or symbol' },
-  });
+  for (const value of ['none.proto', 'constructor']) {
+    expect(await ask({ $case: 'fileByFilename', value })).toEqual({
+      $case: 'errorResponse',
+      value: { errorCode: 5, errorMessage: 'no such file or symbol' },
+    });
+  }
 });
 
 test('the health service knows the server as a whole', async () => {
