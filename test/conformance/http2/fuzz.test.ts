@@ -1,4 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ConnectionError } from '../../../src/api/http2/errors.js';
+import { FrameReader } from '../../../src/api/http2/frame-reader.js';
+import { MAX_FRAME_BYTES } from '../../../src/api/http2/frames.js';
 import { silentLog } from '../../../src/io/log.js';
 import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { NIGHTLY, SEED } from '../../nightly.js';
@@ -9,11 +12,11 @@ import { fields, message, request } from './request.js';
 import { Sessions } from './sessions.js';
 import { Witness } from './witness.js';
 
-/** With about thirty frames each. */
-/** At night, more than a million frames. */
-const SESSIONS = NIGHTLY ? 40_000 : 300;
+/** A session has 24 frames on average, so the server gets more than two million at night. */
+const SESSIONS = NIGHTLY ? 90_000 : 300;
+const SPLIT_FRAMES = NIGHTLY ? 3_000_000 : 10_000;
 const MALFORMED_MESSAGES = NIGHTLY ? 200_000 : 500;
-const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 120_000;
+const TIMEOUT_MS = NIGHTLY ? 7_200_000 : 120_000;
 /** Open at a time. */
 const WIDTH = 20;
 const MAX_GROWTH_BYTES = 16 * 2 ** 20;
@@ -105,6 +108,37 @@ test(
     connection.close();
     expect(harness.member.revision).toBe(1);
     await other.ask();
+  },
+  TIMEOUT_MS,
+);
+
+/** The frames that the server's reader finds in these pieces, followed by the error at which it stops, if any. */
+function framesIn(pieces: readonly Buffer[]): string[] {
+  const found: string[] = [];
+  const reader = new FrameReader(MAX_FRAME_BYTES, (type, flags, stream, payload) =>
+    found.push(`${type} ${flags} ${stream} ${payload.toString('hex')}`),
+  );
+  try {
+    for (const piece of pieces) reader.read(piece);
+  } catch (error) {
+    if (!(error instanceof ConnectionError)) throw error;
+    found.push(error.message);
+  }
+  return found;
+}
+
+// TCP may join pieces again, so these go to the reader directly.
+test(
+  `${SPLIT_FRAMES} frames of damaged sessions are read alike when they are split at every byte`,
+  async () => {
+    for (let seed = SEED * SPLIT_FRAMES, count = 0; count < SPLIT_FRAMES; seed++) {
+      const bytes = Buffer.concat(new Sessions(seed).damaged().slice(1));
+      const whole = framesIn([bytes]);
+      const split = framesIn(Array.from(bytes, (_, at) => bytes.subarray(at, at + 1)));
+      expect(split, `seed ${seed}`).toEqual(whole);
+      count += whole.length;
+      await new Promise(setImmediate);
+    }
   },
   TIMEOUT_MS,
 );
