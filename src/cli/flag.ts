@@ -45,6 +45,8 @@ interface ListFlag extends Common {
   readonly separator?: string;
   /** Whether only the last occurrence of the flag counts. */
   readonly lastWins?: boolean;
+  /** Whether an empty text is the empty list, also in a variable, which otherwise counts as unset if it is empty. */
+  readonly mayBeEmpty?: boolean;
 }
 
 /** Declaration of one flag. */

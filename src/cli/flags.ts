@@ -110,6 +110,7 @@ export function convert(spec: FlagSpec, text: string, where: string): FlagValue 
       return value;
     }
     case 'list':
+      if (text === '' && spec.mayBeEmpty === true) return [];
       return spec.separator === undefined ? [text] : text.split(spec.separator);
   }
 }

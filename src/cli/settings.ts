@@ -53,7 +53,8 @@ export function settle<Flags extends FlagSet>(
       for (const variable of variables) {
         const text = env[variable];
         // An empty variable counts as unset, as in etcd: `ETCD_NAME=` in a unit file keeps the default.
-        if (text !== undefined && text !== '') return [convert(of, text, `in ${variable}`), { variable }];
+        const isSet = text !== '' || (of.kind === 'list' && of.mayBeEmpty === true);
+        if (text !== undefined && isSet) return [convert(of, text, `in ${variable}`), { variable }];
       }
       const entry = file?.entries[flag];
       if (file !== undefined && entry !== undefined && entry !== null) {

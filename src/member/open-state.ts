@@ -9,6 +9,7 @@ import { forceNewCluster } from './directory/force-new-cluster.js';
 import { FullDisk } from './directory/full-disk.js';
 import { type OpenLog, openLog } from './directory/open-log.js';
 import { Halt } from './halt.js';
+import { requireLoneMember } from './membership/peer-listener.js';
 import type { MemberOptions, MemberPorts } from './options.js';
 
 /** What was found on the disk, and the parts that watch over it. */
@@ -61,7 +62,10 @@ export async function openState(options: MemberOptions, ports: MemberPorts): Pro
   return { options, ports, directory, wal: opened.wal, contents, store, fullDisk, halt };
 }
 
-/** A removed member must not start again. With --force-new-cluster, the other members are removed first. */
+/**
+ * A removed member must not start again, nor one that its peers can't reach. With --force-new-cluster, the other members
+ * are removed first.
+ */
 async function checkMembership(
   log: Log,
   options: MemberOptions,
@@ -78,5 +82,6 @@ async function checkMembership(
     return await forceNewCluster({ identity, wal, contents, store, peerUrls });
   }
   if (isRemoved(store.table('removedMembers'), identity.memberId)) throw removedError(identity.memberId);
+  if (!options.listensForPeers) requireLoneMember(identity.memberId, store, contents);
   return contents;
 }

@@ -27,6 +27,8 @@ export interface MemberOptions {
   readonly clusterToken: string;
   /** URLs at which the other members reach this one. */
   readonly peerUrls: readonly string[];
+  /** Whether anything listens for other members. If not, this member must be alone, and stay so. */
+  readonly listensForPeers: boolean;
   /** Whether the URLs were set explicitly: a default doesn't replace what the cluster knows. */
   readonly peerUrlsGiven: boolean;
   /**

@@ -4,6 +4,7 @@ import { entryOf } from '../../discovery/members.js';
 import { discoverSrv } from '../../discovery/srv.js';
 import type { Dns } from '../../io/dns.js';
 import type { SendHttp } from '../../io/http.js';
+import { firstStartNeedsListener } from '../../member/membership/peer-listener.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { type MemberConfig, memberConfig } from './member-config.js';
@@ -30,6 +31,8 @@ export async function discoverMember(
   const { discovery: url, 'discovery-srv': domain, name, 'initial-advertise-peer-urls': peerUrls } = flags;
   if (!member.isNew || (url === '' && domain === '')) return { kind: 'member', member, flags };
   refuseConflictingFlags(flags);
+  // Before it takes one of the places at the discovery service.
+  if (flags['listen-peer-urls'].length === 0) throw firstStartNeedsListener(peerUrls);
   const withFlags = (found: Partial<DaemonFlags>) => {
     const completed = { ...flags, ...found };
     return {

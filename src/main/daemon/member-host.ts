@@ -112,6 +112,7 @@ export async function startMemberHost(
         clusterState: flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new',
         clusterToken: flags['initial-cluster-token'],
         peerUrls: flags['initial-advertise-peer-urls'],
+        listensForPeers: flags['listen-peer-urls'].length > 0,
         clientUrls: flags['advertise-client-urls'],
         reportedVersion: versions.server,
         forceNewCluster: flags['force-new-cluster'],

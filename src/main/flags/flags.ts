@@ -22,8 +22,9 @@ export const DAEMON_FLAGS = {
     aliases: ['addr'],
     default: ['http://localhost:2379'],
   }),
-  'listen-peer-urls': flag.values('URLs to listen on for other members', {
+  'listen-peer-urls': flag.values('URLs to listen on for other members; empty: none, for a lone member', {
     aliases: ['peer-bind-addr'],
+    mayBeEmpty: true,
     default: ['http://localhost:2380'],
   }),
   'initial-advertise-peer-urls': flag.values('peer URLs to advertise to the rest of the cluster', {

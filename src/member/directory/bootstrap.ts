@@ -3,6 +3,7 @@ import { bootstrapEntries } from '../../cluster/bootstrap.js';
 import { formatId, tokenDigest } from '../../cluster/identity.js';
 import type { Hello } from '../../proto/generated/peer.js';
 import { LOG_VERSION } from '../log/log-version.js';
+import { firstStartNeedsListener } from '../membership/peer-listener.js';
 import type { MemberOptions } from '../options.js';
 import {
   type Answer,
@@ -23,6 +24,8 @@ export async function bootstrap(
   ports: BootstrapPorts,
   instance: bigint,
 ): Promise<Bootstrap> {
+  const isAlone = options.clusterState === 'new' && options.cluster.members.length === 1;
+  if (!isAlone && !options.listensForPeers) throw firstStartNeedsListener(options.peerUrls);
   const hello: Hello = {
     clusterId: 0n,
     memberId: 0n,

@@ -8,6 +8,7 @@ import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
 import type { MembersChanged } from '../../proto/generated/peer.js';
 import type { Serving } from '../serving.js';
+import { additionNeedsListener } from './peer-listener.js';
 import { learnerFault, quorumFault } from './reconfiguration.js';
 
 /** Maximum number of changes that wait for the one in progress; raft accepts one at a time. */
@@ -30,6 +31,7 @@ export class Membership {
    */
   async add({ peerURLs, isLearner }: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
     const peerUrls = checkedUrls(peerURLs);
+    if (!this.#parts.options.listensForPeers) throw additionNeedsListener();
     const id = this.#freshId(peerUrls);
     const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
     const { members } = await this.#decide(MemberChange_Kind.ADD, member);

@@ -120,3 +120,9 @@ test('a one-shot asks the member of this host, and opens no data directory', () 
   expect(sourceSpec(read(nodes).flags)).toMatchObject({ endpoints: ['http://a:1', 'b:2', 'c:3'] });
   expect(() => sourceSpec(read(['--backend=file']).flags)).toThrow('needs --file PATH');
 });
+
+test('an empty --listen-peer-urls means none, also in the environment', () => {
+  expect(read(['--listen-peer-urls', '']).flags['listen-peer-urls']).toEqual([]);
+  expect(read(['--listen-peer-urls=']).flags['listen-peer-urls']).toEqual([]);
+  expect(read([], { ETCD_LISTEN_PEER_URLS: '' }).flags['listen-peer-urls']).toEqual([]);
+});

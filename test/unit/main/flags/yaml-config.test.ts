@@ -104,3 +104,7 @@ test('a TOML file with a mistake is not taken for YAML', () => {
   expect(() => read('interval = \n', 'confd.conf')).toThrow(/confd\.conf:1:\d+: /);
   expect(() => read('name: a\n', 'confd.toml')).toThrow(/confd\.toml:1:\d+: /);
 });
+
+test.each(["''", '[]'])('listen-peer-urls: %s means none', (empty) => {
+  expect(read(`listen-peer-urls: ${empty}\n`).flags['listen-peer-urls']).toEqual([]);
+});

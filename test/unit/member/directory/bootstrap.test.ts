@@ -39,6 +39,7 @@ function optionsOf(
     directory: '/data',
     cluster,
     peerUrlsGiven: true,
+    listensForPeers: true,
     clusterState,
     clusterToken,
     peerUrls,

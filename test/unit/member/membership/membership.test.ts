@@ -85,6 +85,7 @@ function partsOf(scene: Scene): Serving {
     clock: scene.clock,
     options: {
       clusterToken: 'tok',
+      listensForPeers: true,
       get strictReconfigCheck() {
         return scene.strictReconfigCheck;
       },
