@@ -1,4 +1,4 @@
-import { plain } from '../base/plain.js';
+import { printableLine } from '../base/text/printable.js';
 import { someOf } from '../base/text/shorten.js';
 import type { Clock, Timer } from '../io/clock.js';
 import { type Log, logTo } from '../io/log.js';
@@ -138,7 +138,7 @@ export function few(names: readonly string[]): string {
  * two columns wide.
  */
 function truncated(text: string, cells: number): string {
-  const shown = plain(text);
+  const shown = printableLine(text);
   if (widthOf(shown) <= cells) return shown;
   let line = '';
   let width = DOTS.length;

@@ -2,6 +2,7 @@ import { isatty } from 'node:tty';
 import { codeOf, messageOf } from '../base/errors.js';
 import { flagLines } from '../cli/usage.js';
 import { packageVersion } from '../cli/version.js';
+import { writeStderr, writeStdout } from '../io/node/stdio.js';
 import { type Config, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
 
@@ -63,15 +64,15 @@ async function run(): Promise<number> {
   } catch (error) {
     // A setting that is understood but refused is not a usage error: exit code 1, as in confd.
     const refused = codeOf(error) === 'config';
-    process.stderr.write(`confetd: ${messageOf(error)}\n${refused ? '' : `\n${USAGE}`}Try confetd --help.\n`);
+    writeStderr(`confetd: ${messageOf(error)}\n${refused ? '' : `\n${USAGE}`}Try confetd --help.\n`);
     return refused ? 1 : 2;
   }
   if (config === undefined) {
-    process.stdout.write(`${USAGE}\nFlags:\n${flagLines(DAEMON_FLAGS)}`);
+    writeStdout(`${USAGE}\nFlags:\n${flagLines(DAEMON_FLAGS)}`);
     return 0;
   }
   if (config.flags.version) {
-    process.stdout.write(`confetd ${packageVersion()} (node ${process.version})\n`);
+    writeStdout(`confetd ${packageVersion()} (node ${process.version})\n`);
     return 0;
   }
   try {
@@ -88,7 +89,7 @@ async function run(): Promise<number> {
     const { daemon } = await import('./daemon/daemon.js');
     return await daemon(config, takesSignals).finally(exitInTime);
   } catch (error) {
-    process.stderr.write(`confetd: ${messageOf(error)}\n`);
+    writeStderr(`confetd: ${messageOf(error)}\n`);
     return exitCodeOf(error);
   }
 }

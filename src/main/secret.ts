@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import { writeStderr } from '../io/node/stdio.js';
 
 /** Lines that were typed or pasted before their question was asked. */
 const typedAhead: string[] = [];
@@ -8,14 +9,14 @@ const typedAhead: string[] = [];
 export function askSecret(question: string): Promise<string> {
   const known = typedAhead.shift();
   if (known !== undefined) {
-    process.stderr.write(`${question}\n`);
+    writeStderr(`${question}\n`);
     return Promise.resolve(known);
   }
   // readline echoes what is typed to its output.
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true });
   // Only now is the terminal's own echo off.
-  process.stderr.write(question);
+  writeStderr(question);
   return new Promise((resolve) => {
     terminal.on('line', (line) => {
       typedAhead.push(line);
@@ -27,7 +28,7 @@ export function askSecret(question: string): Promise<string> {
       process.kill(process.pid, 'SIGINT');
     });
     terminal.once('close', () => {
-      process.stderr.write('\n');
+      writeStderr('\n');
       resolve(typedAhead.shift() ?? '');
     });
   });

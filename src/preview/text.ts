@@ -1,5 +1,6 @@
 import pc from 'picocolors';
-import { colored, plain } from '../render/report/diff-colors.js';
+import { printable, printableLine } from '../base/text/printable.js';
+import { colored } from '../render/report/diff-colors.js';
 import type { Difference } from './compare.js';
 import type { KeyChange } from './keys.js';
 import type { PreviewFile } from './previewer.js';
@@ -13,7 +14,7 @@ export function textsOf(files: readonly PreviewFile[], color: boolean): Buffer {
   for (const { resource, content } of files) {
     if (content === undefined) continue;
     const gap = parts.length === 0 ? '' : '\n';
-    parts.push(Buffer.from(`${gap}${c.bold(`==> ${plain(resource.dest)} <==`)}\n`), content);
+    parts.push(Buffer.from(`${gap}${c.bold(`==> ${printableLine(resource.dest)} <==`)}\n`), content);
     if (content.length > 0 && content.at(-1) !== LINE_FEED) parts.push(Buffer.of(LINE_FEED));
   }
   return Buffer.concat(parts);
@@ -42,14 +43,14 @@ export function differenceText(one: Difference, { color, isTerminal }: Showing):
   }
   if (diff === undefined) headings.push(`# ${dest} differs: too large, or not text, to be shown`);
   const heading = headings.map((line) => `${line}\n`).join('');
-  if (!color) return isTerminal ? plain(heading + (diff ?? '')) : heading + (diff ?? '');
+  if (!color) return isTerminal ? printable(heading + (diff ?? '')) : heading + (diff ?? '');
   const c = pc.createColors(true);
-  const bold = plain(heading).replace(/^.+$/gm, (line) => c.bold(line));
+  const bold = printable(heading).replace(/^.+$/gm, (line) => c.bold(line));
   return bold + colored(diff ?? '', c);
 }
 
 function keyText({ key, type, revision }: KeyChange): string {
   // A key may contain a line break, but the heading must be a single line.
-  const name = /[\p{Cc}]/u.test(key) ? JSON.stringify(key) : key;
+  const name = printableLine(key) === key ? key : JSON.stringify(key);
   return `${name} ${type}${revision === undefined ? '' : ` at rev ${revision}`}`;
 }

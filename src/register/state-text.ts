@@ -1,15 +1,15 @@
-import { plain } from '../base/plain.js';
+import { printableLine } from '../base/text/printable.js';
 import type { RegistrationState } from './types.js';
 
 /** Describes the state of a registration for operators. */
 export function stateText(state: RegistrationState): string {
-  return plain(textOf(state));
+  return printableLine(textOf(state));
 }
 
 /** Why a registration that has ended couldn't remove its key. */
 export function remainsText({ status, reason }: RegistrationState): string {
   return status === 'refused'
-    ? plain(`the store refuses to remove the key, which remains until its lease expires: ${reason}`)
+    ? printableLine(`the store refuses to remove the key, which remains until its lease expires: ${reason}`)
     : "the store doesn't answer, so the key remains until its lease expires";
 }
 

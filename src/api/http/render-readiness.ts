@@ -1,3 +1,4 @@
+import { printable } from '../../base/text/printable.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
 import { type HttpAnswer, text } from './answer.js';
 
@@ -76,5 +77,5 @@ function bounded(lines: readonly string[]): readonly string[] {
 
 /** Replaces line breaks in a path or an error, because each line of the response describes one file. */
 function oneLine(text: string): string {
-  return text.replace(/\s*\n\s*/g, '; ').replace(/\p{Cc}/gu, ' ');
+  return printable(text.replace(/\s*\n\s*/g, '; '), () => ' ').replaceAll('\t', ' ');
 }

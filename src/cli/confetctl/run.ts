@@ -1,6 +1,7 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { etcdMessage } from '../../base/etcd-errors.js';
 import { nearest } from '../../base/text/nearest.js';
+import { printable } from '../../base/text/printable.js';
 import {
   type CommandSet,
   commandUsage,
@@ -36,7 +37,8 @@ const KNOWN_VARIABLES = [
 ];
 
 /** Runs a command line and resolves with an exit code of etcdctl. Never rejects. */
-export async function runConfetctl(argv: readonly string[], ports: Ports): Promise<number> {
+export async function runConfetctl(argv: readonly string[], unfiltered: Ports): Promise<number> {
+  const ports = withPrintableMessages(unfiltered);
   try {
     if (isForApi2(argv, ports.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, ports);
     await run(argv, ports);
@@ -48,6 +50,15 @@ export async function runConfetctl(argv: readonly string[], ports: Ports): Promi
     // etcdctl logs in when it connects, so a wrong password is a failure of the connection.
     return message === etcdMessage('authFailed') ? EXIT.badConnection : EXIT.error;
   }
+}
+
+/** Commands get only these ports, so none of them can forget to filter a message. */
+function withPrintableMessages(ports: Ports): Ports {
+  return {
+    ...ports,
+    stdout: (output) => ports.stdout(typeof output === 'string' ? printable(output) : output),
+    stderr: (text) => ports.stderr(printable(text)),
+  };
 }
 
 /** ETCDCTL_API=2 selects etcd's API 2 for the commands that both APIs have, such as `get`. */

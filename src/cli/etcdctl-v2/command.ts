@@ -70,7 +70,7 @@ export class Invocation {
 
   /** Prints a response in the format of --output. */
   print(response: KeysResponse): Promise<void> {
-    return this.ports.stdout(formatResponse(response, this.globals.output));
+    return this.ports.stdout(Buffer.from(formatResponse(response, this.globals.output)));
   }
 
   /** `user:password` in --username; asks for the password if it is missing. */

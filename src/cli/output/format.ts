@@ -50,7 +50,7 @@ export interface Message {
   readonly encoded: Buffer;
 }
 
-/** Output for standard output; bytes, because values may be arbitrary bytes. */
+/** A string is a message, whose control characters are replaced when it is written. A buffer is data, and stays raw. */
 export type Output = string | Buffer;
 
 /** One of etcdctl's output formats. Each method returns the complete output, including newlines. */

@@ -1,3 +1,5 @@
+import { printableJson } from '../../base/text/printable.js';
+
 /** Input of {@link goJson}: undefined fields are omitted, bigints are written as numbers, and bytes as base64. */
 export type Json = string | number | bigint | boolean | null | Buffer | readonly Json[] | Fields;
 export type Fields = { readonly [field: string]: Json | undefined };
@@ -18,7 +20,7 @@ export function goJson(value: Json): string {
 
 /** One line of output. */
 export function jsonLine(value: Json): string {
-  return `${goJson(value)}\n`;
+  return `${printableJson(goJson(value))}\n`;
 }
 
 function isList(value: Json): value is readonly Json[] {

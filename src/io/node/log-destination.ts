@@ -1,5 +1,6 @@
 import { openSync, write, writeSync } from 'node:fs';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
+import { writeStderr } from './stdio.js';
 
 export interface LogDestination {
   write(line: string): void;
@@ -13,7 +14,7 @@ export function logDestination(outputs: readonly string[]): LogDestination {
   const writers = outputs.map((output) => {
     const fd = descriptorOf(output);
     const failed = (error: Error): void => {
-      if (fd !== 2) process.stderr.write(`confetd: --log-outputs ${output}: ${messageOf(error)}\n`);
+      if (fd !== 2) writeStderr(`confetd: --log-outputs ${output}: ${messageOf(error)}\n`);
     };
     const writer = new LineWriter(fd, failed);
     process.on('exit', () => writer.end());

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { pino, stdTimeFunctions } from 'pino';
+import { printableData, printableJson } from '../../base/text/printable.js';
 import type { Log, LogLevel } from '../log.js';
 import { logDestination } from './log-destination.js';
 
@@ -11,12 +12,22 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  if (outputs !== 'terminal') return pino<never>(options, logDestination(outputs));
+  if (outputs !== 'terminal') {
+    const destination = logDestination(outputs);
+    return pino<never>(options, { write: (line) => destination.write(printableJson(line)) });
+  }
   const { default: pretty } = await import('pino-pretty');
-  return pino<never>(
-    options,
-    pretty({ destination: 2, sync: true, ignore: 'pid', translateTime: 'HH:MM:ss.l', singleLine: true }),
-  );
+  const terminal = pretty({
+    destination: 2,
+    sync: true,
+    ignore: 'pid',
+    translateTime: 'HH:MM:ss.l',
+    singleLine: true,
+  });
+  // pino-pretty decodes the escapes of JSON, so the values themselves are filtered.
+  return pino<never>(options, {
+    write: (line) => terminal.write(`${JSON.stringify(printableData(JSON.parse(line)))}\n`),
+  });
 }
 
 /**

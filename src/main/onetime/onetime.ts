@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
+import { printable } from '../../base/text/printable.js';
 import { load, logProblems } from '../../confdir/load.js';
 import type { Generation, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
@@ -42,7 +43,7 @@ export async function onetime(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const early = asked(source, generation, abort.signal, () => timer.cancel());
-    const { colored, pc, plain, renderOnce, renderPorts, terminal } = await import('./rendering.js');
+    const { colored, pc, renderOnce, renderPorts, terminal } = await import('./rendering.js');
     const ports = renderPorts(clock, log);
     const options: OnceOptions = {
       templates: resolve(flags.confdir, 'templates'),
@@ -60,7 +61,7 @@ export async function onetime(config: Config): Promise<number> {
     if (flags.noop) {
       for (const { dest, status, diff } of result.files) {
         if (diff !== undefined)
-          out.write(color ? colored(diff, pc.createColors(true)) : out.isTTY ? plain(diff) : diff);
+          out.write(color ? colored(diff, pc.createColors(true)) : out.isTTY ? printable(diff) : diff);
         else if (status === 'in sync') log.info({ dest }, `Target config ${dest} in sync`);
       }
     }

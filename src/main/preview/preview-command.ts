@@ -1,8 +1,10 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
+import { printableJson } from '../../base/text/printable.js';
 import type { FlagSet } from '../../cli/flag.js';
 import { flagLines } from '../../cli/usage.js';
 import type { Problem } from '../../confdir/types.js';
 import type { Log } from '../../io/log.js';
+import { writeStderr, writeStdout } from '../../io/node/stdio.js';
 import { type PreviewLine, readPreviewLine } from '../flags/preview-flags.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -29,11 +31,11 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     line = readPreviewLine(flags, argv, env);
     if (line !== undefined) check?.(line);
   } catch (error) {
-    process.stderr.write(`confetd ${name}: ${messageOf(error)}\nTry confetd ${name} --help.\n`);
+    writeStderr(`confetd ${name}: ${messageOf(error)}\nTry confetd ${name} --help.\n`);
     return 1;
   }
   if (line === undefined) {
-    process.stdout.write(`${usage}\nFlags:\n${flagLines(flags)}`);
+    writeStdout(`${usage}\nFlags:\n${flagLines(flags)}`);
     return 0;
   }
   toleratesClosedPipe();
@@ -43,7 +45,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     const message = messageOf(error);
     if (line.own.output === 'json')
       print({ ok: false, files: [], errors: [{ file: '', line: 0, column: 0, message }] });
-    else process.stderr.write(`confetd: ${message}\n`);
+    else writeStderr(`confetd: ${message}\n`);
     return 1;
   }
 }
@@ -55,14 +57,14 @@ export function print(document: {
   readonly errors: readonly Omit<Problem, 'severity'>[];
   readonly [more: string]: unknown;
 }): void {
-  process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
+  writeStdout(`${printableJson(JSON.stringify(document, null, 2))}\n`);
 }
 
 /** Writes warnings and errors to standard error as plain messages for the user. */
 export function sentenceLog(): Log {
   const say = (fields: object, message: string): void => {
     const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
-    process.stderr.write(`confetd: ${message}${error}\n`);
+    writeStderr(`confetd: ${message}${error}\n`);
   };
   const silent = (): void => undefined;
   return { debug: silent, info: silent, warn: say, error: say };

@@ -3,6 +3,7 @@ import { ConfetdError } from '../../base/errors.js';
 import { formatProblem, isFault, load } from '../../confdir/load.js';
 import type { Generation, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
+import { writeStderr, writeStdout } from '../../io/node/stdio.js';
 import { againstDisk, between, type Difference } from '../../preview/compare.js';
 import { type FileDocument, fileDocument, placesOf } from '../../preview/document.js';
 import { changedKeys, historyOf, withDeletions } from '../../preview/keys.js';
@@ -208,17 +209,17 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
       warnings: placesOf(problems, 'warning'),
     });
   } else {
-    for (const error of errors) process.stderr.write(`confetd: ${error}\n`);
-    process.stderr.write(troubles);
+    for (const error of errors) writeStderr(`confetd: ${error}\n`);
+    writeStderr(troubles);
     const isTerminal = process.stdout.isTTY === true;
     const color = usesColor(flags.color, isTerminal, process.env);
     if (own.diff || own.between !== '') {
       const texts = differences.map((difference) => differenceText(difference, { color, isTerminal }));
-      process.stdout.write(texts.filter((text) => text !== '').join('\n'));
+      writeStdout(Buffer.from(texts.filter((text) => text !== '').join('\n')));
       if (ok && files.length > 0 && differences.every(({ status }) => status === 'in sync'))
-        process.stderr.write(nothing(own, files.length, revision));
+        writeStderr(nothing(own, files.length, revision));
     } else
-      process.stdout.write(
+      writeStdout(
         textsOf(
           files.map(({ file }) => file),
           color,

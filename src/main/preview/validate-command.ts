@@ -5,6 +5,7 @@ import { ConfetdError } from '../../base/errors.js';
 import { formatProblem, isFault, load } from '../../confdir/load.js';
 import type { Problem, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
+import { writeStdout } from '../../io/node/stdio.js';
 import { type FileDocument, fileDocument, namesOf, placesOf } from '../../preview/document.js';
 import { problemOf } from '../../preview/faults.js';
 import type { Moment, PreviewFile, PreviewOptions } from '../../preview/previewer.js';
@@ -174,7 +175,7 @@ function sum({ templates, files, problems }: Findings): void {
     problems.length === 0
       ? 'no problems'
       : `${count(errors, 'error')}, ${count(problems.length - errors, 'warning')}`;
-  process.stdout.write([...lines, `${counts}: ${found}`].map((text) => `${text}\n`).join(''));
+  writeStdout([...lines, `${counts}: ${found}`].map((text) => `${text}\n`).join(''));
 }
 
 function count(number: number, what: string): string {

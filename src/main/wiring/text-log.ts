@@ -1,6 +1,8 @@
 import { hostname } from 'node:os';
+import { printable, printableJson } from '../../base/text/printable.js';
 import { type Log, type LogLevel, logTo } from '../../io/log.js';
 import { logDestination } from '../../io/node/log-destination.js';
+import { writeStderr } from '../../io/node/stdio.js';
 import type { Config } from '../flags/config.js';
 
 const WORDS = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERROR' } as const;
@@ -21,7 +23,7 @@ export function textLog(
     const [first = '', ...rest] = `${message}${error}`.trimEnd().split('\n');
     const facts = factsOf(fields, message, isDaemon ? LEFT_OUT : LEFT_OUT_ONCE);
     const text = isDaemon ? [first, ...rest].join('\\n') + facts : [first + facts, ...rest].join('\n');
-    write(`${rfc3339(new Date())} ${source}: ${WORDS[word]} ${text}\n`);
+    write(`${rfc3339(new Date())} ${source}: ${WORDS[word]} ${printable(text)}\n`);
   }, level);
 }
 
@@ -71,16 +73,13 @@ export function daemonTextLog(level: LogLevel, outputs: readonly string[]): Log 
 
 /** Logs to standard error without loading a logging library, which would slow down a one-shot run. */
 export function plainLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Log {
-  const write = (line: string): void => {
-    process.stderr.write(line);
-  };
-  return flags['log-format'] === 'json' ? jsonLog(logLevel, write) : textLog(logLevel, write);
+  return flags['log-format'] === 'json' ? jsonLog(logLevel, writeStderr) : textLog(logLevel, writeStderr);
 }
 
 /** The daemon's JSON format. */
 function jsonLog(least: LogLevel, write: (line: string) => void): Log {
   return logTo((level, fields, msg) => {
     const time = new Date().toISOString();
-    write(`${JSON.stringify({ level, time, pid: process.pid, ...fields, msg })}\n`);
+    write(`${printableJson(JSON.stringify({ level, time, pid: process.pid, ...fields, msg }))}\n`);
   }, least);
 }

@@ -1,4 +1,5 @@
 import type pc from 'picocolors';
+import { printable } from '../../base/text/printable.js';
 
 /** `true` and `false` allow the flag to be used as a boolean one. */
 export const COLOR_CHOICES = ['auto', 'always', 'never', 'true', 'false'] as const;
@@ -13,11 +14,6 @@ export function usesColor(
   return isTerminal && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
 }
 
-/** Replaces control characters, so that keys and command output can't control the terminal. */
-export function plain(text: string): string {
-  return text.replace(/(?![\n\t])\p{Cc}/gu, '\u{fffd}');
-}
-
 /** Colors a unified diff for a terminal. */
 export function colored(diff: string, c: ReturnType<typeof pc.createColors>): string {
   const paint = (line: string): string => {
@@ -26,5 +22,5 @@ export function colored(diff: string, c: ReturnType<typeof pc.createColors>): st
     if (line.startsWith('+')) return c.green(line);
     return line.startsWith('-') ? c.red(line) : line;
   };
-  return plain(diff).split('\n').map(paint).join('\n');
+  return printable(diff).split('\n').map(paint).join('\n');
 }

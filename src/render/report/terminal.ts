@@ -1,8 +1,9 @@
 import { relative } from 'node:path';
 import pc from 'picocolors';
+import { printableData } from '../../base/text/printable.js';
 import { someOf } from '../../base/text/shorten.js';
 import type { Taken } from '../pass/facts.js';
-import { colored, plain } from './diff-colors.js';
+import { colored } from './diff-colors.js';
 import type { RenderEvent } from './events.js';
 
 export interface TerminalOptions {
@@ -25,7 +26,8 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
   };
   const shorts = (dests: readonly string[]): string => dests.map(short).join(', ');
 
-  return (event) => {
+  return (unfiltered) => {
+    const event = printableData(unfiltered);
     switch (event.type) {
       case 'written': {
         if (event.createdLines !== undefined) {
@@ -45,7 +47,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         );
         if (event.diff === undefined || event.diff === '') return;
         if (event.causeCount > 0)
-          line(c.bold(`  ${plain(someOf(event.causes, event.causes.length, event.causeCount))}`));
+          line(c.bold(`  ${someOf(event.causes, event.causes.length, event.causeCount)}`));
         write(indented(colored(withoutHeader(event.diff), c)));
         return;
       }
@@ -58,13 +60,13 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         return;
       case 'failed':
         line(short(event.dest), c.red('failed'), retry(event.retryInMs));
-        write(indented(plain(event.error)));
+        write(indented(event.error));
         return;
       case 'warning':
-        line(short(event.dest), c.yellow('warning'), plain(event.message));
+        line(short(event.dest), c.yellow('warning'), event.message);
         return;
       case 'held':
-        line(short(event.dest), c.yellow('held'), plain(event.reason));
+        line(short(event.dest), c.yellow('held'), event.reason);
         return;
       case 'restored':
         line(shorts(event.dests), c.red('restored'), `${event.command}: ${event.outcome}`);
@@ -75,11 +77,11 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         if (event.ok) line(c.dim(`reloaded  ${event.command}  ${duration(event.durationMs)}`));
         else {
           line(c.red('reload failed'), event.command, event.outcome, retry(event.retryInMs));
-          write(indented(plain(event.output)));
+          write(indented(event.output));
         }
         return;
       case 'skipped':
-        line(shorts(event.dests), c.yellow(`${event.kind} skipped`), plain(event.reason));
+        line(shorts(event.dests), c.yellow(`${event.kind} skipped`), event.reason);
         return;
       case 'pruned':
         line(short(event.dest), c.yellow('removed'), `rev ${event.revision}`);
@@ -88,7 +90,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         line(short(event.dest), c.yellow('no longer declared'), 'the file stays as it is');
         return;
       case 'configuration':
-        for (const problem of event.problems) line(c.red('error'), plain(problem));
+        for (const problem of event.problems) line(c.red('error'), problem);
         return;
       case 'source lost':
         line(c.yellow(`${event.source} lost`), event.reason);
@@ -121,7 +123,7 @@ function taken(service: Taken | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
   if (status === 'taken') return ` · ${name} took it after ${duration(durationMs)}`;
-  return status === 'stopped' ? ` · ${name} isn't running` : ` · ${name}: ${plain(reason)}`;
+  return status === 'stopped' ? ` · ${name} isn't running` : ` · ${name}: ${reason}`;
 }
 
 function retry(ms: number | undefined): string {

@@ -1,4 +1,4 @@
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import type { Host } from '../../../fleet/hosts.js';
 import { NewestChanges } from '../../../fleet/newest-change.js';
 import { within } from '../../../io/clock.js';
@@ -75,7 +75,7 @@ function text(hosts: readonly Shown[], marks: Marks): string {
     ...withText(`${signs[state]} ${host.name.padEnd(width)}`, summary(host)),
     ...details(host),
   ]);
-  return lines.map((line) => `${plain(line)}\n`).join('');
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
 function summary({ isAlive, report, wanted }: Shown): string {

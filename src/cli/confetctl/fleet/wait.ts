@@ -1,5 +1,5 @@
 import { formatDuration } from '../../../base/duration.js';
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import { type Host, type Progress, progressOf } from '../../../fleet/hosts.js';
 import { NewestChanges } from '../../../fleet/newest-change.js';
 import type { TroubledFile } from '../../../fleet/report.js';
@@ -65,7 +65,7 @@ export async function awaitHosts(
   if (found.length === 0) return false;
   const width = Math.max(...found.map(({ host }) => host.name.length));
   const lines = found.flatMap((one) => withText(one.host.name.padEnd(width), words(one)));
-  await invocation.print(lines.map((line) => `${plain(line)}\n`).join(''));
+  await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
   const behind = found.filter((one) => one.progress !== 'applied');
   const hasProblem = behind.some(
     ({ host, progress }) => progress !== 'waiting' || (host.report?.errors.length ?? 0) > 0,

@@ -1,4 +1,4 @@
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import { type Host, type Trouble, troublesOf } from '../../../fleet/hosts.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
@@ -50,7 +50,7 @@ function describe(trouble: Trouble): string {
   const what = dest === undefined ? 'the configuration has an error' : `${dest} ${HAPPENED[state]}`;
   const lines = reason.split('\n').map((line) => `    ${line}`);
   return [`${what} on ${few(hosts)}`, ...lines, `  ${advice(trouble)}`]
-    .map((line) => `${plain(line)}\n`)
+    .map((line) => `${printableLine(line)}\n`)
     .join('');
 }
 

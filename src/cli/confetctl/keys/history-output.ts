@@ -89,13 +89,13 @@ function cellsOf(change: KeyChange, { hex, withKeys }: ChangeOptions): string[] 
     String(revision),
     origin === undefined ? 'unknown time' : localTime(origin.timeMs),
     origin === undefined ? 'unknown author' : authorText(namedAuthor(origin)),
-    ...(withKeys ? [hex ? hexBytes(key) : plain(key)] : []),
+    ...(withKeys ? [hex ? hexBytes(key) : quotedIfNeeded(key)] : []),
     whatChanged(change, show),
   ];
 }
 
 /** Quotes only keys that contain unprintable characters. */
-function plain(key: Buffer): string {
+function quotedIfNeeded(key: Buffer): string {
   const text = key.toString();
   const quoted = goQuote(key);
   return quoted === `"${text}"` ? text : quoted;

@@ -1,4 +1,4 @@
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import type {
   LineCounts,
   RegistrationStatus,
@@ -42,7 +42,7 @@ export function statusText(response: RenderStatusResponse, nowMs: number, marks:
     ...configErrors.flatMap((error) => wrapped(`config error: ${error}`, '')),
     ...warnings.flatMap((warning) => wrapped(`warning: ${warning}`, '')),
   ];
-  return lines.map((line) => `${plain(line)}\n`).join('');
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
 function aboutFile(resource: ResourceStatus, width: number, marks: Marks, nowMs: number): string[] {

@@ -1,4 +1,4 @@
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import { TRIGGER_TEXT } from '../../../base/text/trigger-text.js';
 import type {
   CommandStatus,
@@ -15,7 +15,7 @@ import { ago, commandJson, instant, oneLine, serviceJson, timeJson } from './wor
 export function whyText(response: RenderWhyResponse, nowMs: number): string {
   return [about(response), historyLines(response, nowMs), dependencies(response)]
     .filter((lines) => lines.length > 0)
-    .map((lines) => lines.map((line) => `${plain(line)}\n`).join(''))
+    .map((lines) => lines.map((line) => `${printableLine(line)}\n`).join(''))
     .join('\n');
 }
 

@@ -1,4 +1,4 @@
-import { plain } from '../../../base/plain.js';
+import { printableLine } from '../../../base/text/printable.js';
 import {
   orderRollout,
   type Rollout,
@@ -41,7 +41,7 @@ function text(rollouts: readonly Rollout[]): string {
     ...withText(`${name}  rev ${revision}`, activity(state, holders)),
     ...wrapped(reason, '    '),
   ]);
-  return lines.map((line) => `${plain(line)}\n`).join('');
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
 /** Nothing records the end of a rollout, because a host that was down may still need its turn. */

@@ -24,7 +24,7 @@ export const watch = command({
     const { ports } = invocation;
     for await (const change of changes(client, { key, recursive, afterIndex }, ports.interruption())) {
       if (change.node.dir === true) continue;
-      if (recursive) await ports.stdout(`[${change.action}] ${change.node.key ?? ''}\n`);
+      if (recursive) await ports.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));
       await invocation.print(change);
       if (!forever) return;
     }

@@ -1,0 +1,28 @@
+/** C0 except for line feed and tab, DEL, C1, the controls of text direction, and Unicode's line separators. */
+const CONTROLS = /[^\P{Cc}\n\t]|[\p{Bidi_Control}\u2028\u2029]/gu;
+const REPLACEMENT = '\ufffd';
+
+/**
+ * Replaces control characters, because keys, values and the output of commands could otherwise control a terminal. Line
+ * feeds and tabs stay. All of our own messages pass through this function where they are written.
+ */
+export function printable(text: string, replace: (character: string) => string = () => REPLACEMENT): string {
+  return text.replace(CONTROLS, replace);
+}
+
+/** For one line of a table or a status, to which a key must not add lines or columns. */
+export function printableLine(text: string): string {
+  return printable(text).replace(/[\n\t]/g, REPLACEMENT);
+}
+
+/** For JSON text: escapes the control characters, so that a program still reads the same values. */
+export function printableJson(json: string): string {
+  return printable(json, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** Copies JSON-like data with all of its strings filtered, for output to which colors are added afterwards. */
+export function printableData<T>(data: T): T {
+  return JSON.parse(JSON.stringify(data), (_name, value) =>
+    typeof value === 'string' ? printable(value) : value,
+  );
+}
