@@ -26,7 +26,7 @@ test('the first start of a cluster needs a peer listener, and leaves no member b
   await expect(clock.until(host.start({ ...NO_LISTENER, cluster }))).rejects.toThrow(
     '--listen-peer-urls is empty',
   );
-  expect(await host.disk.exists('/data/member')).toBe(false);
+  expect(await clock.until(host.disk.exists('/data/member'))).toBe(false);
 });
 
 test('a member with peers needs a listener, also if only its log knows of them', async () => {
