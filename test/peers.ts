@@ -36,6 +36,9 @@ const INSTALL = {
   stunnel: 'apt-get install stunnel4',
   supervisord: 'apt-get install supervisor',
   varnishd: 'apt-get install varnish',
+  debootstrap: 'apt-get install debootstrap',
+  'systemd-nspawn': 'apt-get install systemd-container',
+  dh: 'apt-get install debhelper',
 } as const;
 
 export type PeerName = keyof typeof INSTALL;
@@ -58,7 +61,7 @@ function builtDirectory(): string {
   return join(peersDirectory(), version);
 }
 
-function peersDirectory(): string {
+export function peersDirectory(): string {
   return join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'confetd-peers');
 }
 
@@ -150,7 +153,8 @@ export function goCompiler(): string | undefined {
   return spawnSync('go', ['version']).status === 0 ? 'go' : missing('go is not installed');
 }
 
-function missing(reason: string): undefined {
+/** Prints why tests are skipped; with TEST_REQUIRE_PEERS=1 it throws instead. */
+export function missing(reason: string): undefined {
   if (process.env.TEST_REQUIRE_PEERS === '1') throw new Error(`TEST_REQUIRE_PEERS=1, but ${reason}`);
   process.stderr.write(`skipped: ${reason}\n`);
 }
