@@ -28,18 +28,24 @@ async function isRunning(leader: number): Promise<boolean> {
   if (!signalGroup(leader, 0)) return false;
   try {
     const processes = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-    const states = await Promise.all(
-      processes.map((id) => readFile(`/proc/${id}/stat`, 'latin1').catch(() => '')),
-    );
+    const states = await Promise.all(processes.map(statOf));
     // The format is `pid (name) state parent group …`, and the name may contain any character.
     return states.some((stat) => {
       const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
       return group === String(leader) && state !== 'Z' && state !== 'X';
     });
   } catch {
-    // Without /proc, only the signal tells whether the group exists.
+    // Without /proc or free descriptors, only the signal tells whether the group exists.
     return true;
   }
+}
+
+/** Resolves with '' if the process has ended or is hidden from this user. Rejects if descriptors have run out. */
+function statOf(id: string): Promise<string> {
+  return readFile(`/proc/${id}/stat`, 'latin1').catch((error: unknown) => {
+    if (systemCode(error) === 'EMFILE' || systemCode(error) === 'ENFILE') throw error;
+    return '';
+  });
 }
 
 /** Returns false if the group has no processes left. */

@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, symlinkSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandRunner } from '../../../src/command/run.js';
 import { NodeClock } from '../../../src/io/node/clock.js';
 
@@ -12,6 +12,7 @@ let directory: string;
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'command-'));
 });
+afterEach(() => vi.unstubAllEnvs());
 afterAll(() => rm(directory, { recursive: true }));
 
 const alive = (pid: number): boolean => {
@@ -85,6 +86,40 @@ describe('a command', () => {
     expect([outcome, output]).toEqual(['exit 0', 'out\nerr\n']);
   });
 
+  it('gets its pipe without a temporary directory or other programs', async () => {
+    vi.stubEnv('TMPDIR', join(directory, 'missing'));
+    vi.stubEnv('PATH', directory);
+    const fresh = commandRunner(new NodeClock());
+    expect(await fresh('echo out > /dev/stdout', { timeoutMs: 5000 })).toMatchObject({ output: 'out\n' });
+  });
+
+  it('searches the directories of daemons after those of PATH', async () => {
+    vi.stubEnv('PATH', '/usr/bin:/sbin:/bin');
+    expect((await run(['printenv', 'PATH'], { timeoutMs: 5000 })).output).toBe(
+      '/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/sbin\n',
+    );
+  });
+
+  it('leaves no timer behind, which would delay the exit of a one-shot', async () => {
+    const clock = new NodeClock();
+    const schedule = clock.schedule.bind(clock);
+    const pending = new Set<unknown>();
+    clock.schedule = (delayMs, task) => {
+      const timer = schedule(delayMs, task);
+      pending.add(timer);
+      return { cancel: () => void (pending.delete(timer) && timer.cancel()) };
+    };
+    await commandRunner(clock)('echo a', { timeoutMs: 5000 });
+    await commandRunner(clock)('sleep 1 &', { timeoutMs: 5000 });
+    expect(pending.size).toBe(0);
+  });
+
+  it('loses no output if many end at the same time', async () => {
+    const runs = Array.from({ length: 20 }, () => run('seq 10000', { timeoutMs: 5000 }));
+    const expected = Array.from({ length: 10_000 }, (_, at) => `${at + 1}\n`).join('');
+    for (const { output } of await Promise.all(runs)) expect(output).toBe(expected);
+  });
+
   it('keeps the last 64 KiB of output, at a whole character', async () => {
     const script = 'process.stdout.write("é".repeat(500_000) + "end")';
     const { output, ok } = await run([node, '-e', script], { timeoutMs: 20_000 });
@@ -146,6 +181,23 @@ describe('a child left in the background', () => {
     expect(result).toMatchObject({ ok: true, output: 'started\n' });
     await writeFile(`${file}.go`, '');
     // Had its pipe been closed, the first echo would have ended it.
+    await expect.poll(() => readFile(file, 'utf8')).toBe('done\n');
+  });
+
+  it('holds nothing up if it prints without a pause', async () => {
+    const file = join(directory, 'flood');
+    expect(await run(`yes & echo $! > ${file}; sleep 0.05`, { timeoutMs: 5000 })).toMatchObject({ ok: true });
+    process.kill(Number(await readFile(file, 'utf8')));
+  });
+
+  it('keeps a reader on a host without cat', async () => {
+    const bin = await mkdtemp(join(directory, 'bin-'));
+    for (const program of ['sleep', 'seq']) symlinkSync(`/usr/bin/${program}`, join(bin, program));
+    vi.stubEnv('PATH', bin);
+    const file = join(bin, 'late');
+    const waits = `while [ ! -e ${file}.go ]; do sleep 0.02; done`;
+    await run(`(${waits}; seq 100000 && echo done > ${file}) &`, { timeoutMs: 5000 });
+    await writeFile(`${file}.go`, '');
     await expect.poll(() => readFile(file, 'utf8')).toBe('done\n');
   });
 });

@@ -1,0 +1,18 @@
+/** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
+const DAEMON_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
+const DEFAULT_PATH = '/usr/local/bin:/usr/bin:/bin';
+
+/**
+ * The PATH of every command, and the one in which confetd itself searches for the program of a service: the inherited
+ * PATH, followed by the directories of daemons that it lacks.
+ */
+export function searchPath(inherited: string | undefined): string {
+  const directories = (inherited || DEFAULT_PATH).split(':');
+  return [...directories, ...DAEMON_DIRECTORIES.filter((one) => !directories.includes(one))].join(':');
+}
+
+/** This process's environment with `added`, and with the {@link searchPath}. */
+export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
+  const env = { ...process.env, ...added };
+  return { ...env, PATH: searchPath(env.PATH) };
+}
