@@ -5,7 +5,7 @@ export interface CommandOptions {
   /** Time limit for the whole run. After it, the process group gets SIGTERM, and SIGKILL `killGraceMs` later. */
   readonly timeoutMs: number;
   readonly killGraceMs?: number;
-  /** Variables added to this process's environment. */
+  /** Variables added to this process's environment. PATH also gets the directories of daemons, such as /usr/sbin. */
   readonly env?: Readonly<Record<string, string>>;
   /** Text for standard input, which is then closed; without it, standard input is /dev/null. */
   readonly input?: string;

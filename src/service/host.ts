@@ -90,7 +90,7 @@ export interface HostFiles {
    * there is no such file. Rejects if it can't be read.
    */
   lines(path: string, from: number): Promise<{ readonly text: string; readonly end: number }>;
-  /** Whether a program is installed, in a directory of PATH or for daemons. */
+  /** Whether a program is installed where commands find it. */
   hasProgram(name: string): Promise<boolean>;
 }
 

@@ -8,6 +8,14 @@ import { peer } from '../peers.js';
 const ROOT = resolve(import.meta.dirname, '../..');
 const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.toml', 'templates'];
 
+/** On a machine without nginx or HAProxy, `put --wait` warns that their checks were skipped. */
+function withoutSkippedChecks(stderr: string): string {
+  return stderr.replace(
+    /^warning: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm,
+    (line, name) => (peer(name) === undefined ? '' : line),
+  );
+}
+
 /** What a newcomer does first: the samples, from an empty store. */
 describe('the samples', () => {
   let directory: string;
@@ -72,7 +80,7 @@ describe('the samples', () => {
       '/services/web/c',
       '127.0.0.1:8003',
     );
-    expect([code, stderr]).toEqual([0, '']);
+    expect([code, withoutSkippedChecks(stderr)]).toEqual([0, '']);
     expect(stdout).toMatch(/out\/nginx\.conf\s+rev 5\s+[\d.]+ m?s/);
     expect(stdout).toMatch(/out\/haproxy\.cfg\s+rev 5\s+[\d.]+ m?s/);
     // It has waited: no polling here.
@@ -98,7 +106,7 @@ describe('the samples', () => {
     }
     expect((await daemon.confetctl('del', '/services/web/d')).stdout).toBe('1\n');
     const again = await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004');
-    expect([again.code, again.stderr]).toEqual([0, '']);
+    expect([again.code, withoutSkippedChecks(again.stderr)]).toEqual([0, '']);
     expect(readFileSync(nginx, 'utf8')).toContain('127.0.0.1:8004');
   });
 

@@ -28,10 +28,10 @@ export async function check(
     // Reported once, not for every change.
     if (target.state.check?.outcome !== outcome)
       context.report({ type: 'skipped', kind: 'check', dests: [dest], reason });
-    target.state.check = { ...record, ok: true, outcome, output: '' };
+    target.state.check = { ...record, ok: true, outcome, output: '', skipped: true };
     return;
   }
-  target.state.check = record;
+  target.state.check = { ...record, skipped: false };
   if (result.ok) return;
   const examined = { path, dest, content };
   const why =

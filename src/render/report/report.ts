@@ -21,7 +21,7 @@ import type { RenderEvent } from './events.js';
 import { Milestones } from './milestones.js';
 import { Outcomes, type RevisionOutcome } from './outcomes.js';
 import type { Reporter } from './reporter.js';
-import { serviceWarning, statusOf } from './status.js';
+import { checkWarning, serviceWarning, statusOf } from './status.js';
 import { why } from './why.js';
 
 /** Maximum number of files listed in a response; the rest are only counted. */
@@ -236,7 +236,15 @@ export class Report {
     const { context, targets, agenda } = this.#parts;
     const { revision } = context.mirror;
     const { clock } = context.ports;
-    return statusOf(target, { revision, group: targets.groupOf(target), agenda, configErrors, clock });
+    const { syncOnly } = context.pass;
+    return statusOf(target, {
+      revision,
+      group: targets.groupOf(target),
+      agenda,
+      configErrors,
+      clock,
+      syncOnly,
+    });
   }
 
   /** See Renderer.wait. Adds other problems: as errors if they may affect `key`, otherwise as warnings. */
@@ -252,7 +260,7 @@ export class Report {
     const troubles = this.#troubles(response.errors).filter(
       (trouble) => !told.some((known) => trouble.includes(known)),
     );
-    return { ...response, errors, warnings: [...warnings, ...troubles, ...this.#unloaded(response)] };
+    return { ...response, errors, warnings: [...warnings, ...troubles, ...this.#unconfirmed(response)] };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
@@ -260,14 +268,19 @@ export class Report {
     this.#outcomes.close();
   }
 
-  /** Files that were written, but that their service isn't known to use, one line each. */
-  #unloaded({ files }: RevisionOutcome): string[] {
-    if (this.#parts.context.pass.skipsUnavailable) return [];
+  /** Files that were written, but weren't checked or aren't known to be in use, one line for each such fact. */
+  #unconfirmed({ files }: RevisionOutcome): string[] {
+    const { syncOnly, skipsUnavailable } = this.#parts.context.pass;
     const written = new Set(files.map(({ dest }) => dest));
     return [...this.#parts.targets]
-      .filter((target) => written.has(target.resource.dest) && serviceWarning(target) !== '')
-      .slice(0, MAX_TROUBLES)
-      .map((target) => `${target.resource.dest}: ${serviceWarning(target)}`);
+      .filter((target) => written.has(target.resource.dest))
+      .flatMap((target) =>
+        // The services of the samples aren't expected to be running.
+        [checkWarning(target, syncOnly), skipsUnavailable ? '' : serviceWarning(target)]
+          .filter((warning) => warning !== '')
+          .map((warning) => `${target.resource.dest}: ${warning}`),
+      )
+      .slice(0, MAX_TROUBLES);
   }
 
   /** Files that don't match the keys, one line each, without the lines in `told`. */

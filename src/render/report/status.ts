@@ -14,6 +14,7 @@ interface Around {
   readonly agenda: Agenda;
   readonly configErrors: readonly ConfigError[];
   readonly clock: Clock;
+  readonly syncOnly: boolean;
 }
 
 /** The status of a target, as shown by `render status`. */
@@ -40,7 +41,12 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     renders: target.renders,
     swaps: target.swaps,
     drifts: target.drifts,
-    warning: [target.warning, reloadWarning(target, around.group), serviceWarning(target)]
+    warning: [
+      target.warning,
+      reloadWarning(target, around.group),
+      checkWarning(target, around.syncOnly),
+      serviceWarning(target),
+    ]
       .filter((one) => one !== '')
       .join('; '),
     reloads: target.reloads,
@@ -109,6 +115,15 @@ function reloadWarning({ state, resource }: Target, { pacing }: ReloadGroup): st
   return state.reload === 'pending' && pacing.warning !== '' ? `${resource.dest}: ${pacing.warning}` : '';
 }
 
+/** Says that a file is written without the check that its resource asks for; '' if it isn't. */
+export function checkWarning(
+  { resource: { checkCmd, verifyCmd }, state: { check } }: Target,
+  syncOnly: boolean,
+): string {
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) return 'check skipped: --sync-only runs no commands';
+  return checkCmd !== undefined && check?.skipped === true ? `check ${check.outcome}` : '';
+}
+
 /** What the last change leaves open, although the file is in place. */
 export function serviceWarning({ state: { service } }: Target): string {
   if (service === undefined) return '';
@@ -127,6 +142,6 @@ function reloadError(target: Target): string {
 
 export function commandStatus(record: CommandRecord | undefined): CommandStatus | undefined {
   if (record === undefined) return undefined;
-  const { output: _output, ...status } = record;
-  return status;
+  const { at, ok, outcome, durationMs, command, revision } = record;
+  return { at, ok, outcome, durationMs, command, revision };
 }

@@ -122,7 +122,8 @@ const STATE = {
   cutOff: object({ command: text, times: number }),
   /** Confetd has stopped the service for a restart, and may have ended before it started it again. */
   isRestarting: flag,
-  check: object(COMMAND),
+  /** `skipped`: its program isn't installed, and the file was swapped in unchecked. */
+  check: object({ ...COMMAND, skipped: flag }),
   verify: object(COMMAND),
   lastReload: object(COMMAND),
   service: object(SERVICE),

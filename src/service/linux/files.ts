@@ -1,13 +1,12 @@
 import { access, constants, type FileHandle, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, systemCode } from '../../base/errors.js';
+import { searchPath } from '../../command/search-path.js';
 import type { HostFiles } from '../host.js';
 
 const MAX_SMALL_BYTES = 4 * 1024;
 const MAX_TAIL_BYTES = 16 * 1024;
 const MAX_LINES_BYTES = 1 << 20;
-/** Directories of daemons, which the PATH of an ordinary user lacks. */
-const DAEMON_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 
 export const hostFiles: HostFiles = {
   async read(path, maxBytes = MAX_SMALL_BYTES) {
@@ -69,8 +68,7 @@ export const hostFiles: HostFiles = {
   },
 
   async hasProgram(name) {
-    const directories = [...(process.env.PATH ?? '').split(':').filter(Boolean), ...DAEMON_DIRECTORIES];
-    for (const directory of directories) {
+    for (const directory of searchPath(process.env.PATH).split(':')) {
       try {
         await access(join(directory, name), constants.X_OK);
         return true;

@@ -3,7 +3,8 @@ import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { endGroup } from '../../command/group.js';
-import { type Clock, sleep } from '../../io/clock.js';
+import { commandEnvironment } from '../../command/search-path.js';
+import { type Clock, within } from '../../io/clock.js';
 import { withChildStartLock } from '../../io/node/child-start.js';
 import type { Launch } from '../host.js';
 
@@ -32,6 +33,7 @@ export function launcher(clock: Clock): Launch {
     const child = withChildStartLock(() =>
       spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...words], {
         detached: true,
+        env: commandEnvironment(),
         stdio: ['ignore', output.fd, 'ignore', status.fd],
       }),
     );
@@ -46,7 +48,7 @@ export function launcher(clock: Clock): Launch {
         if (failure !== undefined) return { exitCode: 127, output: failure };
         const code = await textOf(status);
         if (code === '') return { exitCode: undefined, output: await textOf(output) };
-        await Promise.race([drained, sleep(clock, DRAIN_MS)]);
+        await within(clock, DRAIN_MS, drained);
         return { exitCode: Number(code), output: await textOf(output) };
       },
       async end() {

@@ -92,6 +92,7 @@ describe('check, verify and reload', () => {
     expect(rig.status('x')).toMatchObject({
       state: 'in_sync',
       lastError: '',
+      warning: 'check skipped: nginx is not installed',
       check: { ok: true, outcome: 'skipped: nginx is not installed' },
       reload: { ok: true, outcome: 'skipped: exit 1: is the service running?' },
     });
