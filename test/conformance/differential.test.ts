@@ -8,7 +8,7 @@ import { bytes, Rpc } from './rpc.js';
 import { type Server, startServer } from './servers.js';
 
 /** TEST_SEEDS=7 repeats one, TEST_SEEDS=1,2,3 several. */
-const SEEDS = (process.env.TEST_SEEDS ?? '1,2,3,4,5,6').split(',').map(Number);
+const SEEDS = (process.env.TEST_SEEDS ?? (NIGHTLY ? '1,2,3,4,5,6' : '1,2')).split(',').map(Number);
 const STEPS = Number(process.env.TEST_STEPS ?? '400');
 
 /**
@@ -16,7 +16,7 @@ const STEPS = Number(process.env.TEST_STEPS ?? '400');
  * answers can be compared, headers included.
  */
 // etcd 3.4 reports another of several faults in a transaction.
-const comparable = NIGHTLY && peer('etcd') !== undefined && !etcdVersion()?.startsWith('3.4.');
+const comparable = peer('etcd') !== undefined && !etcdVersion()?.startsWith('3.4.');
 
 describe.skipIf(!comparable)('random histories give the answers of a real etcd', () => {
   let servers: readonly (Server & { stop(): Promise<void> })[];

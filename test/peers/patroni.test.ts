@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster, PATIENCE_MS } from '../cluster.js';
 import type { ClusterMember } from '../cluster-member.js';
 import { confetctl, eventually } from '../daemon.js';
-import { NIGHTLY } from '../nightly.js';
 import { peers } from '../peers.js';
 import { PatroniNode } from './patroni-node.js';
 
@@ -25,7 +24,7 @@ const STORES = [
   { section: 'etcd3', setup: USERS, login: { ...USER, use_proxies: true } },
 ];
 
-describe.skipIf(!NIGHTLY || !peers('patroni', 'postgres')).each(STORES)(
+describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
   'two PostgreSQL servers under Patroni, with its section $section,',
   ({ section, setup, login }) => {
     let cluster: Cluster;

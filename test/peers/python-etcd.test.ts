@@ -2,10 +2,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child } from '../child.js';
 import { Cluster, PATIENCE_MS } from '../cluster.js';
-import { NIGHTLY } from '../nightly.js';
 import { pythonWith } from '../peers.js';
 
-const python = NIGHTLY ? pythonWith('etcd') : undefined;
+const python = pythonWith('etcd');
 
 describe.skipIf(python === undefined)('python-etcd', () => {
   let cluster: Cluster;

@@ -1,14 +1,13 @@
 import { askHttp } from './ask.js';
 import { trial } from './trial.js';
 
-trial(
-  {
-    recipe: 'haproxy',
-    program: 'haproxy',
-    prepare: ({ directory, file, program }) => ({
-      settings: { config: file, pid_file: `${directory}/haproxy.pid`, socket: `${directory}/master.sock` },
-      start: [program, '-W', '-S', `${directory}/master.sock`, '-p', `${directory}/haproxy.pid`, '-f', file],
-      config: ({ answer, port, include }) => `
+trial({
+  recipe: 'haproxy',
+  program: 'haproxy',
+  prepare: ({ directory, file, program }) => ({
+    settings: { config: file, pid_file: `${directory}/haproxy.pid`, socket: `${directory}/master.sock` },
+    start: [program, '-W', '-S', `${directory}/master.sock`, '-p', `${directory}/haproxy.pid`, '-f', file],
+    config: ({ answer, port, include }) => `
 defaults
   mode http
   timeout client 30s
@@ -17,8 +16,6 @@ frontend web
   bind 127.0.0.1:${port}
   http-request return status 200 content-type text/plain string ${answer}
 `,
-      ask: askHttp,
-    }),
-  },
-  'always',
-);
+    ask: askHttp,
+  }),
+});

@@ -1,14 +1,13 @@
 import { askHttp } from './ask.js';
 import { trial } from './trial.js';
 
-trial(
-  {
-    recipe: 'nginx',
-    program: 'nginx',
-    prepare: ({ directory, file, program }) => ({
-      settings: { config: file, pid_file: `${directory}/nginx.pid`, log_file: `${directory}/error.log` },
-      start: [program, '-c', file, '-g', 'daemon off;'],
-      config: ({ answer, port, include }) => `
+trial({
+  recipe: 'nginx',
+  program: 'nginx',
+  prepare: ({ directory, file, program }) => ({
+    settings: { config: file, pid_file: `${directory}/nginx.pid`, log_file: `${directory}/error.log` },
+    start: [program, '-c', file, '-g', 'daemon off;'],
+    config: ({ answer, port, include }) => `
 worker_processes 2;
 pid ${directory}/nginx.pid;
 error_log ${directory}/error.log;
@@ -27,8 +26,6 @@ http {
   }
 }
 `,
-      ask: askHttp,
-    }),
-  },
-  'always',
-);
+    ask: askHttp,
+  }),
+});

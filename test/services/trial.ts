@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../child.js';
 import { claimPort, Daemon, eventually, fileThat, scratch, writeFiles } from '../daemon.js';
-import { NIGHTLY } from '../nightly.js';
 import { peer } from '../peers.js';
 import { longestOutage } from './outage.js';
 import { daemonIn, killDaemonIn, mainIn, signal } from './processes.js';
@@ -15,11 +14,10 @@ const BACK_MS = 5_000;
 
 /**
  * Makes good and bad changes to the file of a real daemon through a real confetd. Whatever happens, the daemon answers
- * with its last good configuration in the end. Most services are tested only at night.
+ * with its last good configuration in the end.
  */
-export function trial(service: RealService, when: 'always' | 'nightly' = 'nightly'): void {
-  const skipped = (when === 'nightly' && !NIGHTLY) || peer(service.program) === undefined;
-  describe.skipIf(skipped)(service.recipe, () => {
+export function trial(service: RealService): void {
+  describe.skipIf(peer(service.program) === undefined)(service.recipe, () => {
     let directory: string;
     let file: string;
     let setup: Setup;

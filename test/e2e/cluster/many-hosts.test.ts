@@ -18,7 +18,7 @@ import { Rig, resource, sourceOf } from '../../unit/render/rig.js';
 import { SPEC } from '../../unit/render/simulated-service.js';
 
 const HOSTS = 50;
-const FILES = 200;
+const FILES = NIGHTLY ? 200 : 20;
 /** An eighth of what the store takes from 100 clients: see docs/benchmarks.md. */
 const PUTS_PER_S = 2_000;
 const AT_ONCE = 100;
@@ -44,102 +44,97 @@ afterAll(async () => {
   await daemon?.stop();
 });
 
-// Renders 20,000 files.
-test.runIf(NIGHTLY)(
-  `${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % of the puts that they follow`,
-  async () => {
-    const clock = new VirtualClock();
-    let [writes, open] = [0, 0];
-    const request = async <Result>(answer: Promise<Result>): Promise<Result> => {
-      open++;
-      return answer.finally(() => open--);
-    };
-    const counted: RegisterStore = {
-      read: (key) => request(store.read(key)),
-      grant: (lease, ttl) => request(store.grant(lease, ttl)),
-      renew: (lease) => request(store.renew(lease)),
-      revoke: (lease) => request(store.revoke(lease)),
-      put: (key, value, lease, modRevision) => {
-        writes++;
-        return request(store.put(key, value, lease, modRevision));
-      },
-    };
-    /** Requests take no time by this clock. */
-    const pass = async (ms: number): Promise<void> => {
-      for (let restMs = ms; restMs > 0; restMs -= STEP_MS) {
-        await clock.advance(Math.min(restMs, STEP_MS));
-        while (open > 0) await clock.advance(0);
-      }
-    };
-
-    const hosts = new Map<string, { readonly rig: Rig; readonly reporter: FleetReporter }>();
-    for (const [at, name] of names.entries()) {
-      const source = sourceOf(Object.fromEntries(files.map((file) => [`/${name}/${file}`, 'old'])));
-      const reporter: FleetReporter = new FleetReporter(name, {
-        publicKey: name,
-        store: counted,
-        status: async () => rig.renderer.status(),
-        isAlone: async () => false,
-        leases: leasesOf(at),
-        clock,
-        random: new Prng(at),
-        log: silentLog,
-      });
-      const rig: Rig = new Rig({
-        source,
-        onEvent: (event) => {
-          if (event.type === 'settled' || event.type === 'ready') reporter.changed(event.revision);
-          else if (event.type === 'unsettled') reporter.expectChange();
-        },
-      });
-      for (const file of files) rig.template(file, `$/${name}/${file}`);
-      await rig.start(...files.map((file) => resource(file, { subtrees: [`/${name}`] })));
-      hosts.set(name, { rig, reporter });
+test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % of the puts that they follow`, async () => {
+  const clock = new VirtualClock();
+  let [writes, open] = [0, 0];
+  const request = async <Result>(answer: Promise<Result>): Promise<Result> => {
+    open++;
+    return answer.finally(() => open--);
+  };
+  const counted: RegisterStore = {
+    read: (key) => request(store.read(key)),
+    grant: (lease, ttl) => request(store.grant(lease, ttl)),
+    renew: (lease) => request(store.renew(lease)),
+    revoke: (lease) => request(store.revoke(lease)),
+    put: (key, value, lease, modRevision) => {
+      writes++;
+      return request(store.put(key, value, lease, modRevision));
+    },
+  };
+  /** Requests take no time by this clock. */
+  const pass = async (ms: number): Promise<void> => {
+    for (let restMs = ms; restMs > 0; restMs -= STEP_MS) {
+      await clock.advance(Math.min(restMs, STEP_MS));
+      while (open > 0) await clock.advance(0);
     }
-    await pass(8_000);
-    expect(writes).toBeGreaterThanOrEqual(3 * HOSTS);
-    writes = 0;
+  };
 
-    // Each host learns of its own keys, as from a watch.
-    const put = async (name: string, file: string): Promise<void> => {
-      const { header } = await client.put({
-        key: Buffer.from(`/${name}/${file}`),
-        value: Buffer.from('new'),
-      });
-      const source = hosts.get(name)?.rig.source;
-      if (source === undefined) throw new Error(`no host ${name}`);
-      source.revision = Math.max(source.revision, (header?.revision ?? 0) - 1);
-      source.put({ [`/${name}/${file}`]: 'new' });
-    };
-    const changes = files.flatMap((file) => names.map((name) => [name, file] as const));
-    for (let at = 0; at < changes.length; at += AT_ONCE) {
-      await Promise.all(changes.slice(at, at + AT_ONCE).map(([name, file]) => put(name, file)));
-      await pass((AT_ONCE / PUTS_PER_S) * 1_000);
-    }
-    await pass(3_000);
-    expect(writes).toBeGreaterThanOrEqual(HOSTS);
-    expect(writes).toBeLessThan(0.05 * changes.length);
-
-    for (const { rig } of hosts.values()) expect(files.filter((file) => rig.out(file) !== 'new')).toEqual([]);
-    const { kvs } = await client.range({
-      key: Buffer.from('/_confetd/'),
-      rangeEnd: Buffer.from('/_confetd0'),
+  const hosts = new Map<string, { readonly rig: Rig; readonly reporter: FleetReporter }>();
+  for (const [at, name] of names.entries()) {
+    const source = sourceOf(Object.fromEntries(files.map((file) => [`/${name}/${file}`, 'old'])));
+    const reporter: FleetReporter = new FleetReporter(name, {
+      publicKey: name,
+      store: counted,
+      status: async () => rig.renderer.status(),
+      isAlone: async () => false,
+      leases: leasesOf(at),
+      clock,
+      random: new Prng(at),
+      log: silentLog,
     });
-    const reported = hostsIn(new Map(kvs.map(({ key, value }) => [key.toString(), value.toString()])));
-    expect(reported.map(({ name }) => name)).toEqual(names);
-    for (const { name, isAlive, report } of reported)
-      expect({ isAlive, ...report }).toMatchObject({
-        isAlive: true,
-        total: FILES,
-        troubled: 0,
-        revision: hosts.get(name)?.rig.source.revision,
-      });
-    const closed = Promise.all([...hosts.values()].map(({ reporter }) => reporter.close()));
-    await pass(2_000);
-    await closed;
-  },
-  600_000,
-);
+    const rig: Rig = new Rig({
+      source,
+      onEvent: (event) => {
+        if (event.type === 'settled' || event.type === 'ready') reporter.changed(event.revision);
+        else if (event.type === 'unsettled') reporter.expectChange();
+      },
+    });
+    for (const file of files) rig.template(file, `$/${name}/${file}`);
+    await rig.start(...files.map((file) => resource(file, { subtrees: [`/${name}`] })));
+    hosts.set(name, { rig, reporter });
+  }
+  await pass(8_000);
+  expect(writes).toBeGreaterThanOrEqual(3 * HOSTS);
+  writes = 0;
+
+  // Each host learns of its own keys, as from a watch.
+  const put = async (name: string, file: string): Promise<void> => {
+    const { header } = await client.put({
+      key: Buffer.from(`/${name}/${file}`),
+      value: Buffer.from('new'),
+    });
+    const source = hosts.get(name)?.rig.source;
+    if (source === undefined) throw new Error(`no host ${name}`);
+    source.revision = Math.max(source.revision, (header?.revision ?? 0) - 1);
+    source.put({ [`/${name}/${file}`]: 'new' });
+  };
+  const changes = files.flatMap((file) => names.map((name) => [name, file] as const));
+  for (let at = 0; at < changes.length; at += AT_ONCE) {
+    await Promise.all(changes.slice(at, at + AT_ONCE).map(([name, file]) => put(name, file)));
+    await pass((AT_ONCE / PUTS_PER_S) * 1_000);
+  }
+  await pass(3_000);
+  expect(writes).toBeGreaterThanOrEqual(HOSTS);
+  expect(writes).toBeLessThan(0.05 * changes.length);
+
+  for (const { rig } of hosts.values()) expect(files.filter((file) => rig.out(file) !== 'new')).toEqual([]);
+  const { kvs } = await client.range({
+    key: Buffer.from('/_confetd/'),
+    rangeEnd: Buffer.from('/_confetd0'),
+  });
+  const reported = hostsIn(new Map(kvs.map(({ key, value }) => [key.toString(), value.toString()])));
+  expect(reported.map(({ name }) => name)).toEqual(names);
+  for (const { name, isAlive, report } of reported)
+    expect({ isAlive, ...report }).toMatchObject({
+      isAlive: true,
+      total: FILES,
+      troubled: 0,
+      revision: hosts.get(name)?.rig.source.revision,
+    });
+  const closed = Promise.all([...hosts.values()].map(({ reporter }) => reporter.close()));
+  await pass(2_000);
+  await closed;
+}, 600_000);
 
 test(`one of ${HOSTS} hosts refuses a change: at most ${PARALLEL} others change after it`, async () => {
   const told: string[] = [];
