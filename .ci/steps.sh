@@ -4,7 +4,6 @@ export CI=1
 rm -rf out/ci
 mkdir -p out/ci
 : >out/ci/failed-steps
-: >out/ci/background.log
 
 # step NAME COMMAND…
 step() {
@@ -26,42 +25,42 @@ tests() {
   step "$name" npx vitest run --outputFile.json="out/ci/$name.json" "$@"
 }
 
-# Runs a step beside the following ones. `finish` waits for it and prints its output.
-in_background() {
-  "$@" >>out/ci/background.log 2>&1 &
-}
+# Debian's packages that the tests use. Its etcd is the last one with the v2 API.
+PACKAGES=(
+  chromium curl debhelper debootstrap iproute2 systemd-container
+  etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server zookeeper
+  apache2 bind9 bird2 caddy dnsmasq haproxy keepalived knot libfcgi-bin lighttpd mosquitto nginx-light nsd openssh-server
+  pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish
+)
 
-# Programs that the tests use, as far as they are missing. Each step that needs one fails without it.
+# install_peers [PACKAGE…]: installs the programs that the tests use, and makes a test fail if its program is missing.
 install_peers() {
-  export TEST_REQUIRE_PEERS=1
-  local packages=() sudo=() package
-  [ "$(id -u)" -eq 0 ] || sudo=(sudo)
-  command -v nginx >/dev/null || packages+=(nginx-light)
-  command -v haproxy >/dev/null || packages+=(haproxy)
-  # A current etcd needs Go; without it, Debian's has to do.
-  local built
-  if command -v go >/dev/null && built=$(test/peers/build.sh); then
-    echo "$built"
-    export PATH="${built##* is in }:$PATH"
-  else
-    command -v etcd >/dev/null || packages+=(etcd-server)
-    command -v etcdctl >/dev/null || packages+=(etcd-client)
+  if [ "$(id -u)" -ne 0 ]; then
+    echo "$0 needs root: it installs packages, and tests with other accounts. Without root, run: npm run test:all" >&2
+    exit 2
   fi
-  for package in "$@"; do
-    [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || packages+=("$package")
+  export TEST_REQUIRE_PEERS=1
+  local missing=() package
+  for package in "${PACKAGES[@]}" "$@"; do
+    [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
   done
-  [ ${#packages[@]} -eq 0 ] && return
-  # The tests start the services themselves.
-  local policy=/usr/sbin/policy-rc.d
-  [ -e $policy ] || printf '#!/bin/sh\nexit 101\n' | "${sudo[@]}" install -m 755 /dev/stdin $policy
-  "${sudo[@]}" apt-get update -qq
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}"
+  if [ ${#missing[@]} -gt 0 ]; then
+    # The tests start the services themselves.
+    local policy=/usr/sbin/policy-rc.d
+    [ -e $policy ] || printf '#!/bin/sh\nexit 101\n' | install -m 755 /dev/stdin $policy
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+  fi
+  local built
+  built=$(test/peers/build.sh)
+  echo "$built"
+  PATH="${built##* is in }:$PATH"
+  TEST_NODES=$(test/peers/nodes.sh)
+  export TEST_NODES
 }
 
 # Prints the total of all reports as the last line, and exits.
 finish() {
-  wait
-  cat out/ci/background.log
   local failed_steps
   mapfile -t failed_steps <out/ci/failed-steps
   echo "::: $SECONDS s in all"

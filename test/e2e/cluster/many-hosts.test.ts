@@ -12,13 +12,12 @@ import { ProcessLeases } from '../../../src/register/process-leases.js';
 import { registerStore, remoteKeys } from '../../../src/register/store.js';
 import type { RegisterStore } from '../../../src/register/types.js';
 import { Daemon, eventually } from '../../daemon.js';
-import { NIGHTLY } from '../../nightly.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { Rig, resource, sourceOf } from '../../unit/render/rig.js';
 import { SPEC } from '../../unit/render/simulated-service.js';
 
 const HOSTS = 50;
-const FILES = NIGHTLY ? 200 : 20;
+const FILES = 200;
 /** An eighth of what the store takes from 100 clients: see docs/benchmarks.md. */
 const PUTS_PER_S = 2_000;
 const AT_ONCE = 100;
@@ -44,6 +43,7 @@ afterAll(async () => {
   await daemon?.stop();
 });
 
+// Renders 20,000 files.
 test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % of the puts that they follow`, async () => {
   const clock = new VirtualClock();
   let [writes, open] = [0, 0];
