@@ -1,4 +1,5 @@
 import type { Log } from '../io/log.js';
+import { AccountGate } from './accounts/account-gate.js';
 import { gatewayRoutes } from './gateway/routes.js';
 import type { StreamContext } from './grpc/context.js';
 import { grpcServer } from './grpc/server.js';
@@ -49,8 +50,9 @@ export class ClientApi extends ClientListener {
     const served = Object.values(services).filter((service) => service !== undefined);
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
     const ports = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
+    const accounts = new AccountGate(options.adminGroup, options.member.rules);
     const grpc = new Http2Server({
-      serve: grpcServer([...served, reflection(served)], ports, counts),
+      serve: accounts.grpc(grpcServer([...served, reflection(served)], ports, counts)),
       limits: { ...DEFAULT_HTTP2_LIMITS, ...options },
       clock,
       log,
@@ -67,7 +69,8 @@ export class ClientApi extends ClientListener {
     });
     super({
       grpc,
-      http: onlyForHosts(options.hosts ?? [], http),
+      http: onlyForHosts(options.hosts ?? [], accounts.http(http)),
+      admit: accounts.admit,
       clock,
       log,
       tls: options.tls,

@@ -1,6 +1,9 @@
+import type { Socket } from 'node:net';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
+import { sparingLog } from '../io/sparing-log.js';
 import type { MemberService } from '../member/types.js';
+import type { AdminGroup } from './accounts/admin-group.js';
 import { pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
 import { PATH_WORDS } from './http/words.js';
@@ -19,6 +22,8 @@ export interface PeerApiOptions {
   readonly versions: ApiVersions;
   /** For https:// URLs. */
   readonly tls?: () => Promise<ListenerTls>;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
   readonly listener?: Partial<ListenerLimits>;
 }
 
@@ -29,13 +34,14 @@ export interface PeerApiOptions {
 export class PeerApi extends ClientListener {
   readonly #attached: { member?: MemberService };
 
-  constructor({ service, clock, log, versions, tls, listener: limits = {} }: PeerApiOptions) {
+  constructor({ service, clock, log, versions, tls, adminGroup, listener: limits = {} }: PeerApiOptions) {
     const attached: { member?: MemberService } = {};
     const paths = peerPaths(versions, () => attached.member);
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
       http: httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log }),
+      admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
       clock,
       log,
       tls,
@@ -48,4 +54,13 @@ export class PeerApi extends ClientListener {
   attach(member: MemberService): void {
     this.#attached.member = member;
   }
+}
+
+/** A peer is not subject to users and roles, so the group applies here even while authentication is enabled. */
+function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<boolean> {
+  return async (socket) => {
+    const reason = await group.refusal(socket);
+    if (reason !== undefined) log.warn({ reason }, 'refused a connection to the peer port (--admin-group)');
+    return reason === undefined;
+  };
 }

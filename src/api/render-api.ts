@@ -2,6 +2,8 @@ import { collectDefaultMetrics, Registry } from 'prom-client';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import { RenderService } from '../proto/generated/render.js';
+import { AccountGate } from './accounts/account-gate.js';
+import type { AdminGroup } from './accounts/admin-group.js';
 import { grpcServer } from './grpc/server.js';
 import { onlyForHosts } from './http/allowed-hosts.js';
 import { noPageRoutes } from './http/page.js';
@@ -28,6 +30,8 @@ export interface RenderApiOptions {
   readonly hosts?: readonly string[];
   /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
   readonly logsIn: boolean;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** For https:// URLs. */
@@ -36,18 +40,20 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends ClientListener {
-  constructor({ render, stores = [], hosts = [], logsIn, clock, log, tls }: RenderApiOptions) {
+  constructor({ render, stores = [], hosts = [], logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
     const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
     const service = { definition: RenderService, handlers };
-    const serve = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
+    const accounts = new AccountGate(adminGroup);
+    const serve = accounts.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
-    const paths = renderPaths(render, registry, clock, logsIn);
+    const paths = renderPaths(render, registry, clock, logsIn || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_WORDS), ...noPageRoutes(() => hintFor(stores))];
     super({
       grpc: new Http2Server({ serve, limits: DEFAULT_HTTP2_LIMITS, clock, log }),
-      http: onlyForHosts(hosts, httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })),
+      http: onlyForHosts(hosts, accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log }))),
+      admit: accounts.admit,
       clock,
       log,
       tls,

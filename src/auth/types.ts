@@ -35,6 +35,8 @@ export interface Caller {
   /** The common name in the certificate, which the listener has verified; empty if there is none. */
   readonly certificate: string;
   readonly credentials: Credentials;
+  /** If it may be served only while authentication is enabled (`--admin-group`): the message with which to refuse it. */
+  readonly restriction?: string | undefined;
   /** Its user ID, if it runs on this host and that can be found out. */
   account?(): Promise<number | undefined>;
   /** Calls `left` if the caller goes away before it has its response; undefined if nobody would notice. */

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { Readable } from 'node:stream';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../api/accounts/restriction.js';
 import { fail } from '../api/grpc/response.js';
 import type { GrpcStatus } from '../api/grpc/status.js';
 import { HeaderEncoder } from '../api/http2/hpack/encoder.js';
@@ -23,6 +24,7 @@ export class ClientCall extends Readable implements StreamReceiver {
     this.#stream = stream;
     this.#ended = ended;
     this.headers = headersOf(stream.headers.fields);
+    if (restrictionOf(stream.socket) !== undefined) this.headers[REQUIRE_AUTHENTICATION] = 'true';
     stream.receiveWith(this);
   }
 

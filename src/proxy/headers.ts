@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../api/accounts/restriction.js';
 import type { Random } from '../io/random.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
@@ -30,6 +31,7 @@ export function requestHeaders(request: IncomingMessage, hops: Hops, authority: 
   const list = kept.filter((_, at) => !replaced(kept[at - (at % 2)] ?? ''));
   const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
   list.push('X-Forwarded-For', from, 'Via', hops.next(headers.via, '1.1'));
+  if (restrictionOf(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
   // HTTP/1.0 doesn't require it, but the request is passed on as HTTP/1.1.
   if (headers.host === undefined) list.push('Host', authority);
   // The length of the body is unknown, and without this header a member would take it for the next request.

@@ -1,5 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Registry } from 'prom-client';
+import { AccountGate, type Authentication } from '../api/accounts/account-gate.js';
+import type { AdminGroup } from '../api/accounts/admin-group.js';
 import { grpcServer } from '../api/grpc/server.js';
 import { onlyForHosts } from '../api/http/allowed-hosts.js';
 import { json } from '../api/http/answer.js';
@@ -35,6 +37,10 @@ export interface ProxyApiOptions {
   readonly hosts: readonly string[];
   /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
   readonly logsIn: boolean;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
+  /** That of the cluster. */
+  readonly authentication: Authentication;
   /** Client URLs of members, if this proxy can't serve their web page: its requests look like writes. */
   readonly pagesAt: (() => readonly string[]) | undefined;
   /** The response of {@link SELF_PATH}. */
@@ -52,6 +58,8 @@ export const SELF_PATH = '/v2/config/local/proxy';
 export class ProxyApi extends ClientListener {
   constructor(options: ProxyApiOptions) {
     const { render, registry, grpc, http, hosts, logsIn, pagesAt, self, clock, log, tls } = options;
+    const { adminGroup, authentication } = options;
+    const accounts = new AccountGate(adminGroup, authentication);
     let serve: ServeStream = (stream) => grpc.take(stream);
     if (render !== undefined) {
       const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
@@ -62,7 +70,9 @@ export class ProxyApi extends ClientListener {
     const paths = {
       '/livez': livez,
       '/metrics': metrics(registry),
-      ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock, () => logsIn) }),
+      ...(render === undefined
+        ? {}
+        : { '/readyz/render': renderReadiness(render, clock, () => logsIn || adminGroup !== undefined) }),
     };
     const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
     const page =
@@ -76,12 +86,16 @@ export class ProxyApi extends ClientListener {
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
     const own = new Set(routes.map(({ path }) => path));
     super({
-      grpc: new Http2Server({ serve, limits: DEFAULT_HTTP2_LIMITS, clock, log }),
-      http: onlyForHosts(hosts, (request: IncomingMessage, response: ServerResponse) => {
-        const [path = ''] = (request.url ?? '').split('?');
-        if (own.has(path)) router(request, response);
-        else http(request, response);
-      }),
+      grpc: new Http2Server({ serve: accounts.grpc(serve), limits: DEFAULT_HTTP2_LIMITS, clock, log }),
+      http: onlyForHosts(
+        hosts,
+        accounts.http((request: IncomingMessage, response: ServerResponse) => {
+          const [path = ''] = (request.url ?? '').split('?');
+          if (own.has(path)) router(request, response);
+          else http(request, response);
+        }),
+      ),
+      admit: accounts.admit,
       clock,
       log,
       tls,

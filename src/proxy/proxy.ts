@@ -1,4 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import type { AdminGroup } from '../api/accounts/admin-group.js';
 import type { RenderControl } from '../api/methods/render/render-control.js';
 import { registerRenderMetrics } from '../api/metrics/render-metrics.js';
 import { registerSeries } from '../api/metrics/series.js';
@@ -9,6 +10,7 @@ import type { Log } from '../io/log.js';
 import type { Random } from '../io/random.js';
 import { sparingLog } from '../io/sparing-log.js';
 import type { PeerTls } from '../transport/calls/dial.js';
+import { ClusterAuthentication } from './cluster-authentication.js';
 import { Connections } from './connections.js';
 import { Endpoints } from './endpoints.js';
 import type { HttpTimeouts } from './exchange.js';
@@ -27,6 +29,8 @@ export interface ProxyOptions {
   readonly hosts?: readonly string[];
   /** Whether the renderer needs credentials for its keys. */
   readonly logsIn: boolean;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
   /** How often the members are asked for changes of the membership. */
@@ -112,6 +116,8 @@ export class ClusterProxy {
       http: this.#http.serve,
       hosts: this.#options.hosts ?? [],
       logsIn: this.#options.logsIn,
+      adminGroup: this.#options.adminGroup,
+      authentication: new ClusterAuthentication({ connections: this.#connections, hops: this.#hops, clock }),
       pagesAt: this.#options.readOnly ? () => this.#endpoints.available : undefined,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
       clock,

@@ -9,7 +9,7 @@ import { Host } from './views/hosts/host.js';
 import { Hosts } from './views/hosts/hosts.js';
 import { Keys } from './views/keys/keys.js';
 import { UndoDialog } from './views/keys/undo.js';
-import { SignIn } from './views/sign-in.js';
+import { AccessDenied, SignIn } from './views/sign-in.js';
 
 function Page() {
   return (
@@ -27,6 +27,7 @@ function Page() {
 function View() {
   const { value: current } = session;
   if (current === undefined) return connection.value.state === 'lost' ? null : <p class="soft">Loading …</p>;
+  if (current.refusal !== undefined) return <AccessDenied refusal={current.refusal} />;
   if (current.isSecured && current.user === undefined) return <SignIn />;
   if (cluster.value === undefined) return <p class="soft">Loading …</p>;
   const { value: to } = route;

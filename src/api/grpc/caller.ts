@@ -1,8 +1,8 @@
 import { Socket } from 'node:net';
 import type { Caller, Credentials } from '../../auth/types.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
 import { commonNameOf } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
-import { accountOf } from '../port/account.js';
 
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {
@@ -24,7 +24,15 @@ export class GrpcCaller implements Caller {
 
   async account(): Promise<number | undefined> {
     const { socket } = this.#stream;
-    return socket instanceof Socket ? await accountOf(socket) : undefined;
+    if (!(socket instanceof Socket)) return undefined;
+    const { socketOwner } = await import('../../io/node/socket-owner.js');
+    const owner = socketOwner(socket);
+    return owner.kind === 'local' ? owner.uid : undefined;
+  }
+
+  get restriction(): string | undefined {
+    const { socket, headers } = this.#stream;
+    return restrictionOf(socket, headers.get(REQUIRE_AUTHENTICATION));
   }
 
   get credentials(): Credentials {

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Caller, Credentials } from '../../auth/types.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
 import type { HttpRequest } from './route.js';
 
 /** The client of an HTTP request. */
@@ -17,6 +18,11 @@ export class HttpCaller implements Caller {
 
   get address(): string {
     return this.request.response.socket?.remoteAddress ?? '';
+  }
+
+  get restriction(): string | undefined {
+    const { headers, response } = this.request;
+    return restrictionOf(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
   }
 
   get credentials(): Credentials {

@@ -6,6 +6,7 @@ import type { Eventual } from '../../base/eventual.js';
 import type { Pace, Sliced } from '../../base/sliced.js';
 import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
+import { refuseRestricted } from '../accounts/restriction.js';
 import { Admission } from './admission.js';
 import { LeaderLoss } from './leader-loss.js';
 import { OpenStreams } from './open-streams.js';
@@ -121,15 +122,20 @@ export class MemberGate {
     const { permission, check = nothingToCheck, learner = never, guest = '', byLatestRules, run } = row;
     const member = this.#member;
     const { rules } = member;
+    const runAs = (request: Request, author: Author, caller: Caller): Eventual<Response> => {
+      // As late as possible: authentication may have been disabled while the request was waiting.
+      if (!rules.isEnabled) refuseRestricted(caller);
+      return run(request, author, caller);
+    };
     const admitted = (request: Request, caller: Caller): Eventual<Response> => {
-      if (permission === 'none') return run(request, ANONYMOUS, caller);
-      if (!rules.isEnabled) return run(request, this.#admission.withoutUser(caller.certificate), caller);
+      if (permission === 'none') return runAs(request, ANONYMOUS, caller);
+      if (!rules.isEnabled) return runAs(request, this.#admission.withoutUser(caller.certificate), caller);
       const { credentials } = caller;
       // What a learner serves needs no agreement of the cluster.
       const isLocal = learner(request);
       const author = this.#admission.admit({ credentials, permission, request, guest, isLocal });
       return author instanceof Promise
-        ? author.then(async (found) => await run(request, found, caller))
+        ? author.then(async (found) => await runAs(request, found, caller))
         : run(request, author, caller);
     };
     const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
@@ -195,13 +201,17 @@ export class MemberGate {
           else if (events.judgeAgain !== undefined) yield* events.judgeAgain(pace);
         },
       });
+      const allowed = (): Ask => {
+        if (!rules.isEnabled && permission !== 'none') refuseRestricted(caller);
+        return run;
+      };
       const admitted = (found: Author): Ask => {
         recognize(found);
-        return run;
+        return allowed();
       };
       return {
         admit: (request) => {
-          if (!rules.isEnabled || permission === 'none') return run;
+          if (!rules.isEnabled || permission === 'none') return allowed();
           const { credentials } = caller;
           const found = admission.admit({ credentials, permission, request, guest, isLocal: learner });
           return found instanceof Promise ? found.then(admitted) : admitted(found);

@@ -4,6 +4,7 @@ import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { AdminGroup } from '../accounts/admin-group.js';
 import { type Checked, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import { LatestStatus } from './render/latest-status.js';
@@ -41,17 +42,24 @@ interface MemberPathParts {
   readonly versions: ApiVersions;
   readonly render?: RenderControl;
   readonly registry?: Registry;
+  readonly adminGroup?: AdminGroup | undefined;
 }
 
 /** The paths on a member's client port. */
-export function memberPaths({ member, clock, versions, render, registry }: MemberPathParts): PathMethods {
+export function memberPaths({
+  member,
+  clock,
+  versions,
+  render,
+  registry,
+  adminGroup,
+}: MemberPathParts): PathMethods {
+  const hidesReasons = () => adminGroup !== undefined || member.rules.isEnabled;
   return {
     '/health': memberHealth(member, clock),
     ...checkPaths(member, clock),
     '/version': version(versions, () => member),
-    ...(render === undefined
-      ? {}
-      : { '/readyz/render': renderReadiness(render, clock, () => member.rules.isEnabled) }),
+    ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock, hidesReasons) }),
     ...(registry === undefined ? {} : { '/metrics': metrics(registry) }),
   };
 }

@@ -58,6 +58,8 @@ export interface ListenerPorts {
   readonly http: RequestListener;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
+  /** Nothing of a new connection is served until this resolves; with false, it is closed. Must not reject. */
+  readonly admit?: ((socket: Socket) => Promise<boolean>) | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly limits?: Partial<ListenerLimits>;
@@ -179,6 +181,8 @@ export class ClientListener {
   /** Replaces the server's handler for `event`, so that it receives only HTTP/1 connections. */
   #own(server: http.Server | https.Server, event: 'connection' | 'secureConnection'): void {
     server.maxConnections = this.#limits.maxConnections;
+    // Node would silently drop the headers after the thousandth, such as those that a proxy appends. Their size is limited.
+    server.maxHeadersCount = 0;
     server.on('request', (request, response) => {
       lingerIfIncomplete(request, response, this.#ports.clock);
       // During a shutdown, a connection must not stay open for its keep-alive time after its last response.
@@ -186,7 +190,7 @@ export class ClientListener {
         if (this.#closing !== undefined) setImmediate(() => server.closeIdleConnections());
       });
     });
-    const { upgrade } = this.#ports;
+    const { upgrade, admit } = this.#ports;
     if (upgrade !== undefined) {
       server.on('upgrade', (request, socket: Socket, head) => {
         if (!upgrade(request, socket, head)) serveAsItIs(server, request, socket);
@@ -194,13 +198,7 @@ export class ClientListener {
     }
     const takeHttp1 = server.listeners(event) as ((socket: Socket) => void)[];
     server.removeAllListeners(event);
-    server.on(event, (socket: Socket) => {
-      // A connection reset by the peer must never be an uncaught error, whoever owns the socket at that time.
-      socket.on('error', (error) => {
-        this.#ports.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
-      });
-      this.#undecided.add(socket);
-      socket.on('close', () => this.#undecided.delete(socket));
+    const serve = (socket: Socket) =>
       sniff(socket, this.#ports.clock, this.#limits.firstBytesMs, (protocol) => {
         this.#undecided.delete(socket);
         if (this.#closing !== undefined) {
@@ -212,6 +210,18 @@ export class ClientListener {
           for (const take of takeHttp1) take.call(server, socket);
         }
       });
+    server.on(event, (socket: Socket) => {
+      // A connection reset by the peer must never be an uncaught error, whoever owns the socket at that time.
+      socket.on('error', (error) => {
+        this.#ports.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
+      });
+      this.#undecided.add(socket);
+      socket.on('close', () => this.#undecided.delete(socket));
+      if (admit === undefined) serve(socket);
+      else
+        void admit(socket).then((isAdmitted) =>
+          isAdmitted && !socket.destroyed ? serve(socket) : socket.destroy(),
+        );
     });
   }
 

@@ -25,6 +25,7 @@ import { daemonTextLog } from '../wiring/text-log.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { Exposure } from './exposure.js';
+import { adminGroupOf, warnIfOpenToRoot } from './local-accounts.js';
 import { dataDirectory, memberConfig } from './member-config.js';
 import { memberFeed } from './member-feed.js';
 import { type HostPorts, type MemberHost, startMemberHost } from './member-host.js';
@@ -81,7 +82,16 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
   let metrics: readonly MetricsListener[] = [];
   try {
     const exposure = new Exposure(flags, () => host?.member.rules.isEnabled === true);
-    const network = { clock, log, exposure, waiting: progress.discovering, dns: nodeDns, http: httpClient };
+    const adminGroup = await adminGroupOf(flags, clock);
+    const network = {
+      clock,
+      log,
+      exposure,
+      adminGroup,
+      waiting: progress.discovering,
+      dns: nodeDns,
+      http: httpClient,
+    };
     if (asProxy !== undefined) {
       for (const warning of asProxy.warnings) log.warn({}, warning);
       const started = await unlessStopped(ending, (signal) =>
@@ -117,6 +127,9 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         log,
       });
       const name = nameOfHost(flags);
+      // A proxy can follow a cluster with users only if it logs in.
+      const hasUsers = () => host?.member.rules.isEnabled ?? logsIn(flags);
+      const warnOnce = warnIfOpenToRoot(flags, { uid: process.geteuid?.(), hasUsers, log });
       turns = new FleetTurns({ name: () => reports?.name ?? name, store: ownStore, clock, log });
       rendering = new Rendering({
         flags: renderFlags,
@@ -132,6 +145,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         turns,
         onEvent: (event) => {
           show(event);
+          warnOnce(event);
           supervision?.take(event);
           reports?.take(event);
           if (event.type !== 'ready') return;
@@ -220,7 +234,8 @@ async function openMetrics(
   const urls = flags['listen-metrics-urls'].filter((url) => url !== '');
   if (address === '' && urls.length === 0) return [];
   const { openListeners } = await import('./metrics-listener.js');
-  return await openListeners(address, urls, { ...subjects, logsIn: logsIn(flags) }, tls);
+  const hasAdminGroup = flags['admin-group'] !== '';
+  return await openListeners(address, urls, { ...subjects, logsIn: logsIn(flags), hasAdminGroup }, tls);
 }
 
 /** Closes the parts in order: a reload that is still running, or the supervised command, may still query the member. */
@@ -234,7 +249,7 @@ async function end(parts: readonly ({ close(): Promise<void> } | undefined)[], l
 async function serveRenderState(
   rendering: Rendering,
   { flags, listens }: Config,
-  { clock, log, exposure }: HostPorts,
+  { clock, log, exposure, adminGroup }: HostPorts,
   tls: (() => Promise<ListenerTls>) | undefined,
 ): Promise<RenderApi | undefined> {
   if (flags['state-dir'] === '') {
@@ -254,6 +269,7 @@ async function serveRenderState(
     stores,
     hosts: flags['host-whitelist'],
     logsIn: logsIn(flags),
+    adminGroup,
     clock,
     log,
     tls,

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { Registry } from 'prom-client';
+import type { AdminGroup } from '../../api/accounts/admin-group.js';
 import { ClientApi } from '../../api/client-api.js';
 import type { RenderControl } from '../../api/methods/render/render-control.js';
 import { apiVersions } from '../../api/methods/versions.js';
@@ -44,6 +45,7 @@ export interface HostPorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly exposure: Exposure;
+  readonly adminGroup: AdminGroup | undefined;
 }
 
 /** A member that has locked its data directory. */
@@ -68,7 +70,7 @@ export interface MemberHost {
 export async function startMemberHost(
   flags: DaemonFlags,
   config: MemberConfig,
-  { clock, log, exposure }: HostPorts,
+  { clock, log, exposure, adminGroup }: HostPorts,
   halted: (reason: ConfetdError) => void,
 ): Promise<MemberHost> {
   const disk = new NodeDisk();
@@ -95,6 +97,7 @@ export async function startMemberHost(
   });
   const peers = new PeerApi({
     service: network.service,
+    adminGroup,
     clock,
     log,
     versions,
@@ -179,6 +182,7 @@ export async function startMemberHost(
         versions,
         registry,
         page: readPage,
+        adminGroup,
         electionTimeoutMs: flags['election-timeout'],
         limits: { maxTxnOps: flags['max-txn-ops'], maxRequestBytes: flags['max-request-bytes'] },
         servesV2: flags['enable-v2'],

@@ -39,6 +39,8 @@ export interface MetricsSubjects {
   readonly member?: MemberService | undefined;
   /** Whether a daemon without a member needs credentials for its keys. */
   readonly logsIn: boolean;
+  /** Whether --admin-group keeps some accounts from the keys. */
+  readonly hasAdminGroup?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -195,11 +197,18 @@ function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
   return [...routes.filter(({ path }) => path !== '/health'), ...health];
 }
 
-function methodsOf({ render, registry, clock, member, logsIn }: MetricsSubjects): PathMethods<Answers> {
+function methodsOf({
+  render,
+  registry,
+  clock,
+  member,
+  logsIn,
+  hasAdminGroup,
+}: MetricsSubjects): PathMethods<Answers> {
   const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
-  const hidesReasons = () => member?.rules.isEnabled ?? logsIn;
+  const hidesReasons = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
   const health = method({ permission: 'none', run: () => healthOf(forAnyone(render, hidesReasons), clock) });
   return {
     ...always,

@@ -91,7 +91,7 @@ export async function startProxyHost(
   flags: DaemonFlags,
   directory: string,
   findPeers: () => Promise<readonly string[]>,
-  { clock, log, exposure }: HostPorts,
+  { clock, log, exposure, adminGroup }: HostPorts,
 ): Promise<ProxyHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
@@ -111,6 +111,7 @@ export async function startProxyHost(
         readOnly: flags.proxy === 'readonly',
         hosts: flags['host-whitelist'],
         logsIn: logsIn(flags),
+        adminGroup,
         failureWaitMs: flags['proxy-failure-wait'],
         refreshMs: flags['proxy-refresh-interval'],
         timeouts: {

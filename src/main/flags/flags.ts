@@ -100,6 +100,9 @@ export const DAEMON_FLAGS = {
   'accept-source': flag.boolean(
     'at startup, render files that are held because of their source; see `render accept`',
   ),
+  'admin-group': flag.string(
+    'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the members of this group',
+  ),
   'root-password-file': flag.string('give the user root the password in this file, if the old one is lost'),
   'no-render': flag.boolean('only run the store, without rendering'),
   'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),

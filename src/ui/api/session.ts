@@ -17,6 +17,8 @@ export interface Session {
   readonly rights: Rights;
   /** Somebody was signed in until now. */
   readonly hasEnded?: boolean;
+  /** Why the host refuses this browser, if signing in wouldn't help. */
+  readonly refusal?: CallError;
 }
 
 /** The browser forgets it when the tab is closed. */
@@ -56,7 +58,10 @@ export async function currentSession(): Promise<Session> {
   } catch (error) {
     if (!(error instanceof CallError) || error.code === CODE.unavailable) throw error;
     signOut();
-    return { isSecured: true, user: undefined, rights: rightsFrom([]), hasEnded: login !== undefined };
+    const signedOut = { isSecured: true, user: undefined, rights: rightsFrom([]) };
+    // A missing or expired token has other codes.
+    if (error.code === CODE.permissionDenied) return { ...signedOut, refusal: error };
+    return { ...signedOut, hasEnded: login !== undefined };
   }
   try {
     const { enabled = false } = await auth;

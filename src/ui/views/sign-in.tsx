@@ -2,6 +2,7 @@ import { signIn } from '../api/session.js';
 import { reconnect } from '../live.js';
 import { session } from '../state.js';
 import { Refusal, useAction } from './action.js';
+import { messageOf } from './message-of.js';
 
 /** Shown instead of everything else while authentication is on and nobody is signed in. */
 export function SignIn() {
@@ -35,6 +36,19 @@ export function SignIn() {
           Sign in
         </button>
       </form>
+    </section>
+  );
+}
+
+/** Shown instead of everything else if the host refuses the account that runs the browser. */
+export function AccessDenied({ refusal }: { readonly refusal: Error }) {
+  return (
+    <section>
+      <h1>Access denied</h1>
+      <Refusal text={messageOf(refusal)} />
+      <button type="button" class="main" onClick={reconnect}>
+        Try again
+      </button>
     </section>
   );
 }

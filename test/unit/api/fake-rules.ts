@@ -32,6 +32,11 @@ export class FakeRules implements AuthRules, Authenticator {
     for (const listener of this.#listeners) listener();
   }
 
+  disable(): void {
+    this.revision = 0;
+    for (const listener of this.#listeners) listener();
+  }
+
   identify({ token, certificate, login }: Credentials): Author | Promise<Author> {
     const user = login?.user ?? (token || certificate);
     const author = { ...ANONYMOUS, user, certificate, authRevision: this.revision };

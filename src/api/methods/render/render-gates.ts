@@ -2,6 +2,7 @@ import { ANONYMOUS, type Author, type Caller, type KeyAccess } from '../../../au
 import { FROM_KEY_END, utf8ToByteString } from '../../../base/bytes.js';
 import { ConfetdError } from '../../../base/errors.js';
 import type { MemberService } from '../../../member/types.js';
+import { refuseRestricted } from '../../accounts/restriction.js';
 import { isLoopback } from '../../port/listen-url.js';
 import { type MemberGate, method } from '../method.js';
 import type { RenderGate } from './render.js';
@@ -52,6 +53,8 @@ const LOCAL: Author = { ...ANONYMOUS };
  */
 export function localRenderGate(logsIn: boolean): RenderGate {
   const authorOf = async (caller: Caller): Promise<Author> => {
+    // A proxy admits such callers if its cluster has users, but those mean nothing here.
+    refuseRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
     if (!logsIn) return LOCAL;
     const account = await caller.account?.();

@@ -3,11 +3,13 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { accountOf } from '../../../../src/api/port/account.js';
+import { socketOwner } from '../../../../src/io/node/socket-owner.js';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 );
+
+const OWN = { kind: 'local', uid: process.getuid?.() };
 
 /** The server's end of the connection that `dial` makes. */
 async function accepted(host: string, dial: (port: number) => void): Promise<Socket> {
@@ -31,14 +33,14 @@ describe.runIf(process.platform === 'linux')('the account of a local client', ()
   test.each([['127.0.0.2', '127.0.0.2'], ...(hasIpv6 ? withIpv6 : [])])(
     'is found on %s, called as %s',
     async (host, to) => {
-      expect(await accountOf(await accepted(host, (port) => connect(port, to)))).toBe(process.getuid?.());
+      expect(socketOwner(await accepted(host, (port) => connect(port, to)))).toEqual(OWN);
     },
   );
 
   test.runIf(process.getuid?.() === 0)('is that of the client, not of the server', async () => {
     const script = (port: number) => `process.setuid(1234); net.connect(${port}, '127.0.0.1')`;
     const socket = await accepted('127.0.0.1', (port) => spawn(process.execPath, ['-e', script(port)]));
-    expect(await accountOf(socket)).toBe(1234);
+    expect(socketOwner(socket)).toEqual({ kind: 'local', uid: 1234 });
   });
 
   test('is unknown once the client has closed its socket', async () => {
@@ -46,6 +48,30 @@ describe.runIf(process.platform === 'linux')('the account of a local client', ()
       const client = connect(port, '127.0.0.1', () => client.destroy());
     });
     await once(socket.resume(), 'end');
-    expect(await accountOf(socket)).toBeUndefined();
+    expect(socketOwner(socket).kind).toBe('unknown');
+  });
+
+  test('is found if the client has only stopped sending', async () => {
+    const socket = await accepted('127.0.0.1', (port) => connect(port, '127.0.0.1').end());
+    await once(socket.resume(), 'end');
+    expect(socketOwner(socket)).toEqual(OWN);
+  });
+
+  test('is not that of a later client that uses the same port', async () => {
+    const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const to = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+    const first = connect(to);
+    const [[old]] = (await Promise.all([once(server, 'connection'), once(first, 'connect')])) as [
+      [Socket],
+      unknown,
+    ];
+    const localPort = old.remotePort ?? 0;
+    await once(first.resetAndDestroy(), 'close');
+    const second = connect({ ...to, localPort });
+    const [current] = (await once(server, 'connection')) as [Socket];
+    expect([old.destroyed, socketOwner(old).kind, socketOwner(current)]).toEqual([false, 'unknown', OWN]);
+    for (const socket of [old, current, second]) socket.destroy();
+    server.close();
   });
 });
