@@ -1,4 +1,8 @@
+import { shellQuote } from '../base/text/shell-quote.js';
 import type { CommandSpec } from './types.js';
+
+/** Matches `{{.src}}` and `{{.dest}}`, with or without Go's dot, and the form that {@link withQuotedPaths} gives them. */
+const PLACEHOLDER = /\{\{\s*\.?(src|dest)(\|quoted)?\s*\}\}/g;
 
 /** Values for `{{.src}}` and `{{.dest}}` (or `{{src}}` and `{{dest}}`) in a command. */
 export interface Placeholders {
@@ -6,9 +10,26 @@ export interface Placeholders {
   readonly dest: string;
 }
 
-/** Replaces only these two placeholders, as {@link insert} does. */
-export function substitute(spec: CommandSpec, { src, dest }: Placeholders): CommandSpec {
-  return insert(spec, PLACEHOLDER, ([, name]) => ({ value: name === 'src' ? src : dest }));
+/**
+ * Replaces only these two placeholders. As in confd, the paths are inserted verbatim, so no part of them that comes from
+ * a key or from another account may contain shell syntax.
+ */
+export function substitute(spec: CommandSpec, paths: Placeholders): CommandSpec {
+  const fill = (text: string): string =>
+    text.replace(PLACEHOLDER, (_all, name: keyof Placeholders, quoted?: string) =>
+      quoted === undefined ? paths[name] : shellQuote(paths[name]),
+    );
+  return typeof spec === 'string' ? fill(spec) : spec.map(fill);
+}
+
+/** Makes {@link substitute} insert each path into a shell command as one word. The placeholders must be outside of quotes. */
+export function withQuotedPaths(spec: CommandSpec): CommandSpec {
+  return typeof spec === 'string' ? spec.replace(PLACEHOLDER, '{{$1|quoted}}') : spec;
+}
+
+/** Whether {@link substitute} inserts `src` into a command. */
+export function namesSrc(spec: CommandSpec): boolean {
+  return [...commandText(spec).matchAll(PLACEHOLDER)].some(([, name]) => name === 'src');
 }
 
 /** Whether a command depends on the file that was changed. */
@@ -21,23 +42,6 @@ export function otherAction(command: string): string | undefined {
   return /\{\{(?:.*?\}\}|.*)/s.exec(command.replace(PLACEHOLDER, ''))?.[0];
 }
 
-/** A value for a command. With `asWritten` it may be several words, or any other part of a shell command. */
-export interface Inserted {
-  readonly value: string;
-  readonly asWritten?: boolean;
-}
-
-/**
- * Replaces the matches of a pattern. In a list of words the values are inserted literally. In a string for /bin/sh they
- * are quoted according to the surrounding quotes, so that a path with a space or a `$` stays one word; quotes inside
- * `$(…)` inside double quotes are treated as part of the outer ones.
- */
-export function insert(spec: CommandSpec, pattern: RegExp, toInsert: ToInsert): CommandSpec {
-  return typeof spec === 'string'
-    ? insertInto(spec, pattern, toInsert, 'none')
-    : spec.map((word) => insertInto(word, pattern, toInsert, undefined));
-}
-
 /** Formats a command for messages. */
 export function commandText(spec: CommandSpec): string {
   return typeof spec === 'string' ? spec : spec.join(' ');
@@ -48,44 +52,4 @@ export function commandTitle(spec: CommandSpec): string {
   const [first = '', ...more] = commandText(spec).trim().split('\n');
   if (more.length === 0) return first;
   return first.startsWith('#') ? first.replace(/^#\s*/, '') : `${first} …`;
-}
-
-const PLACEHOLDER = /\{\{\s*\.?(src|dest)\s*\}\}/g;
-
-type Quotes = 'none' | 'single' | 'double';
-
-type ToInsert = (match: readonly (string | undefined)[]) => Inserted;
-
-/** `quotes`: those that are open at the start of shell text; undefined for text that no shell reads. */
-function insertInto(text: string, pattern: RegExp, toInsert: ToInsert, quotes: Quotes | undefined): string {
-  let open = quotes;
-  let result = '';
-  let last = 0;
-  for (const match of text.matchAll(pattern)) {
-    const before = text.slice(last, match.index);
-    const { value, asWritten = false } = toInsert(match);
-    if (open !== undefined) open = quotesAfter(asWritten ? before + value : before, open);
-    result += before + (asWritten || open === undefined ? value : quote(value, open));
-    last = match.index + match[0].length;
-  }
-  return result + text.slice(last);
-}
-
-/** Returns the kind of quotes that is open after a piece of shell text. */
-function quotesAfter(text: string, before: Quotes): Quotes {
-  let quotes = before;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text[at];
-    if (unit === '\\' && quotes !== 'single') at++;
-    else if (unit === "'" && quotes !== 'double') quotes = quotes === 'single' ? 'none' : 'single';
-    else if (unit === '"' && quotes !== 'single') quotes = quotes === 'double' ? 'none' : 'double';
-  }
-  return quotes;
-}
-
-function quote(value: string, quotes: Quotes): string {
-  if (/^[\w@%+=:,./-]+$/.test(value)) return value;
-  if (quotes === 'double') return value.replace(/[\\"$`]/g, '\\$&');
-  const inner = value.replaceAll("'", "'\\''");
-  return quotes === 'single' ? inner : `'${inner}'`;
 }

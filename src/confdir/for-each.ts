@@ -6,8 +6,13 @@ import type { ForEach, Item, Resource } from './types.js';
 
 /** Matches `{{name}}` (the last part of an item's key) and `{{item}}` (the whole key), with or without Go's dot. */
 const PLACEHOLDER = /\{\{\s*\.?(name|item)\s*\}\}/g;
-/** Maximum length of a file name in bytes on all common file systems. */
-const MAX_NAME_BYTES = 255;
+/**
+ * Anyone who may write keys chooses the names of items, and they end up in paths and commands. These characters mean
+ * nothing to a shell. The name is no option, and doesn't lead to another directory.
+ */
+const ITEM_NAME = /^(?!-|\.\.?$)[\w.@+=:,-]+$/;
+/** File systems allow 255 bytes. The name of a staged file is up to 27 bytes longer than that of its destination. */
+const MAX_NAME_BYTES = 228;
 
 /** Reads `for_each` and `prune`. */
 export function readForEach(
@@ -43,24 +48,34 @@ export function readForEach(
   return { glob, root, subtrees, prune: prune ?? true };
 }
 
-/** Creates the resource for one item of a `for_each`, or returns why that isn't possible. */
-export function instanceOf(resource: Resource, key: string): Resource | { readonly wrong: string } {
-  const name = posix.basename(key);
-  const about = `for_each of ${resource.name}: the item ${JSON.stringify(key)}`;
-  // Anyone who may write keys controls this key, so it may only affect the file's name, never its directory.
-  if (!key.split('/').slice(1).every(isFileName))
-    return { wrong: `${about} cannot be used as a file name: it is skipped` };
-  const item: Item = { of: resource.name, key, name };
-  const fill = (text: string): string =>
-    text.replace(PLACEHOLDER, (_all, which: string) => (which === 'name' ? name : key.slice(1)));
-  const dest = fill(resource.dest);
-  if (Buffer.byteLength(posix.basename(dest)) > MAX_NAME_BYTES)
-    return { wrong: `${about} makes a file name longer than ${MAX_NAME_BYTES} bytes: it is skipped` };
+/** Returns why a key can't be an item of a `for_each`, and what to do about it; undefined if it can. */
+export function itemFault(
+  { dest, forEach }: Pick<Resource, 'dest' | 'forEach'>,
+  key: string,
+): string | undefined {
+  const levels = forEach?.glob.split('/') ?? [''];
+  // A level without wildcards is the operator's own text.
+  const names = key.split('/').filter((part, at) => part !== levels[at] || /[*?[\\]/.test(part));
+  if (!names.every((name) => ITEM_NAME.test(name)))
+    return 'rename it, using only A-Z, a-z, 0-9 and _.@+=:,- (not - at the start, and not . or .. alone)';
+  const fileNames = dest
+    .split('/')
+    .filter((part) => part.search(PLACEHOLDER) >= 0)
+    .flatMap((part) => fill(part, key).split('/'));
+  if ([...names, ...fileNames].some((name) => Buffer.byteLength(name) > MAX_NAME_BYTES))
+    return `give it a shorter name, so that its file name has at most ${MAX_NAME_BYTES} bytes`;
+  return undefined;
+}
+
+/** Creates the resource for one item of a `for_each`. Returns undefined if the key has an {@link itemFault}. */
+export function instanceOf(resource: Resource, key: string): Resource | undefined {
+  if (itemFault(resource, key) !== undefined) return undefined;
+  const item: Item = { of: resource.name, key, name: posix.basename(key) };
   return {
     ...resource,
     name: `${resource.name}[${key}]`,
-    dest,
-    subtrees: (resource.forEach?.subtrees ?? resource.subtrees).map(fill),
+    dest: fill(resource.dest, key),
+    subtrees: (resource.forEach?.subtrees ?? resource.subtrees).map((subtree) => fill(subtree, key)),
     // With `for_each` this limit counts items, so it applies to the resource as a whole.
     minEntries: 0,
     forEach: undefined,
@@ -79,7 +94,8 @@ function commonSubtree(subtree: string): string {
   return at < 0 ? subtree : subtree.slice(0, subtree.lastIndexOf('/', at));
 }
 
-function isFileName(part: string): boolean {
-  // Rejects control characters and unpaired surrogates (Cs).
-  return part !== '' && part !== '.' && part !== '..' && !/[\p{Cc}\p{Cs}]/u.test(part);
+function fill(text: string, key: string): string {
+  return text.replace(PLACEHOLDER, (_all, which: string) =>
+    which === 'name' ? posix.basename(key) : key.slice(1),
+  );
 }

@@ -96,6 +96,8 @@ export class Moment {
   readonly resources: readonly Resource[];
   /** Errors about the items of a `for_each`, as `FILE:LINE: message`. */
   readonly errors: readonly string[];
+  /** The same for keys that a `for_each` skips. */
+  readonly warnings: readonly string[];
   readonly #context: PassContext;
   readonly #templates: Templates;
   /** Can write, but is only used to stage files for checks. */
@@ -105,10 +107,11 @@ export class Moment {
     context: PassContext,
     templates: Templates,
     staging: RenderFiles,
-    { resources, errors }: Expanded,
+    { resources, errors, warnings }: Expanded,
   ) {
     this.resources = resources;
     this.errors = errors.map(({ message }) => message);
+    this.warnings = warnings.map(({ message }) => message);
     this.#context = context;
     this.#templates = templates;
     this.#staging = staging;

@@ -33,6 +33,7 @@ export class Adoption {
   #confdErrors: readonly ConfigError[] = [];
   #templateErrors: readonly ConfigError[] = [];
   #itemErrors: readonly ConfigError[] = [];
+  #warnings: readonly ConfigError[] = [];
   /** Revisions since which the items may have changed: queued, and being processed. */
   #queued: Range | undefined;
   #running: Range | undefined;
@@ -47,6 +48,11 @@ export class Adoption {
   /** The current errors in conf.d, templates and items. */
   get errors(): readonly ConfigError[] {
     return [...this.#confdErrors, ...this.#templateErrors, ...this.#itemErrors];
+  }
+
+  /** The current warnings about keys that a `for_each` skips. */
+  get warnings(): readonly ConfigError[] {
+    return this.#warnings;
   }
 
   /** The first revision whose effect on items hasn't been applied yet; undefined if all have. */
@@ -104,7 +110,7 @@ export class Adoption {
     if (range === undefined || context.stopping.aborted) return [];
     this.#running = range;
     try {
-      const changed = await this.#apply(this.errors);
+      const changed = await this.#apply([...this.errors, ...this.#warnings]);
       for (const target of changed) target.settle({ from: range.from, to: context.mirror.revision });
       return changed;
     } finally {
@@ -121,7 +127,7 @@ export class Adoption {
     return [];
   }
 
-  /** Logs the errors, except for those in `known`. */
+  /** Logs the errors and warnings, except for those in `known`. */
   async #apply(known: readonly ConfigError[]): Promise<readonly Target[]> {
     const { keys, context } = this.#parts;
     const expanded = await this.#expansion.expand((subtrees) => keys.covers(subtrees));
@@ -131,6 +137,12 @@ export class Adoption {
     const told = new Set(known.map(({ message }) => message));
     for (const { message } of [...errors, ...expanded.errors])
       if (!told.has(message)) context.ports.log.error({}, message);
+    this.#warnings = expanded.warnings;
+    for (const { resource, dest, message } of expanded.warnings) {
+      if (told.has(message)) continue;
+      context.ports.log.warn({ resource }, message);
+      context.report({ type: 'warning', resource, dest, message });
+    }
     return changed;
   }
 

@@ -114,6 +114,7 @@ export async function renderOnce(
   expansion.declare(resources);
   const expanded = await expansion.expand(() => true);
   for (const { message } of expanded.errors) ports.log.error({}, message);
+  for (const { resource, message } of expanded.warnings) ports.log.warn({ resource }, message);
   if (expansion.isNeeded) await setup.apply(expanded.resources);
   report({ type: 'files', count: expanded.resources.length });
   await Promise.all(targets.groups.map(run));
@@ -125,6 +126,7 @@ export async function renderOnce(
     ok:
       complete &&
       expanded.errors.length === 0 &&
+      (expanded.warnings.length === 0 || !context.pass.strict) &&
       files.every(({ error, status }) => error === '' && status !== 'stopped'),
     revision: snapshot.revision,
     files,

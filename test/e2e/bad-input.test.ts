@@ -309,9 +309,7 @@ describe('a key that isn’t UTF-8', () => {
     await fileThat(join(directory, 'good.tmpl.out'), (text) => text === 'fine');
     await fileThat(join(directory, 'each-text'), (text) => text === 'text');
     expectBytes(directory);
-    await daemon.process.printed(
-      /for_each of each: the item .* cannot be used as a file name: it is skipped/,
-    );
+    await daemon.process.printed(/for_each skips the key .*: rename it/);
     await daemon.stop();
   });
 
@@ -324,8 +322,8 @@ describe('a key that isn’t UTF-8', () => {
       ['--onetime', '--backend', 'etcdv3', '--node', etcd.endpoint, '--confdir', directory],
       { cwd: directory },
     );
-    expect(code).toBe(1);
-    expect(stderr).toMatch(/for_each of each: the item .* cannot be used as a file name: it is skipped/);
+    expect(code).toBe(0);
+    expect(stderr).toMatch(/for_each skips the key .*: rename it/);
     expectBytes(directory);
     await etcd.stop();
   });

@@ -1,4 +1,5 @@
-import { insert } from '../../command/substitute.js';
+import { shellQuote } from '../../base/text/shell-quote.js';
+import { withQuotedPaths } from '../../command/substitute.js';
 import type { CommandSpec } from '../../command/types.js';
 
 /** The values of a service's settings, by name. */
@@ -15,13 +16,14 @@ export function settingsIn(text: string): readonly string[] {
   return [...text.matchAll(PLACEHOLDER)].map(([, , written, quoted]) => written ?? quoted ?? '');
 }
 
-/** Inserts `{{setting}}` as one word, quoted for the shell if need be, and `{{{setting}}}` as it is. */
+/**
+ * Inserts `{{setting}}` as one word, quoted for the shell if need be, and `{{{setting}}}` as it is. `{{src}}` and
+ * `{{dest}}` will be one word too.
+ */
 export function fillCommand(spec: CommandSpec, values: Values): CommandSpec {
-  return insert(spec, PLACEHOLDER, ([, space, written, quoted]) =>
-    written === undefined
-      ? { value: values.get(quoted ?? '') ?? '' }
-      : { value: valueAsWritten(space, written, values), asWritten: true },
-  );
+  return typeof spec === 'string'
+    ? withQuotedPaths(fill(spec, values, shellQuote))
+    : spec.map((word) => fillText(word, values));
 }
 
 export function fillText(text: string, values: Values): string {

@@ -51,6 +51,8 @@ interface Outcome {
   readonly files: readonly { readonly file: PreviewFile; readonly difference: Difference | undefined }[];
   /** Errors of for_each items, which belong to no file. */
   readonly errors: readonly string[];
+  /** About keys that a for_each skips. */
+  readonly warnings: readonly string[];
 }
 
 /** Runs `confetd render`. Returns the exit code. */
@@ -86,7 +88,7 @@ async function run(line: Line, env: Environment): Promise<number> {
   const places = { confdir: flags.confdir, cwd: process.cwd() };
   if (resources.length === 0) {
     selection(words, resources, places);
-    return tell(line, generation, { revision: 0, files: [], errors: [] });
+    return tell(line, generation, { revision: 0, files: [], errors: [], warnings: [] });
   }
   const spec = own.mock === '' ? onetimeSourceSpec(flags, env) : mockSpec(own.mock);
   const source = await openForCommand(spec, env);
@@ -159,7 +161,7 @@ async function lookAtOne(
     file,
     difference: disk ? againstDisk(file, { context }) : undefined,
   }));
-  return { revision: moment.revision, files, errors: moment.errors };
+  return { revision: moment.revision, files, errors: moment.errors, warnings: moment.warnings };
 }
 
 /** Renders the files at two revisions and compares them. */
@@ -184,32 +186,37 @@ async function lookAtTwo(
     file,
     difference: between(were.get(dest), are.get(dest), changes, { context, from, to }),
   }));
-  return { revision: to, files, errors: [...new Set([...before.errors, ...after.errors])] };
+  return {
+    revision: to,
+    files,
+    errors: [...new Set([...before.errors, ...after.errors])],
+    warnings: after.warnings,
+  };
 }
 
 /** Prints the result. Returns the exit code. */
 function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Outcome): number {
-  const { files, errors, revision } = outcome;
+  const { files, errors, warnings, revision } = outcome;
   const differences = files.flatMap(({ difference }) => difference ?? []);
   // If files are named, only their problems matter.
   const named = words.length > 0 || own.resource !== '';
   const broken = named ? [] : problems.filter((problem) => isFault(problem, flags.strict));
   const troubles = files.map(({ file, difference }) => trouble(file, difference)).join('');
-  const ok = troubles === '' && errors.length === 0 && broken.length === 0;
+  const ok =
+    troubles === '' && errors.length === 0 && broken.length === 0 && !(flags.strict && warnings.length > 0);
   if (own.output === 'json') {
+    const withoutPlace = (message: string) => ({ file: '', line: 0, column: 0, message });
     const withText = !own.diff && own.between === '';
     print({
       ok,
       ...(own.between === '' ? { revision } : { between: revisionsOf(own.between) }),
       files: files.map(({ file, difference }): FileDocument => fileDocument(file, difference, withText)),
-      errors: [
-        ...placesOf(problems, 'error'),
-        ...errors.map((message) => ({ file: '', line: 0, column: 0, message })),
-      ],
-      warnings: placesOf(problems, 'warning'),
+      errors: [...placesOf(problems, 'error'), ...errors.map(withoutPlace)],
+      warnings: [...placesOf(problems, 'warning'), ...warnings.map(withoutPlace)],
     });
   } else {
     for (const error of errors) writeStderr(`confetd: ${error}\n`);
+    for (const warning of warnings) writeStderr(`confetd: warning: ${warning}\n`);
     writeStderr(troubles);
     const isTerminal = process.stdout.isTTY === true;
     const color = usesColor(flags.color, isTerminal, process.env);

@@ -102,6 +102,8 @@ async function checkMock(
     const { moment, files: previews, empty } = await renderMock(path, resources, { ...options, signal });
     const files: FileDocument[] = [];
     const problems: Problem[] = moment.errors.map((message) => problemOf(message, NOWHERE));
+    for (const message of moment.warnings)
+      problems.push({ ...problemOf(message, NOWHERE), severity: 'warning' });
     for (const preview of previews) {
       const checked = await checkCopy(moment, preview);
       const { resource, held, error } = preview;

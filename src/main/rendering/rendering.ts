@@ -101,7 +101,11 @@ export class Rendering implements RenderControl {
   async status(): Promise<RenderStatusResponse> {
     const status = await this.#current().call('status');
     const { warnings, registrations } = this.#options;
-    return { ...status, warnings: warnings?.() ?? [], registrations: registrations?.status() ?? [] };
+    return {
+      ...status,
+      warnings: [...status.warnings, ...(warnings?.() ?? [])],
+      registrations: registrations?.status() ?? [],
+    };
   }
 
   async preview({ keys, revision }: RenderPreviewRequest): Promise<RenderPreviewResponse> {

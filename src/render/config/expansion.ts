@@ -9,7 +9,7 @@ import type { Subtree } from '../../source/types.js';
 import type { RenderFiles } from '../ports/files.js';
 import type { StateDirectory } from '../target/state-directory.js';
 import type { ConfigError } from './config-errors.js';
-import { changesItems, itemsOf } from './items.js';
+import { changesItems, itemsOf, type SkipWarning, skipWarnings } from './items.js';
 
 /** The parts of a pass context that determine the items. */
 export interface ExpansionContext {
@@ -21,6 +21,7 @@ export interface ExpansionContext {
 export interface Expanded {
   readonly resources: readonly Resource[];
   readonly errors: readonly ConfigError[];
+  readonly warnings: readonly SkipWarning[];
 }
 
 /** Determines the files of all resources: one each, or one per item for those with a `for_each`. */
@@ -28,7 +29,7 @@ export class Expansion {
   readonly #context: ExpansionContext;
   readonly #reserved: readonly Reserved[];
   #declared: readonly Resource[] = [];
-  /** Current items, by the name of the resource. */
+  /** Current items and skipped keys, by the name of the resource. */
   readonly #items = new Map<string, ReadonlySet<string>>();
   /** Files made for items, by destination. After `#recall`, this includes those of earlier processes. */
   readonly #made = new Map<string, Item>();
@@ -70,12 +71,13 @@ export class Expansion {
    * doesn't, the items are unknown, so none are added and none removed.
    */
   async expand(covers: (subtrees: readonly Subtree[]) => boolean): Promise<Expanded> {
-    if (!this.isNeeded) return { resources: this.#declared, errors: [] };
+    if (!this.isNeeded) return { resources: this.#declared, errors: [], warnings: [] };
     await this.#recall();
     const single = this.#declared.filter(({ forEach }) => forEach === undefined);
     // A plain resource has taken the file over, so it no longer belongs to an item, even if that resource is removed.
     for (const { dest } of single) this.#made.delete(dest);
     const errors: ConfigError[] = [];
+    const warnings: SkipWarning[] = [];
     const wanted: Resource[] = [];
     const orphaned: Resource[] = [];
     for (const parent of this.#declared) {
@@ -87,24 +89,22 @@ export class Expansion {
       const complain = (what: string): void => {
         errors.push(errorAt(parent, what));
       };
-      const items = itemsOf(parent, this.#context.mirror);
-      if ('wrong' in items) {
-        complain(`${items.wrong}: its files stay as they are`);
+      const matches = itemsOf(parent, this.#context.mirror);
+      if ('wrong' in matches) {
+        complain(`${matches.wrong}: its files stay as they are`);
         continue;
       }
-      this.#items.set(parent.name, new Set(items));
-      for (const key of items) {
-        const one = instanceOf(parent, key);
-        if ('wrong' in one) complain(one.wrong);
-        else wanted.push(one);
-      }
+      const { items, skipped } = matches;
+      this.#items.set(parent.name, new Set([...items, ...skipped]));
+      wanted.push(...items.flatMap((key) => instanceOf(parent, key) ?? []));
+      warnings.push(...skipWarnings(parent, skipped));
       orphaned.push(...this.#orphansOf(parent, items.length, complain));
     }
     const { granted, refusals } = await this.#settle(single, wanted);
     for (const { item, dest } of granted) if (item !== undefined) this.#made.set(dest, item);
     const taken = new Set([...single, ...wanted].map(({ dest }) => dest));
     const removable = orphaned.filter(({ dest }) => !taken.has(dest));
-    return { resources: [...single, ...granted, ...removable], errors: [...errors, ...refusals] };
+    return { resources: [...single, ...granted, ...removable], errors: [...errors, ...refusals], warnings };
   }
 
   /** Called when a file was removed or is no longer managed. */
@@ -121,8 +121,7 @@ export class Expansion {
 
   /** The files of the last known items. */
   #lastOf(parent: Resource): readonly Resource[] {
-    const instances = [...(this.#items.get(parent.name) ?? [])].map((key) => instanceOf(parent, key));
-    return instances.filter((one): one is Resource => 'dest' in one);
+    return [...(this.#items.get(parent.name) ?? [])].flatMap((key) => instanceOf(parent, key) ?? []);
   }
 
   /** The files of a resource's former items. */
@@ -132,9 +131,11 @@ export class Expansion {
     for (const [dest, item] of this.#made) {
       if (item.of !== parent.name) continue;
       const one = instanceOf(parent, item.key);
+      // A key that is skipped keeps the file that it may have got under other settings.
+      if (one === undefined) continue;
       // The item still exists and has this file.
-      if (items?.has(item.key) === true && 'dest' in one && one.dest === dest) continue;
-      if ('dest' in one) found.push({ ...one, dest, absent: true });
+      if (items?.has(item.key) === true && one.dest === dest) continue;
+      found.push({ ...one, dest, absent: true });
     }
     if (found.length === 0 || parent.forEach?.prune !== true) return [];
     if (count >= parent.minEntries) return found;

@@ -1,46 +1,83 @@
 import { messageOf } from '../../base/errors.js';
 import { compileGlob } from '../../base/path-match.js';
 import { sortAsBytes } from '../../base/text/byte-text.js';
+import { goQuote } from '../../base/text/go-quote.js';
+import { shortened } from '../../base/text/shorten.js';
+import { itemFault } from '../../confdir/for-each.js';
 import type { Resource } from '../../confdir/types.js';
 import type { Mirror } from '../../source/mirror.js';
+import type { ConfigError } from './config-errors.js';
 
 /** Maximum number of files of one `for_each`; more are a mistake in its glob. */
 const MAX_ITEMS = 10_000;
+/** Maximum number of skipped keys of one `for_each` that get a warning of their own. */
+const MAX_NAMED = 10;
+const MAX_SHOWN_CHARACTERS = 120;
 
-type Declared = Pick<Resource, 'prefix' | 'forEach'>;
+/** The keys and directories that match a `for_each`, sorted, as its template sees them. */
+export interface Matches {
+  readonly items: readonly string[];
+  /** Those whose names aren't allowed. They don't count against any limit, so they can't hold back the items. */
+  readonly skipped: readonly string[];
+}
 
-/**
- * Returns the keys and directories that match a `for_each`, sorted, as its template sees them; or what is wrong with
- * it.
- */
-export function itemsOf(resource: Declared, mirror: Mirror): readonly string[] | { readonly wrong: string } {
+/** Returns what matches a `for_each`, or what is wrong with it. */
+export function itemsOf(resource: Resource, mirror: Mirror): Matches | { readonly wrong: string } {
   const { prefix, forEach } = resource;
-  if (forEach === undefined) return [];
+  if (forEach === undefined) return { items: [], skipped: [] };
+  // `*` never matches a slash, so this descends level by level, and the keys below an item cost nothing.
+  let matches = [''];
   try {
-    // `*` never matches a slash, so this descends level by level, and the keys below an item cost nothing.
-    const levels = forEach.glob.slice(1).split('/');
-    let directories = [''];
-    for (const level of levels) {
+    for (const level of forEach.glob.slice(1).split('/')) {
       const glob = compileGlob(level);
-      const next: string[] = [];
-      for (const directory of directories) {
-        const { leaves, directories: below } = mirror.children(prefix + directory);
-        for (const name of new Set([...leaves, ...below]))
-          if (glob.matches(name)) next.push(`${directory}/${name}`);
-      }
-      if (next.length > MAX_ITEMS)
-        return { wrong: `for_each = ${JSON.stringify(forEach.glob)} matches more than ${MAX_ITEMS} items` };
-      directories = next;
+      matches = matches.flatMap((directory) => {
+        const { leaves, directories } = mirror.children(prefix + directory);
+        const names = [...new Set([...leaves, ...directories])].filter((name) => glob.matches(name));
+        return names.map((name) => `${directory}/${name}`);
+      });
     }
-    return sortAsBytes(directories);
   } catch (error) {
     return { wrong: `for_each = ${JSON.stringify(forEach.glob)}: ${messageOf(error)}` };
   }
+  const items: string[] = [];
+  const skipped: string[] = [];
+  for (const key of sortAsBytes(matches))
+    (itemFault(resource, key) === undefined ? items : skipped).push(key);
+  if (items.length > MAX_ITEMS)
+    return { wrong: `for_each = ${JSON.stringify(forEach.glob)} matches more than ${MAX_ITEMS} items` };
+  return { items, skipped };
 }
 
-/** Whether a changed key adds or removes an item. */
+/** A warning about keys that get no file. `dest` still has its placeholder. */
+export interface SkipWarning extends ConfigError {
+  readonly resource: string;
+  readonly dest: string;
+}
+
+/** Returns a warning for each of the first few skipped keys, and one that counts the others. */
+export function skipWarnings(resource: Resource, skipped: readonly string[]): readonly SkipWarning[] {
+  const { name, dest, position, prefix, forEach } = resource;
+  const warning = (what: string, subtree: string): SkipWarning => ({
+    resource: name,
+    dest,
+    message: `${position.file}:${position.line}: for_each skips ${what}`,
+    subtrees: [subtree],
+  });
+  const named = skipped.slice(0, MAX_NAMED).map((key) => {
+    const shown = goQuote(shortened(prefix + key, MAX_SHOWN_CHARACTERS));
+    return warning(`the key ${shown}: ${itemFault(resource, key)}`, prefix + key);
+  });
+  const more = skipped.length - named.length;
+  if (more === 0) return named;
+  return [
+    ...named,
+    warning(`${more} more keys whose names aren't allowed: rename or delete them`, forEach?.root ?? ''),
+  ];
+}
+
+/** Whether a changed key adds or removes one of the {@link Matches}. */
 export function changesItems(
-  { prefix, forEach }: Declared,
+  { prefix, forEach }: Pick<Resource, 'prefix' | 'forEach'>,
   name: string,
   mirror: Mirror,
   known: ReadonlySet<string>,

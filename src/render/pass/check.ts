@@ -1,4 +1,7 @@
 import { ConfetdError } from '../../base/errors.js';
+import { goQuote } from '../../base/text/go-quote.js';
+import { namesSrc } from '../../command/substitute.js';
+import type { Resource } from '../../confdir/types.js';
 import type { Target } from '../target/target.js';
 import { missingProgram, runCommand, withOutput } from './command.js';
 import { aboutDestination, complaints } from './complaint.js';
@@ -19,6 +22,7 @@ export async function check(
 ): Promise<void> {
   const { checkCmd, checkTimeoutMs, dest, partHint } = target.resource;
   if (checkCmd === undefined || context.pass.syncOnly) return;
+  if (namesSrc(checkCmd)) assertNoForeignSyntax(path, target.resource);
   const subject = { kind: 'check', src: path, targets: [target], revision } as const;
   const { result, record } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
   const missing = context.pass.skipsUnavailable ? missingProgram(result) : undefined;
@@ -40,4 +44,18 @@ export async function check(
   // nginx and Apache say this of a directive that belongs into another context.
   const hint = partHint !== undefined && result.output.includes('not allowed here') ? `\n${partHint}` : '';
   throw new ConfetdError('command', `Config check failed: ${why}${hint}`);
+}
+
+/**
+ * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a character
+ * that means something to a shell only if the operator's own paths have it too.
+ */
+function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource): void {
+  const special = staged.match(/[^\w@%+=:,./\u00a0-\uffff-]/g) ?? [];
+  const foreign = special.find((character) => !`${dest}${stageDir}`.includes(character));
+  if (foreign === undefined) return;
+  throw new ConfetdError(
+    'command',
+    `the check wasn't run, because the path of the staged file, ${goQuote(staged)}, contains ${goQuote(foreign)}: set dest to the file that its links lead to, or write "$CONFETD_SRC" instead of {{.src}}`,
+  );
 }

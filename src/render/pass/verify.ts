@@ -18,7 +18,7 @@ export async function verify(
   for (const { spec, timeoutMs, target, sharing } of commandsOf(swapped, context)) {
     const { dest } = target.resource;
     const revision = target.state.swap?.revision ?? 0;
-    const targets = target.resource.groupName === undefined ? [target] : swapped;
+    const targets = target.resource.groupName === undefined ? sharing : swapped;
     const subject = { kind: 'verify', src: dest, targets, revision } as const;
     const { result, record } = await runCommand(spec, timeoutMs, subject, context);
     for (const { state } of sharing) state.verify = record;
@@ -46,10 +46,12 @@ function commandsOf(swapped: readonly Target[], context: PassContext) {
   >();
   if (context.pass.syncOnly) return [];
   for (const target of swapped) {
-    const { verifyCmd, verifyTimeoutMs, dest } = target.resource;
+    const { verifyCmd, verifyTimeoutMs, dest, groupName } = target.resource;
     if (verifyCmd === undefined) continue;
     const spec = substitute(verifyCmd, { src: dest, dest });
-    const id = JSON.stringify(spec);
+    // Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file.
+    const isPerFile = groupName === undefined && /CONFETD_(SRC|DEST)/.test(commandText(spec));
+    const id = JSON.stringify([spec, isPerFile ? dest : '']);
     const same = found.get(id);
     const timeoutMs = Math.max(verifyTimeoutMs, same?.timeoutMs ?? 0);
     found.set(id, { spec, timeoutMs, target, sharing: [...(same?.sharing ?? []), target] });

@@ -36,6 +36,7 @@ export interface ReportParts {
   /** How far conf.d has been applied; see Adoption. */
   readonly adoption: {
     readonly errors: readonly ConfigError[];
+    readonly warnings: readonly ConfigError[];
     readonly unsettledFrom: number | undefined;
     readonly isEmpty: boolean;
     readonly isSettled: boolean;
@@ -220,7 +221,7 @@ export class Report {
       filesKnown: this.#filesKnown,
       histograms: this.#parts.reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
-      warnings: [],
+      warnings: this.#parts.adoption.warnings.map(({ message }) => message),
       registrations: [],
       hidden: 0,
     };
@@ -256,6 +257,8 @@ export class Report {
       if (!mayRead(error, key)) warnings.push(error.message);
       else if (!errors.some((known) => known.includes(error.message))) errors.push(error.message);
     }
+    for (const warning of this.#parts.adoption.warnings)
+      if (mayRead(warning, key)) warnings.push(warning.message);
     const told = [...errors, ...warnings];
     const troubles = this.#troubles(response.errors).filter(
       (trouble) => !told.some((known) => trouble.includes(known)),

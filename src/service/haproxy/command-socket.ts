@@ -49,8 +49,13 @@ export class CommandSocket {
     this.#sockets = sockets;
   }
 
-  /** Runs commands in the worker, one after the other, and resolves with all that it says. */
+  /**
+   * Runs commands in the worker, one after the other, and resolves with all that it says. Rejects a command with a
+   * separator, an escape or a payload: the names in it come from a rendered file, and so from keys.
+   */
   async run(commands: readonly string[], signal: AbortSignal): Promise<string> {
+    if (commands.some((command) => /[;\\<\r\n]/.test(command)))
+      throw new Error("a name in the file contains a character that can't be sent to HAProxy");
     const answer = await this.#sockets.ask(this.#path, `${this.#prefix}${commands.join('; ')}\n`, signal);
     return answer.replace(/\n+/g, '\n').trim();
   }

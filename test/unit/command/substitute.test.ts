@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { substitute } from '../../../src/command/substitute.js';
+import { substitute, withQuotedPaths } from '../../../src/command/substitute.js';
 
 const plain = { src: '/t/.a.conf123', dest: '/etc/a.conf' };
 
@@ -24,20 +24,26 @@ describe('substitute', () => {
 
   it('does not read a placeholder out of a value', () => {
     expect(substitute(['{{src}}'], { src: '{{dest}}', dest: 'x' })).toEqual(['{{dest}}']);
-    expect(substitute('{{src}}', { src: '{{dest}}', dest: 'x' })).toBe("'{{dest}}'");
+    expect(substitute('{{src}}', { src: '{{dest}}', dest: 'x' })).toBe('{{dest}}');
   });
 
-  it('keeps any value one word of a shell, whatever quotes it stands in', () => {
+  it('inserts paths into a shell command verbatim, as confd does', () => {
+    expect(substitute(`cp "{{.src}}" {{.dest}}`, { src: "/a b/it's", dest: '/$HOME/$&' })).toBe(
+      `cp "/a b/it's" /$HOME/$&`,
+    );
+  });
+
+  it('keeps any path one word in the command of a recipe', () => {
     const value = fc.string({
       unit: fc.constantFrom('a', ' ', "'", '"', '$', '`', '\\', '!', '*', ';', '\n', 'é'),
       maxLength: 8,
     });
     fc.assert(
       fc.property(value, (src) => {
-        const script = `printf '%s|' {{src}} "<{{src}}>" '<{{.src}}>' \\''{{src}}' "\\"{{src}}"`;
+        const script = withQuotedPaths(`printf '%s|' {{src}} x={{.src}} "$(printf '%s.' {{src}})"`);
         const command = substitute(script, { src, dest: '' });
         const printed = execFileSync('/bin/sh', ['-c', String(command)], { encoding: 'utf8' });
-        expect(printed).toBe(`${src}|<${src}>|<${src}>|'${src}|"${src}|`);
+        expect(printed).toBe(`${src}|x=${src}|${src}.|`);
       }),
       { numRuns: 60 },
     );

@@ -16,7 +16,7 @@ describe('service', () => {
   it('takes the commands, the reload and the proof from its recipe', async () => {
     const found = await resource(...MAIN, 'service = "nginx"', 'reload_cmd_timeout = "9s"');
     expect(found).toMatchObject({
-      checkCmd: 'nginx -t -c {{src}}',
+      checkCmd: 'nginx -t -c {{src|quoted}}',
       verifyCmd: undefined,
       reloadCmd: undefined,
       minReloadIntervalMs: 1_000,
@@ -47,7 +47,7 @@ describe('service', () => {
   it('is an instance of its own if the main file is elsewhere, and its files are next to that', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
-      checkCmd: 'nginx -p /srv/x -t -c {{src}}',
+      checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}}',
       verifyCmd: undefined,
       partHint:
         '/srv/x/nginx.conf is taken for the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
@@ -64,7 +64,7 @@ describe('service', () => {
       ...['[[group.template]]', 'src = "a"', 'dest = "/x/haproxy.cfg"'],
     );
     expect(haproxy).toMatchObject({
-      checkCmd: 'haproxy -c -f {{src}}',
+      checkCmd: 'haproxy -c -f {{src|quoted}}',
       service: { pidFile: '/srv/a.pid', proof: { socket: '/x/haproxy-master.sock' } },
     });
   });
@@ -87,7 +87,7 @@ describe('service', () => {
       ...['[template]', 'src = "a"', 'dest = "out/nginx.conf"'],
       'service = { name = "nginx", config = "./out/nginx.conf", pid_file = "\x24{PORT}.pid", log_file = "", options = "-q" }',
     );
-    expect(found.checkCmd).toBe('nginx -q -t -c {{src}}');
+    expect(found.checkCmd).toBe('nginx -q -t -c {{src|quoted}}');
     expect(found.service).toMatchObject({
       id: 'nginx config=/srv/out/nginx.conf pid_file=/srv/81.pid log_file= options=-q',
       pidFile: '/srv/81.pid',
@@ -102,7 +102,10 @@ describe('service', () => {
       'dest = "/etc/hosts.d/web"',
       'service = "dnsmasq-hosts"',
     );
-    expect(found).toMatchObject({ checkCmd: expect.stringContaining('{{src}}'), verifyCmd: undefined });
+    expect(found).toMatchObject({
+      checkCmd: expect.stringContaining('{{src|quoted}}'),
+      verifyCmd: undefined,
+    });
   });
 
   it('has settings whose defaults contain others', async () => {
@@ -161,7 +164,7 @@ describe('service', () => {
       { checkCmd: undefined, verifyCmd, service: { id: 'nginx' } },
     ]);
     expect(await resource(...group('nginx.conf'))).toMatchObject({
-      checkCmd: 'nginx -t -c {{src}}',
+      checkCmd: 'nginx -t -c {{src|quoted}}',
       verifyCmd: undefined,
     });
   });

@@ -58,8 +58,8 @@ describe('several templates', () => {
       forEach: undefined,
       item: { of: 'a', key: '/sites/x', name: 'x' },
     });
-    for (const key of ['/sites/..', '/sites/a\nb', '/sites/', `/sites/${'x'.repeat(251)}`]) {
-      expect(instanceOf(parent, key), key).toEqual({ wrong: expect.stringMatching(/is skipped$/) });
+    for (const key of ['/sites/.', '/sites/..', '/sites/a\nb', '/sites/', `/sites/${'x'.repeat(251)}`]) {
+      expect(instanceOf(parent, key), key).toBeUndefined();
     }
   });
 });

@@ -221,16 +221,6 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['plain']);
   });
 
-  it('leaves out items whose key makes no file name, and names them', async () => {
-    const rig = await rigOf({ '/sites/a\nb': '1', '/sites/ok': '1', '/port': '80' });
-    expect(files(rig)).toEqual(['ok.conf']);
-    expect(rig.renderer.status().configErrors).toEqual([
-      expect.stringMatching(
-        /^\/c\/conf.d\/web.toml:1: for_each of web: the item "\/sites\/a\\nb" cannot be used as a file name/,
-      ),
-    ]);
-  });
-
   it('says what is wrong with its glob, and leaves its files', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     await rig.adopt(sites({}, { glob: '/sites/[' }));
@@ -238,4 +228,87 @@ describe('for_each', () => {
     expect(rig.renderer.status().configErrors[0]).toContain('for_each = "/sites/["');
     expect(files(rig)).toEqual(['a.conf']);
   });
+});
+
+describe('a key whose name is not allowed', () => {
+  const warnings = (rig: Rig): readonly string[] => rig.renderer.status().warnings;
+
+  it.each([
+    ...[...' \t\n!"#$%&\'()*;<>?[\\]^`{|}~é\x1b\x9b'].map((character) => `a${character}b`),
+    '*',
+    '-rf',
+    'x'.repeat(224),
+    'x'.repeat(1_900),
+  ])('is skipped with a short warning of printable characters: %#', async (name) => {
+    const rig = await rigOf({ [`/sites/${name}`]: '1', '/sites/ok': '1', '/port': '80' });
+    expect(files(rig)).toEqual(['ok.conf']);
+    expect(rig.renderer.status().configErrors).toEqual([]);
+    expect(warnings(rig)).toEqual([
+      expect.stringMatching(/^\/c\/conf.d\/web.toml:1: for_each skips the key "\/sites\/\P{Cc}{1,250}$/u),
+    ]);
+  });
+
+  it('is none of these', async () => {
+    const names = ['.a', '10.0.0.1:80', '_a-b', 'a@b+c=d,e', 'x'.repeat(223)];
+    const rig = await rigOf({
+      ...Object.fromEntries(names.map((name) => [`/sites/${name}`, '1'])),
+      '/port': '80',
+    });
+    expect(files(rig)).toEqual(names.map((name) => `${name}.conf`));
+  });
+
+  it('may be in any level with a wildcard; the other levels are the operator’s', async () => {
+    const declared = sites(
+      { dest: '/out/{{item}}', createDestDirs: true },
+      { glob: '/my apps/*/*', root: '/my apps' },
+    );
+    const rig = await rigOf({ '/my apps/a;b/x': '1', '/my apps/a/x': '1', '/port': '80' }, declared);
+    expect(rig.renderer.status().resources).toMatchObject([{ dest: '/out/my apps/a/x', state: 'in_sync' }]);
+    expect(warnings(rig)).toEqual([expect.stringContaining('"/my apps/a;b/x": rename it')]);
+  });
+
+  it('is reported once, to whoever waits for it, and until it is deleted', async () => {
+    const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
+    const revision = await rig.put({ '/sites/a b/x': '1' });
+    expect(await rig.renderer.wait(revision, 1_000, '/sites/a b/x')).toMatchObject({
+      errors: [],
+      warnings: [expect.stringContaining('"/sites/a b"')],
+    });
+    const next = await rig.put({ '/sites/b': '1' });
+    expect(await rig.renderer.wait(next, 1_000, '/sites/b')).toMatchObject({ errors: [], warnings: [] });
+    expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
+    await rig.put({ '/sites/a b/x': null });
+    expect(warnings(rig)).toEqual([]);
+  });
+
+  it('doesn’t count as the item that lets the last file be pruned', async () => {
+    const rig = await rigOf({ '/sites/a': '1', '/port': '80' }, sites({ minEntries: 1 }));
+    await rig.put({ '/sites/a': null, '/sites/a b': '1' });
+    expect(files(rig)).toEqual(['a.conf']);
+  });
+
+  it('keeps the file that it got under other settings', async () => {
+    const name = 'x'.repeat(220);
+    const rig = await rigOf({ [`/sites/${name}`]: '1', '/sites/a': '1', '/port': '80' });
+    await rig.adopt(sites({ dest: '/out/{{name}}.configuration' }));
+    await rig.renderer.idle();
+    expect(files(rig)).toEqual(['a.configuration', `${name}.conf`]);
+  });
+
+  it('holds back no item, and gets eleven warnings, if there are more of them than items may be', async () => {
+    const bad = Array.from({ length: 20_000 }, (_, at) => [`/sites/-${at}`, '1']);
+    const rig = await rigOf({ ...Object.fromEntries(bad), '/sites/a': '1', '/port': '80' });
+    await rig.put({ '/sites/b': '1' });
+    expect(files(rig)).toEqual(['a.conf', 'b.conf']);
+    expect(warnings(rig)).toHaveLength(11);
+    expect(warnings(rig).at(-1)).toContain('skips 19990 more keys');
+  });
+});
+
+it('a verify_cmd that names its file by a variable runs for each file', async () => {
+  const rig = await rigOf(
+    { '/sites/a': '1', '/sites/b': '1', '/port': '80' },
+    sites({ verifyCmd: 'test -s "$CONFETD_DEST"' }),
+  );
+  expect(rig.commands).toEqual(['test -s "$CONFETD_DEST"', 'test -s "$CONFETD_DEST"', 'reload']);
 });

@@ -83,7 +83,7 @@ export function renderMethods(
         // It may name the user of this daemon and the range of its keys.
         const isShown = status.sourceError === '' || gate.knowsCallers();
         const sourceError = isShown ? status.sourceError : 'this user may not see the reason';
-        return { ...status, resources, hidden, registrations, sourceError, configErrors: [] };
+        return { ...status, resources, hidden, registrations, sourceError, configErrors: [], warnings: [] };
       },
     }),
     wait: gate.method({

@@ -1,4 +1,5 @@
 import { printableLine } from '../../../base/text/printable.js';
+import { shellQuote } from '../../../base/text/shell-quote.js';
 import { type Host, type Trouble, troublesOf } from '../../../fleet/hosts.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
@@ -32,7 +33,7 @@ export const fleetWhy = command({
 function text(troubles: readonly Trouble[], silent: readonly Host[], about: string | undefined): string {
   const gone = silent.map(
     ({ name }) =>
-      `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${name}\`\n`,
+      `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellQuote(name)}\`\n`,
   );
   // Files are often held because of a failure on another host.
   const sorted = troubles.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));

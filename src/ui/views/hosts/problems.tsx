@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../base/text/shell-quote.js';
 import { ALIVE } from '../../../fleet/keys.js';
 import { fileDetails } from '../../api/files.js';
 import { changesOf } from '../../api/messages.js';
@@ -128,7 +129,8 @@ function Silent({ views }: { readonly views: readonly HostView[] }) {
       <div class="do">
         <p>
           See whether the {names.length === 1 ? 'host and its' : 'hosts and their'} confetd run. To remove a
-          host that no longer exists, run confetctl fleet forget {names.length === 1 ? names[0] : 'HOST'}.
+          host that no longer exists, run confetctl fleet forget{' '}
+          {names.length === 1 ? shellQuote(names[0] ?? '') : 'HOST'}.
         </p>
       </div>
     </article>

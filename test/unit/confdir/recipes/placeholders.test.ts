@@ -9,8 +9,8 @@ const values = new Map([
 
 describe('the settings in a command', () => {
   it('are one word each, or inserted as written; the file of a pass is filled in later', () => {
-    expect(fillCommand('web {{{options}}} -t {{ config }} {{src}} "{{.config}}" {{ .dest }}', values)).toBe(
-      `web -p '/srv/x y' -q -t '/srv/my site/$a.conf' {{src}} "/srv/my site/\\$a.conf" {{ .dest }}`,
+    expect(fillCommand('web {{{options}}} -t {{ config }} {{src}} x={{.config}} {{ .dest }}', values)).toBe(
+      `web -p '/srv/x y' -q -t '/srv/my site/$a.conf' {{src|quoted}} x='/srv/my site/$a.conf' {{dest|quoted}}`,
     );
   });
 
@@ -33,11 +33,6 @@ describe('the settings in a command', () => {
       '80',
       '{{dest}}',
     ]);
-  });
-
-  it('are quoted by the quotes that are open, also by those of a setting', () => {
-    const open = new Map([...values, ['options', '"a']]);
-    expect(fillCommand('web {{{options}}}{{config}}"', open)).toBe('web "a/srv/my site/\\$a.conf"');
   });
 });
 

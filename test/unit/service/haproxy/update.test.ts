@@ -182,3 +182,9 @@ test.each([
   expect(update?.complete).toBe(false);
   expect(update?.text).toMatch(/^can't change the running process: /);
 });
+
+test('a name from the file never becomes a command of its own', async () => {
+  const { haproxy, socket } = new Rig({});
+  await expect(socket.servers('web;help', signal)).rejects.toThrow("can't be sent to HAProxy");
+  expect(haproxy.commands).toEqual([]);
+});

@@ -24,7 +24,11 @@ const render: RenderControl = {
     const resources = Object.entries(FILES).map(([dest, subtrees]) =>
       ResourceStatus.fromPartial({ dest, subtrees }),
     );
-    return RenderStatusResponse.fromPartial({ resources, configErrors: ['db.toml:1: wrong'] });
+    return RenderStatusResponse.fromPartial({
+      resources,
+      configErrors: ['db.toml:1: wrong'],
+      warnings: ['db.toml:1: for_each skips the key "/db/a b"'],
+    });
   },
   async wait() {
     const errors = ['/etc/web: exit 1', '/etc/db: exit 1', 'db.toml:1: wrong'];
@@ -70,7 +74,8 @@ describe('in a cluster with users', () => {
   });
 
   test('users see the files whose keys they may read', async () => {
-    const { resources, hidden, configErrors } = await methods.status({}, as('web'));
+    const { resources, hidden, configErrors, warnings } = await methods.status({}, as('web'));
+    expect(warnings).toEqual([]);
     expect(hidden).toBe(3);
     expect(resources.map(({ dest }) => dest)).toEqual(['/etc/web']);
     expect(configErrors).toEqual([]);
