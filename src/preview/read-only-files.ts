@@ -8,6 +8,7 @@ const READ_METHODS: ReadonlySet<PropertyKey> = new Set<keyof RenderFiles>([
   'list',
   'version',
   'process',
+  'isRoot',
   'isRunning',
 ]);
 

@@ -36,6 +36,8 @@ export interface Processes {
   children(pid: number): Promise<readonly ProcessInfo[]>;
   /** The command line with spaces between its words; '' if the process has ended. */
   commandLine(pid: number): Promise<string>;
+  /** The real user ID of a process. Undefined if that is root or confetd's own user, or if the process has ended. */
+  otherUser(pid: number): Promise<number | undefined>;
   /** The directory that the relative paths in its command line refer to; `/` for most daemons, or if it is unknown. */
   workingDirectory(pid: number): Promise<string>;
   /** The file to which a process writes its standard error output, where some daemons have their log. */
@@ -67,20 +69,30 @@ export interface Sockets {
   listeners(pid?: number): Promise<readonly Listener[]>;
   /** Inodes of the sockets that a process has open. Rejects with EACCES if that is another user's process. */
   openedBy(pid: number): Promise<ReadonlySet<number>>;
-  /** Sends text to a Unix socket, closes the writing side and resolves with the whole answer. */
-  ask(path: string, text: string, signal: AbortSignal): Promise<string>;
+  /**
+   * Sends text to a Unix socket, closes the writing side and resolves with the whole answer. With `owner`, rejects with
+   * EACCES if the socket belongs to another user.
+   */
+  ask(path: string, text: string, signal: AbortSignal, owner?: number): Promise<string>;
   /** Resolves when a TCP connection is accepted, and closes it. */
   connect(host: string, port: number, signal: AbortSignal): Promise<void>;
 }
 
+export interface HostFile {
+  readonly text: string;
+  /** When it was last written, in milliseconds since the Unix epoch. */
+  readonly changedMs: number;
+  /** The user ID of its owner. Undefined if that is root or confetd's own user. */
+  readonly otherUser: number | undefined;
+}
+
+/** Files in the directories of services. No link is followed by which a service's user could reach another's file. */
 export interface HostFiles {
   /**
    * Reads a small file, such as a PID file. Resolves with undefined if there is none, and rejects if it is longer than
    * 4 KiB or `maxBytes`.
    */
-  read(path: string, maxBytes?: number): Promise<string | undefined>;
-  /** When a file was last written, in milliseconds since the Unix epoch. */
-  changedMs(path: string): Promise<number>;
+  read(path: string, maxBytes?: number): Promise<HostFile | undefined>;
   /** Size in bytes, or 0 if there is no such file. */
   size(path: string): Promise<number>;
   /** The end of a file after a position, at most 16 KiB of it; '' if it can't be read. */

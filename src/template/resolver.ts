@@ -1,9 +1,10 @@
 import { lookup, resolveSrv } from 'node:dns/promises';
-import { constants } from 'node:fs';
-import { access, open } from 'node:fs/promises';
+import { closeSync, constants } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import { systemCode } from '../base/errors.js';
+import { ConfetdError, systemCode } from '../base/errors.js';
 import { byteText } from '../base/text/byte-text.js';
+import { readToEnd } from '../io/node/read-to-end.js';
+import { openFile, withEntry } from '../io/node/safe-path.js';
 import type { Lookup, LookupResult, Resolver } from './lookups.js';
 
 /** Maximum size of a file that a template reads. */
@@ -27,10 +28,7 @@ async function resolve(wanted: Lookup, signal: AbortSignal): Promise<LookupResul
     case 'hostname':
       return hostname();
     case 'file-exists':
-      return access(wanted.path).then(
-        () => true,
-        () => false,
-      );
+      return exists(wanted.path);
     case 'file':
       return contents(wanted.path, signal);
   }
@@ -47,15 +45,21 @@ async function orNone<T>(ask: () => Promise<readonly T[]>): Promise<readonly T[]
   }
 }
 
-async function contents(path: string, signal: AbortSignal): Promise<string> {
-  // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+function exists(path: string): boolean {
   try {
-    const stats = await file.stat();
-    if (!stats.isFile()) throw new Error('not a regular file');
-    if (stats.size > MAX_FILE_BYTES) throw new Error(`larger than ${MAX_FILE_BYTES} bytes`);
-    return byteText(await file.readFile({ signal }));
+    return withEntry(path, { follow: true }, ({ stats }) => stats !== undefined);
+  } catch (error) {
+    // A link that is refused says nothing about the file.
+    if (error instanceof ConfetdError) throw error;
+    return false;
+  }
+}
+
+async function contents(path: string, signal: AbortSignal): Promise<string> {
+  const { file } = openFile(path, constants.O_RDONLY);
+  try {
+    return byteText(await readToEnd(file, MAX_FILE_BYTES, signal));
   } finally {
-    await file.close();
+    closeSync(file);
   }
 }

@@ -4,7 +4,6 @@ import type { Log } from '../../io/log.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { NodeRandom } from '../../io/node/random.js';
 import { fileAccounts } from '../../render/ports/accounts.js';
-import { ExtendedAttributes } from '../../render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../render/ports/node-files.js';
 import type { RenderPorts } from '../../render/ports/ports.js';
 import { linuxHost } from '../../service/linux/host.js';
@@ -14,7 +13,7 @@ import { nodeResolver } from '../../template/resolver.js';
 /** The renderer's real ports on this machine. */
 export function renderPorts(clock: Clock, log: Log): RenderPorts {
   const run = commandRunner(clock);
-  const files = new NodeRenderFiles(new ExtendedAttributes(run, log), clock);
+  const files = new NodeRenderFiles(clock, log);
   return {
     clock,
     random: new NodeRandom(),

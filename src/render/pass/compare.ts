@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import type { Resource } from '../../confdir/types.js';
-import type { Attributes, FileNow } from '../ports/files.js';
+import { type Attributes, type FileNow, withoutSetId } from '../ports/files.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
 import { type Draft, NOTHING, sha256 } from './draft.js';
@@ -106,7 +106,9 @@ async function wantedAttributes(
   const askedGid = gid ?? (await numbered('group', group));
   if (missing.length > 0) warnMissingAccounts(target, missing, context);
   else target.warn('owner', '');
-  return { mode: mode ?? now?.mode ?? 0o644, uid: askedUid ?? now?.uid, gid: askedGid ?? now?.gid };
+  const ids = { uid: askedUid ?? now?.uid, gid: askedGid ?? now?.gid };
+  if (mode !== undefined || now === undefined) return { mode: mode ?? 0o644, ...ids };
+  return { mode: ids.uid === now.uid && ids.gid === now.gid ? now.mode : withoutSetId(now.mode), ...ids };
 }
 
 /**

@@ -1,110 +1,100 @@
-import type { RunCommand } from '../../command/types.js';
-import type { Log } from '../../io/log.js';
-import { Slots } from './slots.js';
+import { fstatSync } from 'node:fs';
+import { messageOf, systemCode } from '../../base/errors.js';
+import { ACL, attributeNames, getAttribute, setAttribute } from '../../io/node/xattr.js';
 
-/** Maximum number of paths on one command line. */
-const MAX_PATHS = 256;
-const MAX_COPIES = 8;
-const TIMEOUT_MS = 10_000;
+/** These describe the old content, or would give the new content privileges. */
+const NOT_COPIED: ReadonlySet<string> = new Set(['security.capability', 'security.ima', 'security.evm']);
 
-/** The paths for one run of a program, and those of them that have attributes. */
-interface Batch {
-  readonly paths: string[];
-  readonly found: Promise<ReadonlySet<string>>;
+// The format of an ACL, from linux/posix_acl_xattr.h: a version, then entries in the order of their tags.
+const VERSION = 2;
+const HEADER_BYTES = 4;
+const ENTRY_BYTES = 8;
+const TAG = { owner: 0x01, user: 0x02, owningGroup: 0x04, group: 0x08, mask: 0x10, other: 0x20 } as const;
+const NO_ID = 0xffff_ffff;
+const READ = 0o4;
+
+interface AclEntry {
+  readonly tag: number;
+  readonly permissions: number;
+  readonly id: number;
 }
 
 /**
- * Reads and copies ACLs and extended attributes, including SELinux labels. Node.js can't, so this runs programs:
- * `getfattr`, or `ls` where that isn't installed (it shows only ACLs and labels), and `cp`.
+ * Copies the ACL and the extended attributes, including an SELinux label, between open files. The ACL is adapted to
+ * `mode`. Throws if the ACL can't be copied, and returns the errors of other attributes, which may need privileges.
  */
-export class ExtendedAttributes {
-  readonly #run: RunCommand;
-  readonly #log: Log;
-  readonly #copies = new Slots(MAX_COPIES);
-  readonly #runs = new Slots(1);
-  /** The newest batch, until its run begins. */
-  #open: Batch | undefined;
-  #hasGetfattr = true;
-  #warned = false;
-
-  constructor(run: RunCommand, log: Log) {
-    this.#run = run;
-    this.#log = log;
-  }
-
-  /** Whether a file has any. Calls made while a program runs are batched for the next run. */
-  async has(path: string): Promise<boolean> {
-    if (this.#open === undefined || this.#open.paths.length === MAX_PATHS) this.#open = this.#newBatch();
-    this.#open.paths.push(path);
-    return (await this.#open.found).has(path);
-  }
-
-  /** Copies them to an existing file, with mode and owner. Its content stays as it is. */
-  async copy(from: string, to: string): Promise<void> {
-    const command = ['cp', '--attributes-only', '--preserve=all', '--', from, to];
-    const { ok, outcome, output } = await this.#copies.run(() =>
-      this.#run(command, { timeoutMs: TIMEOUT_MS }),
-    );
-    const said = [outcome, output.trim()].filter((text) => text !== '').join(': ');
-    if (!ok) {
-      throw new Error(
-        `the ACL and extended attributes of ${from} can't be copied to the new file (${said}): write in_place = true to keep the file itself, or remove them with setfacl -b and setfattr -x`,
-      );
+export function copyAttributes(from: number, to: number, mode: number): readonly string[] {
+  const names = attributeNames(from);
+  const errors: string[] = [];
+  for (const name of names.filter((one) => one !== ACL && !NOT_COPIED.has(one))) {
+    try {
+      const value = getAttribute(from, name);
+      if (value !== undefined) setAttribute(to, name, value);
+    } catch (error) {
+      errors.push(messageOf(error));
     }
-    // `cp` reports attributes that only a more privileged user may set, but still succeeds.
-    if (output.trim() !== '')
-      this.#log.warn({ path: from }, `not all attributes of ${from} are kept: ${said}`);
   }
+  // Last, because it may take away the permission to set the others.
+  const acl = names.includes(ACL) ? getAttribute(from, ACL) : undefined;
+  if (acl === undefined) return errors;
+  const ofMode = new Map<number, number>([
+    [TAG.owner, (mode >> 6) & 7],
+    [TAG.mask, (mode >> 3) & 7],
+    [TAG.other, mode & 7],
+  ]);
+  const entries = decode(acl).map((one) => ({ ...one, permissions: ofMode.get(one.tag) ?? one.permissions }));
+  setAttribute(to, ACL, encode(entries));
+  return errors;
+}
 
-  #newBatch(): Batch {
-    const paths: string[] = [];
-    const found = this.#runs.run(async () => {
-      // Lets passes that begin together share one batch.
-      await Promise.resolve();
-      if (this.#open?.paths === paths) this.#open = undefined;
-      return this.#find(paths);
-    });
-    return { paths, found };
-  }
-
-  async #find(paths: readonly string[]): Promise<ReadonlySet<string>> {
-    if (this.#hasGetfattr) {
-      const found = await this.#printed(['getfattr', '--absolute-names', '-m', '-', '--', ...paths]);
-      if (found !== undefined) return new Set(parseGetfattr(found));
-      this.#hasGetfattr = false;
-    }
-    const listed = await this.#printed(['ls', '-ldU', '--quoting-style=escape', '--', ...paths]);
-    const lines = listed?.split('\n').filter((line) => /^[-a-zA-Z]{10}/.test(line)) ?? [];
-    if (lines.length === paths.length) {
-      return new Set(paths.filter((_path, at) => /[+.@]/.test(lines[at]?.[10] ?? '')));
-    }
-    // A file has disappeared meanwhile, so the lines can't be matched to the paths. Copying from a file without
-    // attributes does no harm.
-    if (lines.length > 0) return new Set(paths);
-    if (!this.#warned) {
-      const message =
-        'files lose their ACLs and extended attributes when they are replaced: install getfattr (package attr)';
-      this.#log.warn({}, message);
-    }
-    this.#warned = true;
-    return new Set();
-  }
-
-  /** Returns the complete output of a program; undefined if it isn't installed. */
-  async #printed(command: readonly string[]): Promise<string | undefined> {
-    const chunks: Buffer[] = [];
-    const onOutput = (chunk: Buffer): void => void chunks.push(chunk);
-    const { exitCode, outcome } = await this.#run(command, { timeoutMs: TIMEOUT_MS, onOutput });
-    // Both programs report files that have disappeared meanwhile, and exit with a code.
-    if (exitCode !== undefined) return Buffer.concat(chunks).toString();
-    if (outcome.startsWith('not ')) return undefined;
-    throw new Error(`can't read the extended attributes of files: ${command[0]}: ${outcome}`);
+/** Lets more users and groups read an open file. Does nothing on a file system without ACLs. */
+export function allowReading(file: number, uids: readonly number[], gids: readonly number[]): void {
+  const added = [
+    ...[...new Set(uids)].map((id) => ({ tag: TAG.user, permissions: READ, id })),
+    ...[...new Set(gids)].map((id) => ({ tag: TAG.group, permissions: READ, id })),
+  ];
+  if (added.length === 0) return;
+  const { mode } = fstatSync(file);
+  const mask = (mode >> 3) & 7;
+  const acl = getAttribute(file, ACL);
+  const present = acl === undefined ? [{ tag: TAG.owningGroup, permissions: mask, id: NO_ID }] : decode(acl);
+  const kept = present
+    .filter(({ tag }) => tag === TAG.user || tag === TAG.owningGroup || tag === TAG.group)
+    .filter(({ tag, id }) => !added.some((one) => one.tag === tag && one.id === id))
+    // The wider mask must not give them more than they had.
+    .map((one) => ({ ...one, permissions: one.permissions & mask }));
+  const entries = [
+    { tag: TAG.owner, permissions: (mode >> 6) & 7, id: NO_ID },
+    { tag: TAG.mask, permissions: mask | READ, id: NO_ID },
+    { tag: TAG.other, permissions: mode & 7, id: NO_ID },
+    ...kept,
+    ...added,
+  ];
+  try {
+    setAttribute(file, ACL, encode(entries.sort((a, b) => a.tag - b.tag || a.id - b.id)));
+  } catch (error) {
+    if (systemCode(error) !== 'ENOTSUP') throw error;
   }
 }
 
-/** The entry of each file starts with `# file: PATH`, where special characters are octal escapes. */
-function parseGetfattr(output: string): string[] {
-  return [...output.matchAll(/^# file: (.*)$/gm)].map(([, path = '']) =>
-    path.replace(/\\(\d{3})/g, (_all, digits: string) => String.fromCharCode(Number.parseInt(digits, 8))),
-  );
+function decode(acl: Buffer): readonly AclEntry[] {
+  const entries: AclEntry[] = [];
+  for (let at = HEADER_BYTES; at + ENTRY_BYTES <= acl.length; at += ENTRY_BYTES)
+    entries.push({
+      tag: acl.readUInt16LE(at),
+      permissions: acl.readUInt16LE(at + 2),
+      id: acl.readUInt32LE(at + 4),
+    });
+  return entries;
+}
+
+function encode(entries: readonly AclEntry[]): Buffer {
+  const acl = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES);
+  let at = acl.writeUInt32LE(VERSION);
+  for (const { tag, permissions, id } of entries) {
+    at = acl.writeUInt16LE(tag, at);
+    at = acl.writeUInt16LE(permissions, at);
+    at = acl.writeUInt32LE(id, at);
+  }
+  return acl;
 }

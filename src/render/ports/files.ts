@@ -16,9 +16,23 @@ export interface Attributes {
   readonly gid: number | undefined;
 }
 
+/** The mode of a file for another owner. With its set-user-ID or set-group-ID bit, it would run as that owner. */
+export function withoutSetId(mode: number): number {
+  return mode & ~0o6000;
+}
+
+/** A file that only root can change or exchange. */
+export interface CheckCopy {
+  readonly path: string;
+  remove(): Promise<void>;
+}
+
 /**
  * The renderer's file system operations, in steps between which a crash leaves a known state. Errors are Node.js
  * system errors. Content is durable once `create` or `overwrite` has resolved, names after `syncDirectory`.
+ *
+ * Each operation refuses, with a `config` error, a symbolic or hard link by which another account could redirect it to
+ * a file that this account doesn't own. `create`, `rename` and `remove` act on a link in the last component itself.
  */
 export interface RenderFiles {
   /**
@@ -36,9 +50,20 @@ export interface RenderFiles {
    * `like`. EEXIST if the name is taken. On failure, no file is left.
    */
   create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void>;
-  /** Whether a file has an ACL or extended attributes. Slow: it runs a program. */
-  hasExtendedAttributes(path: string): Promise<boolean>;
-  /** Writes into an existing file, for bind mounts, which can't be replaced. Not atomic. */
+  /**
+   * Takes the arguments with which `create` would stage a file. If this process is root and another account could edit
+   * or exchange that file, creates a copy for the check, which the same accounts can read. Otherwise returns undefined.
+   */
+  createCheckCopy(
+    staged: string,
+    attributes: Attributes,
+    content: Buffer,
+    like?: string,
+  ): Promise<CheckCopy | undefined>;
+  /**
+   * Writes into an existing file, for bind mounts, which can't be replaced. Not atomic. After a failure, the previous
+   * content is written back if possible.
+   */
   overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   /** Whether files can be renamed from one directory into the other, which requires one mount of one file system. */
@@ -54,6 +79,8 @@ export interface RenderFiles {
   makeDirectory(directory: string, mode: number): Promise<void>;
   /** Process ID, from 1 to 2 ** 32 - 1. It is part of the names of staged files. */
   readonly process: number;
+  /** Whether this process runs as root. */
+  readonly isRoot: boolean;
   /** Whether a process is running on this host. If so, its staged files are still needed. */
   isRunning(process: number): boolean;
 }

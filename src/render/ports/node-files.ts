@@ -8,28 +8,29 @@ import {
   fstatSync,
   fsync,
   ftruncateSync,
-  lstatSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
-  readlinkSync,
-  realpathSync,
   renameSync,
   rmSync,
+  type Stats,
   statSync,
+  unlinkSync,
   writeFileSync,
+  writeSync,
 } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { systemCode, systemError } from '../../base/errors.js';
+import { ConfetdError, messageOf, systemCode, systemError } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import { DirectWrites } from '../../io/direct-writes.js';
-import type { ExtendedAttributes } from './extended-attributes.js';
-import { type Attributes, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
+import type { Log } from '../../io/log.js';
+import { type Entry, openFile, renameFile, withEntry } from '../../io/node/safe-path.js';
+import { describeUser, isTrusted } from '../../io/node/writers.js';
+import { planCopy } from './check-copy.js';
+import { allowReading, copyAttributes } from './extended-attributes.js';
+import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
 
-/** Maximum number of symbolic links to follow, as on Linux. */
-const MAX_LINKS = 40;
 /** Maximum process ID on 64-bit Linux. */
 const MAX_PID = 2 ** 22;
 
@@ -38,66 +39,88 @@ const MAX_PID = 2 ** 22;
  * of large ones, or on a slow disk. A swap makes about twenty calls of a few microseconds each; through libuv's thread
  * pool, each would take a tenth of a millisecond. Besides, the pool's threads are shared with the member's log, which
  * must not queue behind a network file system that hangs.
+ *
+ * Every path is resolved by `safe-path.ts`, in the same call that uses it.
  */
 export class NodeRenderFiles implements RenderFiles {
   readonly process = process.pid;
-  readonly #extended: ExtendedAttributes;
+  readonly isRoot = process.geteuid?.() === 0;
   readonly #clock: Clock;
+  readonly #log: Log;
   readonly #direct = new DirectWrites();
   /** Number of files whose content is being made durable. */
   #syncing = 0;
 
-  constructor(extended: ExtendedAttributes, clock: Clock) {
-    this.#extended = extended;
+  constructor(clock: Clock, log: Log) {
     this.#clock = clock;
+    this.#log = log;
   }
 
   async resolve(path: string): Promise<string> {
-    let at = path;
-    for (let links = 0; links < MAX_LINKS; links++) {
-      const found = ifThere(() => realpathSync.native(at));
-      if (found !== undefined) return found;
-      // Nothing is there yet, or only a link to something that doesn't exist.
-      const real = join(realpathSync.native(dirname(at)), basename(at));
-      const link = ifThere(() => lstatSync(real));
-      if (link?.isSymbolicLink() !== true) return real;
-      at = resolve(dirname(real), readlinkSync(real));
-    }
-    throw systemError('ELOOP', `too many links: ${path}`);
+    return withEntry(path, { follow: true }, (entry) => entry.path);
   }
 
   async read(path: string): Promise<FileNow | undefined> {
-    // Without O_NONBLOCK, opening a pipe would wait for a writer.
-    const file = ifThere(() => openToRead(path));
-    if (file === undefined) return undefined;
+    const opened = ifThere(() => openFile(path, constants.O_RDONLY));
+    if (opened === undefined) return undefined;
+    const { file, stats } = opened;
     try {
-      const stats = fstatSync(file);
-      if (!stats.isFile()) throw systemError('EISDIR', `not a regular file: ${path}`);
-      if (stats.size > MAX_FILE_BYTES) {
-        throw systemError('EFBIG', `larger than ${MAX_FILE_BYTES} bytes: ${path}`);
-      }
       const { mode, uid, gid, ctimeMs: changedAtMs } = stats;
-      // Files in /proc have no size, and readFileSync would read them without a limit.
-      const content = stats.size === 0 ? Buffer.alloc(0) : readFileSync(file);
-      return { content, mode: mode & 0o7777, uid, gid, changedAtMs };
+      return { content: contentOf(file, stats, path), mode: mode & 0o7777, uid, gid, changedAtMs };
     } finally {
       closeSync(file);
     }
   }
 
-  async create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void> {
+  create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void> {
+    return this.#create(path, attributes, like, (file) => {
+      writeFileSync(file, content);
+      return this.#syncData(file, content.length);
+    });
+  }
+
+  async createCheckCopy(
+    staged: string,
+    attributes: Attributes,
+    content: Buffer,
+    like?: string,
+  ): Promise<CheckCopy | undefined> {
+    const plan = this.isRoot ? planCopy(dirname(staged), attributes) : undefined;
+    if (plan === undefined) return undefined;
+    const { temporary, mode, uids, gids } = plan;
+    const path = temporary === undefined ? staged : join(temporary, basename(staged));
+    const remove = async (): Promise<void> =>
+      temporary === undefined ? this.remove(path) : rmSync(temporary, { recursive: true, force: true });
+    try {
+      await this.#create(path, { mode, uid: undefined, gid: attributes.gid }, like, async (file) => {
+        allowReading(file, uids, gids);
+        writeFileSync(file, content);
+      });
+    } catch (error) {
+      if (temporary !== undefined) await remove();
+      throw error;
+    }
+    return { path, remove };
+  }
+
+  async #create(
+    path: string,
+    attributes: Attributes,
+    like: string | undefined,
+    write: (file: number) => Promise<void>,
+  ): Promise<void> {
     // Never more permissive than requested, and unreadable for others until the owner is set.
     const isFinal = attributes.uid === undefined && attributes.gid === undefined && like === undefined;
-    const file = openSync(path, 'wx', isFinal ? attributes.mode : 0o600);
+    const file = atName(path, ({ handle }) => openSync(handle, 'wx', isFinal ? attributes.mode : 0o600));
     try {
-      if (like !== undefined) await this.#extended.copy(like, path);
-      apply(file, attributes);
-      writeFileSync(file, content);
-      await this.#syncData(file, content.length);
+      setOwner(file, attributes);
+      if (like !== undefined) this.#inherit(like, file, attributes.mode);
+      setMode(file, attributes);
+      await write(file);
     } catch (error) {
-      rmSync(path, { force: true });
+      await this.remove(path).catch(() => undefined);
       // The error of a failed write or sync doesn't name the file.
-      if (error instanceof Error && systemCode(error) !== undefined && !error.message.includes(path))
+      if (error instanceof Error && 'syscall' in error && !error.message.includes(path))
         error.message += ` '${path}'`;
       throw error;
     } finally {
@@ -105,13 +128,50 @@ export class NodeRenderFiles implements RenderFiles {
     }
   }
 
-  async overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
-    const file = openSync(path, 'r+');
+  /** Gives a new file the ACL and the extended attributes of the one that it is to replace. */
+  #inherit(path: string, file: number, mode: number): void {
+    const old = ifThere(() => openFile(path, constants.O_RDONLY));
+    if (old === undefined) return;
     try {
-      apply(file, attributes);
-      writeFileSync(file, content);
-      ftruncateSync(file, content.length);
-      await this.#syncData(file, content.length);
+      // An account that plants a file must not decide who can access the file of another owner.
+      if (old.isExposed && !isTrusted(old.stats.uid) && old.stats.uid !== fstatSync(file).uid) return;
+      const errors = copyAttributes(old.file, file, mode);
+      if (errors.length > 0)
+        this.#log.warn({ path }, `not all attributes of ${path} are kept: ${errors.join(', ')}`);
+    } catch (error) {
+      throw new Error(
+        `the ACL and extended attributes of ${path} can't be copied to the new file (${messageOf(error)}): write in_place = true to keep the file itself, or remove them with setfacl -b and setfattr -x`,
+      );
+    } finally {
+      closeSync(old.file);
+    }
+  }
+
+  async overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
+    const { file, stats, isExposed } = openFile(path, constants.O_RDWR);
+    try {
+      if (isExposed && !isTrusted(stats.uid) && (attributes.uid ?? stats.uid) !== stats.uid)
+        throw new ConfetdError(
+          'config',
+          `${path} isn't overwritten, because ${describeUser(stats.uid)} could have put it there and would keep access to it under its new owner: remove the file, or change its owner yourself`,
+        );
+      const before = contentOf(file, stats, path);
+      try {
+        setOwner(file, attributes);
+        setMode(file, attributes);
+        replaceContent(file, content);
+        await this.#syncData(file, content.length);
+      } catch (error) {
+        try {
+          // This usually works on a full disk too, since the file still has its blocks.
+          replaceContent(file, before);
+          setOwner(file, stats);
+          setMode(file, { mode: stats.mode & 0o7777 });
+        } catch {
+          // The first error is the one to report.
+        }
+        throw error;
+      }
     } finally {
       closeSync(file);
     }
@@ -134,43 +194,44 @@ export class NodeRenderFiles implements RenderFiles {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    renameSync(from, to);
-  }
-
-  async hasExtendedAttributes(path: string): Promise<boolean> {
-    return this.#extended.has(path);
+    renameFile(from, to);
   }
 
   async canRename(from: string, to: string): Promise<boolean> {
-    if (statSync(from).dev !== statSync(to).dev) return false;
-    try {
-      // Without a name, nothing is renamed; but Linux compares the mounts first.
-      renameSync(join(from, '.confetd'), `${to}/.`);
-      return true;
-    } catch (error) {
-      return systemCode(error) !== 'EXDEV';
-    }
+    return inDirectory(from, ({ directory: source }) =>
+      inDirectory(to, ({ directory: target }) => {
+        if (source.stats.dev !== target.stats.dev) return false;
+        try {
+          // Without a name, nothing is renamed; but Linux compares the mounts first.
+          renameSync(`${source.handle}/.confetd`, `${target.handle}/.`);
+          return true;
+        } catch (error) {
+          return systemCode(error) !== 'EXDEV';
+        }
+      }),
+    );
   }
 
   async syncDirectory(directory: string): Promise<void> {
-    const handle = openSync(directory, 'r');
+    const file = inDirectory(directory, ({ handle }) => openSync(handle, 'r'));
     try {
-      await promisify(fsync)(handle);
+      await promisify(fsync)(file);
     } finally {
-      closeSync(handle);
+      closeSync(file);
     }
   }
 
   async remove(path: string): Promise<void> {
-    rmSync(path, { force: true });
+    ifThere(() => atName(path, ({ handle, stats }) => stats && unlinkSync(handle)));
   }
 
   async list(directory: string): Promise<readonly string[]> {
-    return ifThere(() => readdirSync(directory)) ?? [];
+    return ifThere(() => inDirectory(directory, ({ handle }) => readdirSync(handle))) ?? [];
   }
 
   async version(path: string): Promise<string> {
     try {
+      // Any link may be followed here: the result only decides whether the file is read again.
       const { dev, ino, size, mtimeNs, ctimeNs } = statSync(path, { bigint: true });
       return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
     } catch {
@@ -179,11 +240,10 @@ export class NodeRenderFiles implements RenderFiles {
   }
 
   async makeDirectory(directory: string, mode: number): Promise<void> {
-    const first = mkdirSync(directory, { recursive: true, mode });
-    if (first === undefined) return;
-    for (let made = directory; made.length >= first.length; made = dirname(made)) {
-      await this.syncDirectory(dirname(made));
-    }
+    const parents: string[] = [];
+    const create = { mode, onCreate: (parent: string) => void parents.push(parent) };
+    withEntry(`${directory}/.`, { follow: true, create }, () => undefined);
+    for (const parent of parents) await this.syncDirectory(parent);
   }
 
   isRunning(pid: number): boolean {
@@ -197,24 +257,36 @@ export class NodeRenderFiles implements RenderFiles {
   }
 }
 
-function openToRead(path: string): number {
-  try {
-    return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  } catch (error) {
-    // Opening a socket, or a device without hardware, fails with one of these.
-    if (systemCode(error) !== 'ENXIO' && systemCode(error) !== 'ENODEV') throw error;
-    throw systemError('EISDIR', `not a regular file: ${path}`);
-  }
+/** For calls that act on a name, and don't follow it if it is a link. */
+function atName<T>(path: string, use: (entry: Entry) => T): T {
+  return withEntry(path, { follow: false }, use);
 }
 
-function apply(file: number, { mode, uid, gid }: Attributes): void {
-  if (uid !== undefined || gid !== undefined) {
-    const now = fstatSync(file);
-    const wanted = { uid: uid ?? now.uid, gid: gid ?? now.gid };
-    if (wanted.uid !== now.uid || wanted.gid !== now.gid) fchownSync(file, wanted.uid, wanted.gid);
-  }
-  // After chown, which clears some bits, and to undo the effect of the umask. Only the owner may set the mode, even
-  // to the same value.
+function inDirectory<T>(directory: string, use: (entry: Entry) => T): T {
+  return withEntry(`${directory}/.`, { follow: true }, use);
+}
+
+function contentOf(file: number, { size }: Stats, path: string): Buffer {
+  if (size > MAX_FILE_BYTES) throw systemError('EFBIG', `larger than ${MAX_FILE_BYTES} bytes: ${path}`);
+  // Files in /proc have no size, and readFileSync would read them without a limit.
+  return size === 0 ? Buffer.alloc(0) : readFileSync(file);
+}
+
+function replaceContent(file: number, content: Buffer): void {
+  for (let at = 0; at < content.length; ) at += writeSync(file, content, at, content.length - at, at);
+  ftruncateSync(file, content.length);
+}
+
+function setOwner(file: number, { uid, gid }: Attributes): void {
+  if (uid === undefined && gid === undefined) return;
+  const now = fstatSync(file);
+  const wanted = { uid: uid ?? now.uid, gid: gid ?? now.gid };
+  if (wanted.uid !== now.uid || wanted.gid !== now.gid) fchownSync(file, wanted.uid, wanted.gid);
+}
+
+/** Comes after chown, which clears some bits, and undoes the effect of the umask. */
+function setMode(file: number, { mode }: Pick<Attributes, 'mode'>): void {
+  // Only the owner may set the mode, even to the same value.
   if ((fstatSync(file).mode & 0o7777) !== mode) fchmodSync(file, mode);
 }
 

@@ -61,7 +61,7 @@ export class StateDirectory {
   async #load(dest: string): Promise<DestinationState> {
     if (this.directory === undefined) return newState(dest);
     const path = join(this.directory, nameOf(dest, 'json'));
-    const file = await this.#files.read(path);
+    const file = await this.#read(nameOf(dest, 'json'));
     if (file === undefined) return newState(dest);
     let parsed: unknown;
     try {
@@ -135,8 +135,17 @@ export class StateDirectory {
     return this.#remove(nameOf(dest, 'former'));
   }
 
+  /** The state names files to remove and commands to run, so root takes it from no other account. */
   async #read(name: string): Promise<FileNow | undefined> {
-    return this.directory === undefined ? undefined : this.#files.read(join(this.directory, name));
+    if (this.directory === undefined) return undefined;
+    const path = join(this.directory, name);
+    const file = await this.#files.read(path);
+    if (file === undefined || !this.#files.isRoot || file.uid === 0) return file;
+    this.#log.warn(
+      { path },
+      `${path} is ignored, because it belongs to user ${file.uid}: if you trust it, give it to root with chown`,
+    );
+    return undefined;
   }
 
   async #remove(name: string): Promise<void> {

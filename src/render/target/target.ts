@@ -81,8 +81,6 @@ export class Target {
   excerpt: Excerpt | undefined;
   /** Whether any version of the file may have contained more than keys, such as variables of the host. */
   isPrivate = false;
-  /** Whether the file has an ACL or extended attributes, and the file version for which that is known. */
-  extended: { readonly version: string; readonly present: boolean } | undefined;
   /** The version of the file if the last pass left it in sync, or as somebody had edited it; otherwise undefined. */
   fileVersion: string | undefined;
   /** Identifies the manual edit that was counted last, if the file is left as it is. */

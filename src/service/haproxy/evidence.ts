@@ -1,7 +1,7 @@
 import { systemCode } from '../../base/errors.js';
 import { sleep } from '../../io/clock.js';
 import { withDeadline } from '../../io/deadline.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { Host, ProcessInfo, Sockets } from '../host.js';
 import type { Evidence, Judge } from '../proof/evidence.js';
 import { serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
@@ -26,6 +26,7 @@ const NO_SOCKET =
 
 interface Answer {
   readonly path: string;
+  readonly sockets: Pick<Sockets, 'ask'>;
   readonly list: ProcessList | undefined;
 }
 
@@ -34,7 +35,7 @@ interface Answer {
  * which may also be a `stats socket`.
  */
 export function haproxyEvidence(configured: string, host: Host): Evidence {
-  const { processes, sockets, clock } = host;
+  const { processes, clock } = host;
   const leaving = new LeavingServers(clock);
   /**
    * The main process whose servers could not be changed the last time, for example because its socket isn't at level
@@ -52,9 +53,15 @@ export function haproxyEvidence(configured: string, host: Host): Evidence {
   /** Finds the socket and asks for the list of processes, which only the master has. */
   async function ask(main: ProcessInfo, signal: AbortSignal): Promise<Answer> {
     let failure: unknown;
+    // Any user can start a process that looks like HAProxy, and name any socket in its command line.
+    const user = await processes.otherUser(main.pid);
     for (const path of await socketPaths(main)) {
+      const owner = path === configured ? undefined : user;
+      const sockets: Answer['sockets'] = {
+        ask: (to, text, limit) => host.sockets.ask(to, text, limit, owner),
+      };
       try {
-        return { path, list: await processList(path, sockets, signal) };
+        return { path, sockets, list: await processList(path, sockets, signal) };
       } catch (error) {
         failure = error;
       }
@@ -131,7 +138,11 @@ export function haproxyEvidence(configured: string, host: Host): Evidence {
       const changes = serverChanges(files);
       const answer = changes && (await settled(main, signal));
       if (changes === undefined || answer === undefined) return undefined;
-      const socket = new CommandSocket(answer.path, answer.list === undefined ? 'worker' : 'master', sockets);
+      const socket = new CommandSocket(
+        answer.path,
+        answer.list === undefined ? 'worker' : 'master',
+        answer.sockets,
+      );
       await leaving.pause();
       const update = await new ServerUpdate(socket, leaving, signal).run(changes);
       leaving.deleteLater(socket);

@@ -19,7 +19,7 @@ export async function takenSocket(
   const old = new Set(files.flatMap(({ before }) => pathsIn(before)));
   const added = new Set(files.flatMap(({ after }) => pathsIn(after)).filter((path) => !old.has(path)));
   if (added.size === 0) return undefined;
-  const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES)) ?? '';
+  const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
   const own = await socketsOfFamily(main, host);
   for (const line of table.split('\n')) {
     const [, , , flags, , , inode, ...words] = line.trim().split(' ');

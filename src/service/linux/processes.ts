@@ -1,7 +1,8 @@
-import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { systemCode } from '../../base/errors.js';
+import { isTrusted } from '../../io/node/writers.js';
 import type { Processes, ProcessInfo } from '../host.js';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
@@ -24,6 +25,12 @@ export const linuxProcesses: Processes = {
   // Some daemons write their title over the words, and leave zeros or spaces behind it.
   commandLine: (pid) => Promise.resolve(read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd()),
 
+  otherUser(pid) {
+    // Not the owner of /proc/PID: a process can make that root.
+    const [, uid] = /^Uid:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
+    return Promise.resolve(uid === undefined || isTrusted(Number(uid)) ? undefined : Number(uid));
+  },
+
   workingDirectory: (pid) => Promise.resolve(readLink(`/proc/${pid}/cwd`) || '/'),
 
   errorFile(pid) {
@@ -31,7 +38,9 @@ export const linuxProcesses: Processes = {
     const path = readLink(link);
     // The mode shows that the process may write the file. Otherwise it could name one that only root may read.
     const isWritten = (lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o200;
-    return Promise.resolve(path.startsWith('/') && !path.startsWith('/dev/') && isWritten ? path : undefined);
+    // In a mount namespace of its own, a process can give its file the path of any other.
+    const isFile = path.startsWith('/') && !path.startsWith('/dev/') && isSameFile(link, path);
+    return Promise.resolve(isFile && isWritten ? path : undefined);
   },
 
   hasOpen: async (pid, path) => (await openFilesOf(pid)).includes(orElse(() => realpathSync(path), path)),
@@ -60,6 +69,15 @@ export const linuxProcesses: Processes = {
     process.kill(pid, signal);
   },
 };
+
+function isSameFile(one: string, other: string): boolean {
+  try {
+    const [a, b] = [statSync(one, { bigint: true }), statSync(other, { bigint: true })];
+    return a.dev === b.dev && a.ino === b.ino;
+  } catch {
+    return false;
+  }
+}
 
 /** Returns the inodes of the sockets that a process has open. */
 export async function socketsOf(pid: number): Promise<ReadonlySet<number>> {

@@ -1,5 +1,9 @@
 import { once } from 'node:events';
+import { readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import { systemError } from '../../base/errors.js';
+import { withSocket } from '../../io/node/safe-path.js';
+import { describeUser } from '../../io/node/writers.js';
 import type { Sockets } from '../host.js';
 import { listenersOf } from './listeners.js';
 import { socketsOf } from './processes.js';
@@ -10,23 +14,34 @@ export const linuxSockets: Sockets = {
   listeners: (pid) => listenersOf(pid ?? 'self'),
   openedBy: socketsOf,
 
-  async ask(path, text, signal) {
-    // The writing side is closed while the answer is still to come.
-    const socket = connect({ path, allowHalfOpen: true });
-    const chunks: Buffer[] = [];
-    let size = 0;
-    socket.on('data', (chunk) => {
-      chunks.push(chunk);
-      size += chunk.length;
-      if (size > MAX_ANSWER_BYTES) socket.destroy(new Error(`the answer of ${path} is too long`));
+  async ask(path, text, signal, owner) {
+    // Links below the root directory of a process are resolved as that process sees them.
+    const [, proc, start, rest = path] = /^(\/proc\/\d+)\/(root|cwd)(\/.*)$/s.exec(path) ?? [];
+    const inside = start === 'cwd' ? `${readlinkSync(`${proc}/cwd`)}${rest}` : rest;
+    return withSocket(inside, proc === undefined ? '' : `${proc}/root`, (handle, { uid }) => {
+      if (owner !== undefined && uid !== owner)
+        throw systemError('EACCES', `${inside} doesn't belong to ${describeUser(owner)}`);
+      return exchange(handle, inside, text, signal);
     });
-    socket.end(text);
-    await settled(socket, 'end', signal);
-    return Buffer.concat(chunks).toString();
   },
 
   connect: (host, port, signal) => settled(connect({ host, port }), 'connect', signal),
 };
+
+async function exchange(path: string, name: string, text: string, signal: AbortSignal): Promise<string> {
+  // The writing side is closed while the answer is still to come.
+  const socket = connect({ path, allowHalfOpen: true });
+  const chunks: Buffer[] = [];
+  let size = 0;
+  socket.on('data', (chunk) => {
+    chunks.push(chunk);
+    size += chunk.length;
+    if (size > MAX_ANSWER_BYTES) socket.destroy(new Error(`the answer of ${name} is too long`));
+  });
+  socket.end(text);
+  await settled(socket, 'end', signal);
+  return Buffer.concat(chunks).toString();
+}
 
 /** Resolves at an event, rejects if the socket fails or the signal aborts, and closes the socket in any case. */
 async function settled(socket: Socket, event: 'connect' | 'end', signal: AbortSignal): Promise<void> {

@@ -100,29 +100,49 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
   const { pidFile: path } = spec;
   if (path === undefined) return { problem: 'it has no PID file', stale: false };
   try {
-    const text = await host.files.read(path);
+    const file = await host.files.read(path);
     // The check of some services, such as nginx -t, creates an empty file.
-    if (text === undefined || text.trim() === '')
+    if (file === undefined || file.text.trim() === '')
       return { problem: `no process has written the PID file ${path}`, stale: false };
-    const [, digits] = /^\s*(\d+)\s*$/m.exec(text) ?? [];
+    const [, digits] = /^\s*(\d+)\s*$/m.exec(file.text) ?? [];
     if (digits === undefined) return { problem: `the PID file ${path} contains no process ID`, stale: false };
     const pid = Number(digits);
-    const stale =
-      (await host.files.changedMs(path)) > host.clock.wallMs() - (await host.processes.uptimeMs());
+    const stale = file.changedMs > host.clock.wallMs() - (await host.processes.uptimeMs());
     const named = await host.processes.find(pid);
-    if (named !== undefined && isMainOf(spec, named)) return { main: named, problem: '', stale: false };
+    const mayName = (processes: readonly ProcessInfo[]) => belongTo(file.otherUser, processes, host);
+    const foreign = {
+      problem: `the PID file ${path} belongs to user ${file.otherUser}, but names process ${pid} of another user`,
+      stale: false,
+    };
+    if (named !== undefined && isMainOf(spec, named))
+      return (await mayName([named])) ? { main: named, problem: '', stale: false } : foreign;
     const [contained, ...others] = await containedAs(pid, spec, host);
     if (others.length > 0) {
       const problem = `the PID file ${path} names process ${pid}, and ${others.length + 1} containers run ${spec.name} as that process: set a reload_cmd for the right one`;
       return { problem, stale: false, isAmbiguous: true };
     }
-    if (contained !== undefined) return { main: contained, problem: '', stale: false };
+    if (contained !== undefined)
+      return (await mayName([contained])) ? { main: contained, problem: '', stale: false } : foreign;
     const who = named === undefined ? "which doesn't exist" : `which is ${named.program}`;
     const problem = `the PID file ${path} names process ${pid}, ${who}`;
-    return named === undefined ? { problem, stale, endedPid: pid } : { problem, stale };
+    if (named !== undefined) return { problem, stale };
+    // What is left of the process group is ended before the service is started again.
+    const left = (await host.processes.all()).filter(({ group }) => group === pid);
+    return (await mayName(left)) ? { problem, stale, endedPid: pid } : foreign;
   } catch (error) {
     return { problem: `the PID file ${path} can't be read (${messageOf(error)})`, stale: false };
   }
+}
+
+/** A user who can write a PID file must not get signals sent to the processes of others. Undefined stands for root. */
+async function belongTo(
+  user: number | undefined,
+  processes: readonly ProcessInfo[],
+  host: Host,
+): Promise<boolean> {
+  if (user === undefined) return true;
+  const users = await Promise.all(processes.map(({ pid }) => host.processes.otherUser(pid)));
+  return users.every((one) => one === user);
 }
 
 /** Finds the processes that have a PID in their own container, and another one here. */

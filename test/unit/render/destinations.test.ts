@@ -167,10 +167,9 @@ describe('destinations', () => {
     expect([rig.out('x'), rig.out('y')]).toEqual(['1', 'bad']);
     expect(rig.files.inode('/out/x')).toBe(inode);
     expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y']);
-    expect(rig.files.looks).toEqual([]);
   });
 
-  it('keeps a file’s ACL, and looks for one again only if others have touched the file', async () => {
+  it('keeps a file’s ACL, also one that was set later', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.put('/out/x', 'old');
     rig.files.setAcl('/out/x', 'user:nginx:r');
@@ -178,12 +177,9 @@ describe('destinations', () => {
     for (const text of ['2', '3', '4']) await rig.put({ '/a': text });
     expect([rig.out('x'), rig.files.acl('/out/x')]).toEqual(['4', 'user:nginx:r']);
     expect(rig.files.acl('/out/y')).toBeUndefined();
-    // The new file of y has none: it was made here.
-    expect(rig.files.looks).toEqual(['/out/x']);
     rig.files.put('/out/y', 'by hand');
     rig.files.setAcl('/out/y', 'user:bird:r');
     await rig.put({ '/a': '5' });
     expect([rig.out('y'), rig.files.acl('/out/y')]).toEqual(['5', 'user:bird:r']);
-    expect(rig.files.looks).toEqual(['/out/x', '/out/y']);
   });
 });

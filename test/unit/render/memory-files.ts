@@ -26,8 +26,7 @@ export class MemoryFiles implements RenderFiles {
   readonly links = new Map<string, string>();
   /** As after a restart in a container: the same number each time. */
   readonly process = 1;
-  /** Paths whose extended attributes were looked for. */
-  readonly looks: string[] = [];
+  readonly isRoot = true;
   /** Directories on other file systems. */
   readonly mounts = new Set<string>();
   /** Other processes that run. */
@@ -132,9 +131,9 @@ export class MemoryFiles implements RenderFiles {
     return inode === undefined ? undefined : { ...inode, content: Buffer.from(inode.content) };
   }
 
-  async hasExtendedAttributes(path: string): Promise<boolean> {
-    this.looks.push(path);
-    return this.#names.get(path)?.acl !== undefined;
+  /** There are no other accounts. */
+  async createCheckCopy(): Promise<undefined> {
+    return undefined;
   }
 
   async canRename(from: string, to: string): Promise<boolean> {

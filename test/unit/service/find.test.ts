@@ -37,6 +37,29 @@ describe('the main process', () => {
     expect(await find()).toMatchObject({ state: 'running', main: { pid } });
   });
 
+  test('is in the PID file of another user only if it is that user’s process', async () => {
+    host.owners.set(PID_FILE, 33);
+    const [own, ofRoot] = [host.start('web', { user: 33 }), host.start('web')];
+    host.start('web', { pids: [300, 7] });
+    host.texts.set(PID_FILE, `${own.pid}`);
+    expect(await find()).toMatchObject({ state: 'running', main: { pid: own.pid } });
+    for (const pid of [ofRoot.pid, 7]) {
+      host.texts.set(PID_FILE, `${pid}`);
+      expect(await find()).toMatchObject({
+        state: 'unclear',
+        reason: expect.stringContaining(`belongs to user 33, but names process ${pid} of another user`),
+      });
+    }
+  });
+
+  test('hasn’t ended if the PID file of another user names a process group of root', async () => {
+    host.owners.set(PID_FILE, 33);
+    host.texts.set(PID_FILE, '4711');
+    expect(await find()).toMatchObject({ state: 'ended', endedPid: 4711 });
+    host.start('web', { group: 4711, title: 'web: worker' });
+    expect(await find()).toMatchObject({ state: 'stopped', endedPid: undefined });
+  });
+
   test('is found by its PID in its container', async () => {
     host.start('web', { pids: [100, 8] });
     const { pid } = host.start('web', { pids: [102, 7] });

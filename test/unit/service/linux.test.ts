@@ -134,8 +134,8 @@ describe('a file that the user of a service has replaced', () => {
   test('by a long one is not read', async () => {
     const path = join(directory, 'pid');
     writeFileSync(path, '\n'.repeat(10_000));
-    await expect(host.files.read(path)).rejects.toThrow('longer than 4096 bytes');
-    expect(await host.files.read(path, 10_000)).toHaveLength(10_000);
+    await expect(host.files.read(path)).rejects.toThrow('larger than 4096 bytes');
+    expect((await host.files.read(path, 10_000))?.text).toHaveLength(10_000);
   });
 });
 

@@ -13,6 +13,8 @@ export interface SimulatedProcess extends ProcessInfo {
   readonly files: Set<string>;
   readonly directory?: string;
   errorFile?: string;
+  /** Root unless given. */
+  readonly user?: number;
   onSignal: (signal: NodeJS.Signals) => void;
 }
 
@@ -28,6 +30,8 @@ export class SimulatedHost implements Host {
   readonly texts = new Map<string, string>();
   /** Age of a file; 0 unless given. */
   readonly ages = new Map<string, number>();
+  /** Owner of a file or socket; root unless given. */
+  readonly owners = new Map<string, number>();
   readonly installed = new Set(['web']);
   readonly commands = new Map<string, () => Partial<CommandResult> | Promise<Partial<CommandResult>>>();
   readonly daemons = new Map<string, () => Look>();
@@ -131,6 +135,7 @@ export class SimulatedHost implements Host {
     all: () => Promise.resolve([...this.running.values()]),
     children: (pid) => Promise.resolve([...this.running.values()].filter(({ parent }) => parent === pid)),
     commandLine: (pid) => Promise.resolve(this.running.get(pid)?.title ?? ''),
+    otherUser: (pid) => Promise.resolve(this.running.get(pid)?.user),
     workingDirectory: (pid) => Promise.resolve(this.running.get(pid)?.directory ?? '/'),
     errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
@@ -152,9 +157,10 @@ export class SimulatedHost implements Host {
       );
     },
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
-    ask: async (path, text) => {
+    ask: async (path, text, _signal, owner) => {
       const talker = this.talkers.get(path);
       if (talker === undefined) throw systemError('ENOENT');
+      if (owner !== undefined && this.owners.get(path) !== owner) throw systemError('EACCES');
       return talker(text);
     },
     connect: async (_host, port) => {
@@ -164,8 +170,11 @@ export class SimulatedHost implements Host {
   };
 
   readonly files: Host['files'] = {
-    read: (path) => Promise.resolve(this.texts.get(path)),
-    changedMs: (path) => Promise.resolve(this.clock.wallMs() - (this.ages.get(path) ?? 0)),
+    read: async (path) => {
+      const text = this.texts.get(path);
+      const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);
+      return text === undefined ? undefined : { text, changedMs, otherUser: this.owners.get(path) };
+    },
     size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
     tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),
     lines: (path, from) => {

@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
 import type { Resource } from '../../../confdir/types.js';
-import type { FileNow } from '../../ports/files.js';
+import { type FileNow, withoutSetId } from '../../ports/files.js';
 import type { Target } from '../../target/target.js';
 import type { Look } from '../compare.js';
 import { type PassContext, warnOnce } from '../context.js';
@@ -106,7 +106,7 @@ async function write(
   } catch (error) {
     // Only root can preserve another owner.
     if (systemCode(error) !== 'EPERM') throw error;
-    await files.create(path, { mode, uid: undefined, gid: undefined }, content);
+    await files.create(path, { mode: withoutSetId(mode), uid: undefined, gid: undefined }, content);
   }
   return path;
 }

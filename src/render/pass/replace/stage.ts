@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
 import type { Resource } from '../../../confdir/types.js';
-import type { Attributes } from '../../ports/files.js';
+import { type Attributes, withoutSetId } from '../../ports/files.js';
 import type { PassOutcome } from '../../target/history.js';
 import type { Target } from '../../target/target.js';
 import { check } from '../check.js';
@@ -62,27 +62,36 @@ type Made = Pick<Staged, 'path' | 'discard'>;
 /** Records the swap only after the check has passed, since a failed check must not cause a reload. */
 async function stageThenCheck(proposal: Proposal, context: PassContext): Promise<Made> {
   const { target, draft, look: found } = proposal;
-  const path = await writeDraft(proposal, context);
+  const { content, revision } = draft;
+  if (content === undefined) return stageAndRecord(proposal, context);
+  const { files, log } = context.ports;
+  const { staged, like } = await prepare(target.resource, found, context);
+  const copy = await files.createCheckCopy(staged, found.wanted, content, like);
+  const path = copy?.path ?? (await writeDraft(proposal, content, context));
+  const remove = (): Promise<void> => (copy?.remove() ?? files.remove(path)).catch(() => undefined);
   try {
-    if (path !== undefined && draft.content !== undefined)
-      await check(target, { path, content: draft.content, revision: draft.revision }, context);
-    const withdraw = await recordSwap(target, found, draft, context);
-    return { path, discard: () => discard(path, withdraw, context) };
+    await check(target, { path, content, revision }, context);
+    if (copy === undefined) {
+      const withdraw = await recordSwap(target, found, draft, context);
+      return { path, discard: () => discard(path, withdraw, context) };
+    }
   } catch (error) {
     // Saves the outcome of the check, best effort.
     await context.states.save(target.state).catch(() => undefined);
-    if (context.pass.keepStage && path !== undefined)
-      context.ports.log.info({}, `Keeping staged file: ${path}`);
-    else await discard(path, undefined, context);
+    if (context.pass.keepStage) log.info({}, `Keeping staged file: ${path}`);
+    else await remove();
     throw error;
   }
+  // Staged only now, so that other accounts can't change it while the check runs.
+  await remove();
+  return stageAndRecord(proposal, context);
 }
 
 /** Without a check between staging and swapping, the swap can be recorded while the file is being staged. */
 async function stageAndRecord(proposal: Proposal, context: PassContext): Promise<Made> {
   const { target, draft, look: found } = proposal;
   const [staged, recorded] = await Promise.allSettled([
-    writeDraft(proposal, context),
+    draft.content === undefined ? undefined : writeDraft(proposal, draft.content, context),
     recordSwap(target, found, draft, context),
   ]);
   const path = staged.status === 'fulfilled' ? staged.value : undefined;
@@ -103,14 +112,12 @@ async function discard(
   await Promise.allSettled([path === undefined ? undefined : files.remove(path), withdraw?.()]);
 }
 
-/**
- * Stages a file with its final mode and owner. Returns its path, or undefined if the destination is to be removed.
- */
+/** Stages a file with its final mode and owner. Returns its path. */
 async function writeDraft(
-  { target, draft: { content }, look: found }: Proposal,
+  { target, look: found }: Proposal,
+  content: Buffer,
   context: PassContext,
-): Promise<string | undefined> {
-  if (content === undefined) return undefined;
+): Promise<string> {
   const { uid, gid, owner, group } = target.resource;
   const { wanted } = found;
   try {
@@ -118,7 +125,8 @@ async function writeDraft(
   } catch (error) {
     // The file belongs to another user, and no owner was requested: only root can preserve it.
     if (systemCode(error) !== 'EPERM' || (uid ?? gid ?? owner ?? group) !== undefined) throw error;
-    return stageFile(target, found, { mode: wanted.mode, uid: undefined, gid: undefined }, content, context);
+    const own = { mode: withoutSetId(wanted.mode), uid: undefined, gid: undefined };
+    return stageFile(target, found, own, content, context);
   }
 }
 
@@ -128,28 +136,28 @@ async function writeDraft(
  */
 export async function stageFile(
   target: Target,
-  { path, now }: Pick<Look, 'path' | 'now'>,
+  found: Pick<Look, 'path' | 'now'>,
   attributes: Attributes,
   content: Buffer,
   context: PassContext,
 ): Promise<string> {
-  const { files, random } = context.ports;
-  const { directory, beginning } = placeOf(target.resource, path);
-  if (target.resource.stageDir !== undefined) await checkStageDir(target.resource, path, context);
-  const staged = join(directory, `${beginning}${hex(files.process)}${hex(random.uint32())}`);
-  // A file that is overwritten in place keeps them anyway.
-  const isReplaced = now !== undefined && !target.resource.inPlace;
-  const like = isReplaced && (await hasExtendedAttributes(target, path, context)) ? path : undefined;
-  await files.create(staged, attributes, content, like);
+  const { staged, like } = await prepare(target.resource, found, context);
+  await context.ports.files.create(staged, attributes, content, like);
   return staged;
 }
 
-/** Runs a slow program only if others have changed the file since it was last checked or written. */
-async function hasExtendedAttributes(target: Target, path: string, { ports }: PassContext): Promise<boolean> {
-  const version = await ports.files.version(path);
-  if (target.extended?.version !== version)
-    target.extended = { version, present: await ports.files.hasExtendedAttributes(path) };
-  return target.extended.present;
+/** Chooses the path of a staged file, and the file whose ACL and extended attributes it gets. */
+async function prepare(
+  resource: Resource,
+  { path, now }: Pick<Look, 'path' | 'now'>,
+  context: PassContext,
+): Promise<{ readonly staged: string; readonly like: string | undefined }> {
+  const { files, random } = context.ports;
+  const { directory, beginning } = placeOf(resource, path);
+  if (resource.stageDir !== undefined) await checkStageDir(resource, path, context);
+  const staged = join(directory, `${beginning}${hex(files.process)}${hex(random.uint32())}`);
+  // A file that is overwritten in place keeps them anyway.
+  return { staged, like: now === undefined || resource.inPlace ? undefined : path };
 }
 
 /** Next to the destination, so that relative includes work and the swap is a rename, unless the resource says otherwise. */

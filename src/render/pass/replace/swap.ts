@@ -15,10 +15,12 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
   const { dest } = resource;
   const { revision, content } = draft;
   const { files, clock, log } = context.ports;
+  let isReplaced = false;
   try {
     await keepBackup(resource, look, context);
     if (content === undefined || staged.path === undefined) await files.remove(look.path);
     else await swapFile(target, staged.path, { path: look.path, attributes: look.wanted, content }, context);
+    isReplaced = true;
     const swappedAtMs = clock.monotonicMs();
     const durable = files.syncDirectory(dirname(look.path));
     target.swaps++;
@@ -39,8 +41,8 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
     );
     return resultOf(target, due, 'written', { revision, swappedAtMs, swapped: isFinal ? undefined : fact });
   } catch (error) {
-    // The swap may have happened. The next pass finds out from the recorded state.
-    if (staged.path !== undefined) await files.remove(staged.path).catch(() => undefined);
+    // A swap that stays recorded is verified, reloaded and counted as applied.
+    if (!isReplaced) await staged.discard();
     return resultOf(target, due, 'failed', { revision, reason: messageOf(error) });
   }
 }
@@ -53,9 +55,11 @@ export async function swapFile(
   { ports: { files } }: PassContext,
 ): Promise<void> {
   const { inPlace, stageDir } = target.resource;
+  // The destination has changed by then, so this can't make the swap fail. The next start removes what is left.
+  const removeStaged = (): Promise<void> => files.remove(staged).catch(() => undefined);
   const writeThrough = async (): Promise<void> => {
     await files.overwrite(path, attributes, content);
-    await files.remove(staged);
+    await removeStaged();
   };
   try {
     if (inPlace) await writeThrough();
@@ -65,14 +69,11 @@ export async function swapFile(
     if (inPlace && code === 'ENOENT') {
       // There is no file whose attributes could be kept.
       await files.create(path, attributes, content);
-      await files.remove(staged);
+      await removeStaged();
     } else if (code === 'EBUSY' || (code === 'EXDEV' && stageDir === undefined)) {
       // A bind mount: others have mounted the inode, so it must stay.
       await writeThrough();
     } else throw error;
   }
-  // The attributes of the new file are known, since they were copied or kept.
-  const version = await files.version(path);
-  target.extended = { version, present: target.extended?.present ?? false };
-  target.fileVersion = version;
+  target.fileVersion = await files.version(path);
 }

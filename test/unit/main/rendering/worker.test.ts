@@ -13,7 +13,6 @@ import { RenderHost } from '../../../../src/main/rendering/host.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
 import { serveRenderer } from '../../../../src/main/rendering/worker.js';
 import { fileAccounts } from '../../../../src/render/ports/accounts.js';
-import { ExtendedAttributes } from '../../../../src/render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../../../src/render/ports/node-files.js';
 import type { RenderEvent } from '../../../../src/render/report/events.js';
 import { HandlebarsEngine } from '../../../../src/template/engines/handlebars/engine.js';
@@ -45,7 +44,7 @@ function hostOf(): RenderHost {
   serveRenderer(channel.port2, {
     clock,
     random: new NodeRandom(),
-    files: new NodeRenderFiles(new ExtendedAttributes(commandRunner(clock), silentLog), clock),
+    files: new NodeRenderFiles(clock, silentLog),
     accounts: fileAccounts,
     resolver: nodeResolver,
     run: commandRunner(clock),

@@ -15,15 +15,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { commandRunner } from '../../../../src/command/run.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { NodeClock } from '../../../../src/io/node/clock.js';
-import { ExtendedAttributes } from '../../../../src/render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../../../src/render/ports/node-files.js';
 
 const clock = new NodeClock();
-const extended = new ExtendedAttributes(commandRunner(clock), silentLog);
-const files = new NodeRenderFiles(extended, clock);
+const files = new NodeRenderFiles(clock, silentLog);
 const nobody = { uid: undefined, gid: undefined };
 let directory: string;
 
@@ -55,7 +52,7 @@ describe('NodeRenderFiles', () => {
   it('syncs a small file without waiting for other threads while the disk is fast, unless there are several', async () => {
     const time = { nowMs: 0, stepMs: 0.1 };
     const monotonicMs = () => (time.nowMs += time.stepMs);
-    const timed = new NodeRenderFiles(extended, Object.assign(new NodeClock(), { monotonicMs }));
+    const timed = new NodeRenderFiles(Object.assign(new NodeClock(), { monotonicMs }), silentLog);
     let count = 0;
     const create = () =>
       timed.create(join(directory, `${count++}`), { mode: 0o600, ...nobody }, Buffer.from('text'));

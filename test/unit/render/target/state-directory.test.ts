@@ -2,10 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { commandRunner } from '../../../../src/command/run.js';
 import type { Log } from '../../../../src/io/log.js';
 import { NodeClock } from '../../../../src/io/node/clock.js';
-import { ExtendedAttributes } from '../../../../src/render/ports/extended-attributes.js';
 import { NodeRenderFiles } from '../../../../src/render/ports/node-files.js';
 import { newState } from '../../../../src/render/target/record.js';
 import { StateDirectory } from '../../../../src/render/target/state-directory.js';
@@ -19,7 +17,7 @@ const log: Log = {
   error: quiet,
 };
 const clock = new NodeClock();
-const files = new NodeRenderFiles(new ExtendedAttributes(commandRunner(clock), log), clock);
+const files = new NodeRenderFiles(clock, log);
 let parent: string;
 
 beforeEach(() => {

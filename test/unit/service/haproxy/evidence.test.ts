@@ -83,6 +83,20 @@ test('without a master socket, only a new worker process shows a success, and a 
   expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'a new worker process' });
 });
 
+test('a process of another user can name only that user’s socket', async () => {
+  const asked: string[] = [];
+  host.talkers.set(MASTER, (text) => {
+    asked.push(text);
+    return list(4, 0, 50);
+  });
+  main = host.start('haproxy', { title: `haproxy -S ${MASTER}`, user: 99 });
+  await host.outcome(haproxyEvidence(STATS, host).mark(main, forever));
+  expect(asked).toEqual([]);
+  host.owners.set(MASTER, 99);
+  await host.outcome(haproxyEvidence(STATS, host).mark(main, forever));
+  expect(asked).toEqual(['show proc\n']);
+});
+
 test('without a master process, the reason says how to start HAProxy', async () => {
   const judge = await host.outcome(haproxyEvidence(STATS, host).mark(main, forever));
   expect(await judge(main, forever)).toMatchObject({

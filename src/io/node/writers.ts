@@ -1,0 +1,96 @@
+import { readFileSync, type Stats } from 'node:fs';
+import { hasAcl } from './xattr.js';
+
+// Which other accounts can change what a name in a directory refers to. Root and the process's own user aren't others.
+
+/** A directory that a path leads through. */
+export interface Directory {
+  /** Absolute, without links. */
+  readonly path: string;
+  /** A path that leads to this very directory, whatever other accounts rename meanwhile. */
+  readonly handle: string;
+  readonly stats: Stats;
+  /** Undefined for the root directory. */
+  readonly parent: Directory | undefined;
+  /** Who could have put this directory, or one above it, in its place. */
+  readonly writers: readonly Writer[];
+}
+
+/** Other accounts that may write to a directory. */
+export type Writer = { readonly directory: string } & (
+  | { readonly type: 'user'; readonly uid: number }
+  /** Its group, or the accounts in its ACL: the mode has the same bits for both. */
+  | { readonly type: 'group'; readonly gid: number }
+  | { readonly type: 'everybody' }
+);
+
+const GROUP_WRITE = 0o020;
+const OTHER_WRITE = 0o002;
+const STICKY = 0o1000;
+
+export function isTrusted(uid: number): boolean {
+  return uid === 0 || uid === process.geteuid?.();
+}
+
+/** Who could have placed or renamed an entry of a directory. Without `entry`, it is one that this process creates. */
+export function writersOf(directory: Directory, entry?: Stats): readonly Writer[] {
+  const { path, stats } = directory;
+  const writers = [...directory.writers];
+  if (!isTrusted(stats.uid)) writers.push({ type: 'user', uid: stats.uid, directory: path });
+  const isShared = (stats.mode & (GROUP_WRITE | OTHER_WRITE)) !== 0;
+  // The owner of a link has made it, perhaps while the directory was still open to them.
+  if (entry !== undefined && !isTrusted(entry.uid) && (isShared || entry.isSymbolicLink()))
+    writers.unshift({ type: 'user', uid: entry.uid, directory: path });
+  // The sticky bit protects an entry from all but its owner. A hard link has the owner of its file, whoever made it.
+  const isProtected = (stats.mode & STICKY) !== 0 && !(entry !== undefined && isHardLinked(entry));
+  if (!isShared || isProtected) return writers;
+  if ((stats.mode & OTHER_WRITE) !== 0) writers.push({ type: 'everybody', directory: path });
+  else if (!hasPrivateGroup(directory)) writers.push({ type: 'group', gid: stats.gid, directory: path });
+  return writers;
+}
+
+/** Whether the accounts of `writer` are among those of `writers`. */
+export function isAmong(writer: Writer, writers: readonly Writer[]): boolean {
+  return writers.some(
+    (other) =>
+      other.type === 'everybody' ||
+      (other.type === 'user' && writer.type === 'user' && other.uid === writer.uid) ||
+      (other.type === 'group' && writer.type === 'group' && other.gid === writer.gid),
+  );
+}
+
+export function isHardLinked(stats: Stats): boolean {
+  return stats.nlink > 1 && !stats.isDirectory();
+}
+
+/** With the umask 002, which many systems give their users, each directory is writable for the user's own group. */
+function hasPrivateGroup({ stats: { uid, gid }, handle }: Directory): boolean {
+  const isOwn = gid === uid || (uid === process.geteuid?.() && uid !== 0 && gid === process.getegid?.());
+  return isOwn && !hasAcl(`${handle}/.`);
+}
+
+/** Such as `user www-data`, for messages. */
+export function describeWriter(writer: Writer): string {
+  switch (writer.type) {
+    case 'user':
+      return describeUser(writer.uid);
+    case 'group':
+      return `group ${nameIn('/etc/group', writer.gid)} or an account in the ACL of ${writer.directory}`;
+    case 'everybody':
+      return 'any user';
+  }
+}
+
+export function describeUser(uid: number): string {
+  return `user ${nameIn('/etc/passwd', uid)}`;
+}
+
+function nameIn(database: string, id: number): string {
+  try {
+    return (
+      new RegExp(`^([^:\\n]+):[^:\\n]*:${id}:`, 'm').exec(readFileSync(database, 'utf8'))?.[1] ?? `${id}`
+    );
+  } catch {
+    return `${id}`;
+  }
+}
