@@ -6,7 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { Child, type ChildOptions, type Exit, type Result, run } from './child.js';
 
 const ROOT = resolve(import.meta.dirname, '..');
-const CONFETD = join(ROOT, 'bin/confetd.cjs');
+export const CONFETD = join(ROOT, 'bin/confetd.cjs');
 const CONFETCTL = join(ROOT, 'bin/confetctl.cjs');
 
 const directories: string[] = [];

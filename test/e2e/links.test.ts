@@ -232,7 +232,9 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(text('app/sites/app.conf')).toBe(SECRET);
       rmSync(at('app/sites'), { recursive: true });
       link('app/sites', '../private');
-      expect((await run({ SITES_OTHER: '1' })).stderr).toMatch(/app\.conf: the symbolic link \S+ isn't followed/);
+      expect((await run({ SITES_OTHER: '1' })).stderr).toMatch(
+        /app\.conf: the symbolic link \S+ isn't followed/,
+      );
       expectPrivateUntouched();
     });
 
@@ -406,6 +408,14 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     await daemon.stop();
   });
 
+  test('a daemon warns of a data directory that another account can replace', async () => {
+    const daemon = await Daemon.start({ cwd: top, dataDir: at('app/data'), args: ['--confdir', top] });
+    await daemon.stop();
+    expect(daemon.process.output.match(/--[\w-]+: user nobody can write to [^,]+/g)).toEqual([
+      `--data-dir: user nobody can write to ${top}/app`,
+    ]);
+  });
+
   describe('links that are swapped while confetd writes', () => {
     /** As nobody, keeps exchanging the directory app/sub and the file in it for links into `private`. */
     async function startSwapping(): Promise<Child> {
@@ -483,7 +493,9 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     const run = (dest: string) => {
       resource(dest);
       const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
-      return spawnSync('unshare', ['--mount', 'sh', '-c', `mount -t tmpfs none /proc && ${confetd}`], { encoding: 'utf8' });
+      return spawnSync('unshare', ['--mount', 'sh', '-c', `mount -t tmpfs none /proc && ${confetd}`], {
+        encoding: 'utf8',
+      });
     };
     expect(run('app/app.conf').status).toBe(0);
     expect(run('app/sub/app.conf').stderr).toContain('mount /proc, or let no other account write to');
@@ -492,10 +504,17 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
   test.skipIf(!canMount)('a file that doesn’t fit on the disk in place gets its content back', async () => {
     directory('small');
     const mount = 'mount -t tmpfs -o size=4k none small && echo old >small/app.conf';
-    resource('small/app.conf', `in_place = true\nstage_dir = "${top}"\nreload_cmd = "echo reloaded >reloads"`);
+    resource(
+      'small/app.conf',
+      `in_place = true\nstage_dir = "${top}"\nreload_cmd = "echo reloaded >reloads"`,
+    );
     writeFiles(top, { 'templates/app.tmpl': 'x'.repeat(100_000) });
     const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
-    const { stdout, stderr } = spawnSync('unshare', ['--mount', 'sh', '-c', `${mount}; ${confetd}; cat small/app.conf`], { cwd: top, encoding: 'utf8' });
+    const { stdout, stderr } = spawnSync(
+      'unshare',
+      ['--mount', 'sh', '-c', `${mount}; ${confetd}; cat small/app.conf`],
+      { cwd: top, encoding: 'utf8' },
+    );
     expect([stdout, existsSync(at('reloads'))]).toEqual(['old\n', false]);
     expect(stderr).toContain('ENOSPC');
   });
@@ -522,16 +541,13 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       await child.end('SIGKILL');
     });
 
-    test.skipIf(!canMount)(
-      'can’t pass off a file of root as its log by mounting over it',
-      async () => {
-        file('app/log', '', NOBODY);
-        const { child, pid } = await started(
-          `exec unshare --mount sh -c 'mount --bind app/log private/app.conf; exec 2>>private/app.conf; echo $$; exec sleep 60'`,
-        );
-        expect(await host.processes.errorFile(pid)).toBeUndefined();
-        await child.end('SIGKILL');
-      },
-    );
+    test.skipIf(!canMount)('can’t pass off a file of root as its log by mounting over it', async () => {
+      file('app/log', '', NOBODY);
+      const { child, pid } = await started(
+        `exec unshare --mount sh -c 'mount --bind app/log private/app.conf; exec 2>>private/app.conf; echo $$; exec sleep 60'`,
+      );
+      expect(await host.processes.errorFile(pid)).toBeUndefined();
+      await child.end('SIGKILL');
+    });
   });
 });

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { ConfetdError, systemCode, systemError } from '../../base/errors.js';
+import { printableLine } from '../../base/text/printable.js';
 import { type Directory, describeWriter, isAmong, isHardLinked, type Writer, writersOf } from './writers.js';
 
 // Resolves paths that lead through directories of other accounts, without letting these accounts choose the file.
@@ -305,7 +306,7 @@ function replaced(path: string): ConfetdError {
 
 /** Other accounts choose the targets of their links, which must not add lines to a log. */
 function refusal(message: string): ConfetdError {
-  return new ConfetdError('config', message.replace(/\p{Cc}/gu, '?'));
+  return new ConfetdError('config', printableLine(message));
 }
 
 function missing(path: string): Error {

@@ -31,6 +31,7 @@ import { memberFeed } from './member-feed.js';
 import { type HostPorts, type MemberHost, startMemberHost } from './member-host.js';
 import type { MetricsListener, MetricsSubjects } from './metrics-listener.js';
 import { commandWithOtherPorts } from './other-ports.js';
+import { ownDirectoryWarnings } from './own-directories.js';
 import { DaemonProgress, demoHint } from './progress.js';
 import { findPeerUrls, type ProxyHost, proxyConfig, startProxyHost, throughProxy } from './proxy-host.js';
 import { Supervision } from './supervision.js';
@@ -52,7 +53,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
   const progress = new DaemonProgress(clock, person && config.flags['log-format'] !== 'json');
   const log = progress.log(await logOf(config, level));
   logConsoleErrors(log);
-  for (const warning of config.warnings) log.warn({}, warning);
+  for (const warning of [...config.warnings, ...ownDirectoryWarnings(config.flags)]) log.warn({}, warning);
   const notify = takeNotify(process.env, clock, log, config.flags['watchdog-interval']);
   const flags = await withSrvNodes(config.flags, log);
   if (!flags['no-render']) announceSource(flags.backend, sourceSpec(flags), log);
