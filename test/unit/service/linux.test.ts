@@ -200,7 +200,7 @@ describe('a launched command', () => {
     ];
     const launched = await host.launch(words);
     const pid = Number(
-      await until(() => host.files.read(join(directory, 'pid')).then((text) => text || undefined)),
+      await until(() => host.files.read(join(directory, 'pid')).then((file) => file?.text || undefined)),
     );
     const look = await launched.look();
     expect(look.exitCode).toBeUndefined();
