@@ -3,7 +3,7 @@ import { AccountGate } from './accounts/account-gate.js';
 import { gatewayRoutes } from './gateway/routes.js';
 import type { StreamContext } from './grpc/context.js';
 import { grpcServer } from './grpc/server.js';
-import { onlyForHosts } from './http/allowed-hosts.js';
+import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
 import { type PageFiles, pageRoutes } from './http/page.js';
 import { pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
@@ -31,10 +31,7 @@ export interface ClientApiOptions extends MethodParts, Partial<Http2Limits> {
   readonly servesV2?: boolean;
   /** Reads the files of the web page; without it, there is none. */
   readonly page?: () => Promise<PageFiles>;
-  /** Web sites whose scripts may use the HTTP API, `*` for all. By default, all may read `/v2`, and none may change anything. */
-  readonly corsOrigins?: readonly string[] | undefined;
-  /** See {@link onlyForHosts}; by default, all. */
-  readonly hosts?: readonly string[];
+  readonly browsers?: BrowserPolicy | undefined;
   readonly progressIntervalMs?: number;
 }
 
@@ -64,12 +61,10 @@ export class ClientApi extends ClientListener {
     const http = httpRouter([...pathRoutes(methods.paths, PATH_WORDS), ...gateway, ...v2, ...page], {
       maxBodyBytes: methods.limits.maxRequestBytes,
       log,
-      corsOrigins: options.corsOrigins ?? ['*'],
-      corsChanges: options.corsOrigins !== undefined,
     });
     super({
       grpc,
-      http: onlyForHosts(options.hosts ?? [], accounts.http(http)),
+      http: guardBrowsers(accounts.http(http), options.browsers),
       admit: accounts.admit,
       clock,
       log,

@@ -4,6 +4,7 @@ import type { Log } from '../io/log.js';
 import { sparingLog } from '../io/sparing-log.js';
 import type { MemberService } from '../member/types.js';
 import type { AdminGroup } from './accounts/admin-group.js';
+import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
 import { pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
 import { PATH_WORDS } from './http/words.js';
@@ -24,6 +25,7 @@ export interface PeerApiOptions {
   readonly tls?: () => Promise<ListenerTls>;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
+  readonly browsers?: BrowserPolicy | undefined;
   readonly listener?: Partial<ListenerLimits>;
 }
 
@@ -34,13 +36,25 @@ export interface PeerApiOptions {
 export class PeerApi extends ClientListener {
   readonly #attached: { member?: MemberService };
 
-  constructor({ service, clock, log, versions, tls, adminGroup, listener: limits = {} }: PeerApiOptions) {
+  constructor({
+    service,
+    clock,
+    log,
+    versions,
+    tls,
+    adminGroup,
+    browsers,
+    listener: limits = {},
+  }: PeerApiOptions) {
     const attached: { member?: MemberService } = {};
     const paths = peerPaths(versions, () => attached.member);
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
-      http: httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log }),
+      http: guardBrowsers(
+        httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log }),
+        browsers,
+      ),
       admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
       clock,
       log,

@@ -5,7 +5,7 @@ import { RenderService } from '../proto/generated/render.js';
 import { AccountGate } from './accounts/account-gate.js';
 import type { AdminGroup } from './accounts/admin-group.js';
 import { grpcServer } from './grpc/server.js';
-import { onlyForHosts } from './http/allowed-hosts.js';
+import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
 import { noPageRoutes } from './http/page.js';
 import { pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
@@ -26,8 +26,7 @@ export interface RenderApiOptions {
   readonly render: RenderControl;
   /** Client URLs of the store that the keys come from, which may have a web page; empty if it can't have one. */
   readonly stores?: readonly string[];
-  /** See {@link onlyForHosts}; by default, all. */
-  readonly hosts?: readonly string[];
+  readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
@@ -40,7 +39,7 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends ClientListener {
-  constructor({ render, stores = [], hosts = [], logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
+  constructor({ render, stores = [], browsers, logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
     const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
     const service = { definition: RenderService, handlers };
     const accounts = new AccountGate(adminGroup);
@@ -52,7 +51,7 @@ export class RenderApi extends ClientListener {
     const routes = [...pathRoutes(paths, PATH_WORDS), ...noPageRoutes(() => hintFor(stores))];
     super({
       grpc: new Http2Server({ serve, limits: DEFAULT_HTTP2_LIMITS, clock, log }),
-      http: onlyForHosts(hosts, accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log }))),
+      http: guardBrowsers(accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })), browsers),
       admit: accounts.admit,
       clock,
       log,

@@ -2,8 +2,10 @@ import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Readable, Transform, type Writable } from 'node:stream';
 import { callbackify } from 'node:util';
+import { presetHeaders } from '../api/http/answer.js';
+import { hasBody } from '../api/http/body.js';
 import type { Clock, Timer } from '../io/clock.js';
-import { endToEnd, hasBody } from './headers.js';
+import { responseHeaders } from './headers.js';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {
@@ -94,7 +96,7 @@ export class Exchange {
     this.#timer?.cancel();
     answer.on('error', () => response.destroy());
     if (response.destroyed) return;
-    const headers = endToEnd(answer);
+    const headers = [...presetHeaders(response), ...responseHeaders(answer)];
     // The rest of the request may never be read.
     if (!request.complete) headers.push('Connection', 'close');
     response.writeHead(answer.statusCode ?? 502, answer.statusMessage, headers);

@@ -8,8 +8,8 @@ const HOP_BY_HOP = new Set([
   ...['proxy-authenticate', 'proxy-authorization', 'expect'],
 ]);
 
-/** The headers to pass on, as a flat list of names and values in their original form. */
-export function endToEnd({ rawHeaders, headers }: IncomingMessage): string[] {
+/** The headers to pass on, as a flat list of names and values in their original form. `dropped` is for lower case. */
+function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): string[] {
   const named = (headers.connection ?? '')
     .toLowerCase()
     .split(',')
@@ -18,7 +18,7 @@ export function endToEnd({ rawHeaders, headers }: IncomingMessage): string[] {
   for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
     const [name = '', value = ''] = [rawHeaders[at], rawHeaders[at + 1]];
     const lower = name.toLowerCase();
-    if (!HOP_BY_HOP.has(lower) && !named.includes(lower)) kept.push(name, value);
+    if (!HOP_BY_HOP.has(lower) && !named.includes(lower) && !dropped.test(lower)) kept.push(name, value);
   }
   return kept;
 }
@@ -26,21 +26,19 @@ export function endToEnd({ rawHeaders, headers }: IncomingMessage): string[] {
 /** The headers of a request to the member at `authority`. */
 export function requestHeaders(request: IncomingMessage, hops: Hops, authority: string): string[] {
   const { headers, socket } = request;
-  const kept = endToEnd(request);
-  const replaced = (name: string): boolean => /^(?:via|x-forwarded-for)$/i.test(name);
-  const list = kept.filter((_, at) => !replaced(kept[at - (at % 2)] ?? ''));
+  // The proxy has checked Host and Origin, and the member doesn't know the proxy's names.
+  const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
   const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
   list.push('X-Forwarded-For', from, 'Via', hops.next(headers.via, '1.1'));
   if (restrictionOf(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
-  // HTTP/1.0 doesn't require it, but the request is passed on as HTTP/1.1.
-  if (headers.host === undefined) list.push('Host', authority);
   // The length of the body is unknown, and without this header a member would take it for the next request.
   if (headers['transfer-encoding'] !== undefined) list.push('Transfer-Encoding', 'chunked');
   return list;
 }
 
-export function hasBody({ headers }: IncomingMessage): boolean {
-  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+/** The headers of a member's response, for the client. The proxy's own --cors decides about CORS. */
+export function responseHeaders(response: IncomingMessage): string[] {
+  return endToEnd(response, /^access-control-/);
 }
 
 /**

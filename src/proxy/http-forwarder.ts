@@ -1,6 +1,7 @@
 import http, { type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import { json, send } from '../api/http/answer.js';
+import { hasBody } from '../api/http/body.js';
 import { messageOf, systemCode } from '../base/errors.js';
 import type { Clock } from '../io/clock.js';
 import { serverName } from '../io/node/server-name.js';
@@ -9,7 +10,7 @@ import type { PeerTls } from '../transport/calls/dial.js';
 import { parsePeerUrl } from '../transport/calls/peer-url.js';
 import type { Endpoints } from './endpoints.js';
 import { Exchange, type HttpTimeouts } from './exchange.js';
-import { type Hops, hasBody, requestHeaders } from './headers.js';
+import { type Hops, requestHeaders } from './headers.js';
 import { CIRCLE, READ_ONLY } from './words.js';
 
 export interface HttpForwarderOptions {
@@ -92,7 +93,6 @@ export class HttpForwarder {
     return (tls ? https : http).request({
       host,
       port,
-      // The header Host is the client's, and must not decide whose certificate is accepted.
       servername: serverName(host),
       method: request.method,
       path: request.url,

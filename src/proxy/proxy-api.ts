@@ -3,8 +3,8 @@ import type { Registry } from 'prom-client';
 import { AccountGate, type Authentication } from '../api/accounts/account-gate.js';
 import type { AdminGroup } from '../api/accounts/admin-group.js';
 import { grpcServer } from '../api/grpc/server.js';
-import { onlyForHosts } from '../api/http/allowed-hosts.js';
 import { json } from '../api/http/answer.js';
+import { type BrowserPolicy, guardBrowsers } from '../api/http/browsers.js';
 import { noPageRoutes } from '../api/http/page.js';
 import { pathRoutes } from '../api/http/path-routes.js';
 import type { Route } from '../api/http/route.js';
@@ -33,8 +33,7 @@ export interface ProxyApiOptions {
   readonly registry: Registry;
   readonly grpc: GrpcForwarder;
   readonly http: RequestListener;
-  /** See {@link onlyForHosts}. */
-  readonly hosts: readonly string[];
+  readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
@@ -57,7 +56,7 @@ export const SELF_PATH = '/v2/config/local/proxy';
 /** The client ports of a proxy. Requests that concern this host are handled here, all others are passed on. */
 export class ProxyApi extends ClientListener {
   constructor(options: ProxyApiOptions) {
-    const { render, registry, grpc, http, hosts, logsIn, pagesAt, self, clock, log, tls } = options;
+    const { render, registry, grpc, http, browsers, logsIn, pagesAt, self, clock, log, tls } = options;
     const { adminGroup, authentication } = options;
     const accounts = new AccountGate(adminGroup, authentication);
     let serve: ServeStream = (stream) => grpc.take(stream);
@@ -87,13 +86,13 @@ export class ProxyApi extends ClientListener {
     const own = new Set(routes.map(({ path }) => path));
     super({
       grpc: new Http2Server({ serve: accounts.grpc(serve), limits: DEFAULT_HTTP2_LIMITS, clock, log }),
-      http: onlyForHosts(
-        hosts,
+      http: guardBrowsers(
         accounts.http((request: IncomingMessage, response: ServerResponse) => {
           const [path = ''] = (request.url ?? '').split('?');
           if (own.has(path)) router(request, response);
           else http(request, response);
         }),
+        browsers,
       ),
       admit: accounts.admit,
       clock,

@@ -1,5 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { AdminGroup } from '../api/accounts/admin-group.js';
+import type { BrowserPolicy } from '../api/http/browsers.js';
 import type { RenderControl } from '../api/methods/render/render-control.js';
 import { registerRenderMetrics } from '../api/metrics/render-metrics.js';
 import { registerSeries } from '../api/metrics/series.js';
@@ -25,8 +26,7 @@ export interface ProxyOptions {
   readonly peers: KnownPeers;
   /** Refuses everything that changes something. */
   readonly readOnly: boolean;
-  /** Host names to which HTTP clients may send requests without TLS; by default, all. */
-  readonly hosts?: readonly string[];
+  readonly browsers?: BrowserPolicy | undefined;
   /** Whether the renderer needs credentials for its keys. */
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
@@ -114,7 +114,7 @@ export class ClusterProxy {
       registry: this.registry,
       grpc: this.#grpc,
       http: this.#http.serve,
-      hosts: this.#options.hosts ?? [],
+      browsers: this.#options.browsers,
       logsIn: this.#options.logsIn,
       adminGroup: this.#options.adminGroup,
       authentication: new ClusterAuthentication({ connections: this.#connections, hops: this.#hops, clock }),

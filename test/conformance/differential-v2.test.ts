@@ -53,7 +53,10 @@ test.skipIf(etcd === undefined).each(SEEDS)(
       group: `seed ${seed}`,
       steps: [first, ...Array.from({ length: STEPS }, () => draw(prng))],
     };
-    const servers = await Promise.all([startEtcdProgram(etcd ?? '', '--enable-v2'), startServer('confetd')]);
+    const servers = await Promise.all([
+      startEtcdProgram(etcd ?? '', '--enable-v2'),
+      startServer('confetd', '--cors=*'),
+    ]);
     const [theirs = [], ours = []] = await Promise.all(
       servers.map(({ endpoint }) => replay(endpoint, group)),
     );

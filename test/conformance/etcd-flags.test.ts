@@ -16,6 +16,7 @@ const OTHER_DEFAULTS = [
   'corrupt-check-time',
   'data-dir',
   'discovery-fallback',
+  'host-whitelist',
   'initial-cluster',
   'log-format',
   'max-concurrent-streams',

@@ -52,7 +52,7 @@ test('the recording is complete', () => {
 
 for (const { group, steps } of groups) {
   test(`as etcd 3.4 responds: ${group}`, async () => {
-    server = await startServer('confetd', '--reported-version=3.4.23');
+    server = await startServer('confetd', '--reported-version=3.4.23', '--cors=*');
     const open = new Map<string, Response>();
     for (const { m, p, body = null, h = {}, stream, bg, join, want } of steps) {
       const response =

@@ -6,7 +6,7 @@ import { type Group, readRecording, replay } from './v2-recording.js';
 
 let server: Server & { stop(): Promise<void> };
 beforeAll(async () => {
-  server = await startServer('confetd');
+  server = await startServer('confetd', '--cors=*');
 });
 afterAll(() => server?.stop());
 

@@ -31,7 +31,12 @@ type Response = ServerResponse & { [PRESET]?: readonly string[] };
 
 /** Adds names and values to the headers that {@link begin} sends. */
 export function preset(response: Response, ...headers: readonly string[]): void {
-  response[PRESET] = [...(response[PRESET] ?? []), ...headers];
+  response[PRESET] = [...presetHeaders(response), ...headers];
+}
+
+/** The names and values from {@link preset}. */
+export function presetHeaders(response: Response): readonly string[] {
+  return response[PRESET] ?? [];
 }
 
 /** Sends the headers. Node needs much longer if `setHeader` has set any of them. */
@@ -40,7 +45,7 @@ export function begin(
   { status, contentType, headers = {} }: Omit<HttpAnswer, 'body'>,
   bytes?: number,
 ): void {
-  const list = [...(response[PRESET] ?? [])];
+  const list = [...presetHeaders(response)];
   for (const name in headers) list.push(name, headers[name] as string);
   if (contentType !== undefined) list.push('Content-Type', contentType);
   if (bytes !== undefined) list.push('Content-Length', String(bytes));

@@ -78,3 +78,7 @@ export class RequestBody {
     return new ConfetdError('invalid_argument', `the request's body is longer than ${this.#maxBytes} bytes`);
   }
 }
+
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+}

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { hasBody } from './body.js';
 
 // They match the target as sent, so that no decoding or cleaning of the path, here or behind a proxy, leads elsewhere.
 const MONITORING = /^\/(?:health|metrics|(?:livez|readyz)(?:\/\w+)?)(?:\?|$)/;
@@ -14,7 +15,6 @@ export function isPageFile(request: IncomingMessage): boolean {
   return isRead(request) && PAGE_FILE.test(request.url ?? '');
 }
 
-function isRead({ method, headers }: IncomingMessage): boolean {
-  const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
-  return (method === 'GET' || method === 'HEAD') && !hasBody;
+function isRead(request: IncomingMessage): boolean {
+  return (request.method === 'GET' || request.method === 'HEAD') && !hasBody(request);
 }

@@ -1,35 +1,20 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { ConfetdError } from '../../base/errors.js';
 import type { Log } from '../../io/log.js';
-import { type HttpAnswer, json, NOT_FOUND, preset, send, text } from './answer.js';
+import { json, NOT_FOUND, send, text } from './answer.js';
 import { RequestBody } from './body.js';
 import type { Route, Verb } from './route.js';
 import { cleanPath, escapePath, parseTarget } from './target.js';
-
-/** With the site at the end, these headers let scripts of other web sites use the API, as in etcd. */
-const CORS = [
-  'Access-Control-Allow-Headers',
-  'accept, content-type, authorization',
-  'Access-Control-Allow-Methods',
-  'POST, GET, OPTIONS, PUT, DELETE',
-  'Access-Control-Allow-Origin',
-];
 
 export interface RouterOptions {
   /** For routes that don't read the body. */
   readonly maxBodyBytes: number;
   readonly log: Log;
-  /** Web sites whose scripts may read the responses, such as `http://example.com`, or `*` for all; by default none. */
-  readonly corsOrigins?: readonly string[];
-  /** Whether these may also make changes; false by default. */
-  readonly corsChanges?: boolean;
 }
 
 /** The HTTP/1.1 handler. Requests for which there is no route get the same responses as from etcd. */
 export function httpRouter(routes: readonly Route[], options: RouterOptions): RequestListener {
-  const { maxBodyBytes, log, corsOrigins = [], corsChanges = false } = options;
-  const mayChange = (origin: string) =>
-    corsChanges && (corsOrigins.includes('*') || corsOrigins.includes(origin));
+  const { maxBodyBytes, log } = options;
   const exact = new Map(routes.map((route) => [route.path, route]));
   const below = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
   const routeOf = (path: string) =>
@@ -37,18 +22,13 @@ export function httpRouter(routes: readonly Route[], options: RouterOptions): Re
 
   return (request, response) => {
     response.on('error', () => {});
-    allowOrigin(request, response, corsOrigins);
     const target = parseTarget(request.url ?? '/');
     const path = target && cleanPath(target.path);
     const route = path === undefined ? undefined : routeOf(path);
     const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes);
     if (route?.maxBodyBytes === undefined && body.refuse()) return;
-    if (corsOrigins.length > 0 && request.method === 'OPTIONS') {
-      send(response, { status: 200, body: '' });
-    } else if (target === undefined || path === undefined) {
+    if (target === undefined || path === undefined) {
       send(response, { ...text(400, '400 Bad Request'), headers: { Connection: 'close' } });
-    } else if (isFromOtherSite(request) && !mayChange(request.headers.origin ?? '')) {
-      send(response, foreignChange(request.headers.origin));
     } else if (path !== target.path) {
       redirect(request, response, path, target.query);
     } else if (route === undefined) {
@@ -65,34 +45,6 @@ export function httpRouter(routes: readonly Route[], options: RouterOptions): Re
     }
     body.discard();
   };
-}
-
-function allowOrigin(
-  { headers: { origin = '' } }: IncomingMessage,
-  response: ServerResponse,
-  allowed: readonly string[],
-): void {
-  const all = allowed.includes('*');
-  if (!all && allowed.length > 0) preset(response, 'Vary', 'Origin');
-  if (!all && !allowed.includes(origin)) return;
-  preset(response, ...CORS, all ? '*' : origin);
-}
-
-/**
- * Whether a script of another web site sends this, and it isn't a simple read. Otherwise, every page that an
- * administrator visits could change the keys of a server that only his computer can reach.
- */
-function isFromOtherSite({ method, headers }: IncomingMessage): boolean {
-  const { origin, host, 'sec-fetch-site': site } = headers;
-  if (origin === undefined || method === 'GET' || method === 'HEAD') return false;
-  // Behind a proxy, this server may have another name than the browser knows.
-  if (site !== undefined) return site !== 'same-origin';
-  return origin !== `http://${host}` && origin !== `https://${host}`;
-}
-
-function foreignChange(origin = ''): HttpAnswer {
-  const message = `confetd: pages of the web site ${origin} may not use this API: add it to --cors if they should`;
-  return json(403, { error: message, message, code: 7 });
 }
 
 /** HEAD is served wherever GET is, as HTTP requires. */

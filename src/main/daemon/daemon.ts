@@ -22,6 +22,7 @@ import { Rendering } from '../rendering/rendering.js';
 import { announceSource, logsIn, sourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { daemonTextLog } from '../wiring/text-log.js';
+import { browserPolicies, readHostNames } from './browser-policy.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { Exposure } from './exposure.js';
@@ -84,11 +85,13 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
   try {
     const exposure = new Exposure(flags, () => host?.member.rules.isEnabled === true);
     const adminGroup = await adminGroupOf(flags, clock);
+    const browsers = browserPolicies(flags, await readHostNames());
     const network = {
       clock,
       log,
       exposure,
       adminGroup,
+      browsers,
       waiting: progress.discovering,
       dns: nodeDns,
       http: httpClient,
@@ -250,7 +253,7 @@ async function end(parts: readonly ({ close(): Promise<void> } | undefined)[], l
 async function serveRenderState(
   rendering: Rendering,
   { flags, listens }: Config,
-  { clock, log, exposure, adminGroup }: HostPorts,
+  { clock, log, exposure, adminGroup, browsers }: HostPorts,
   tls: (() => Promise<ListenerTls>) | undefined,
 ): Promise<RenderApi | undefined> {
   if (flags['state-dir'] === '') {
@@ -268,7 +271,7 @@ async function serveRenderState(
   const api = new RenderApi({
     render: rendering,
     stores,
-    hosts: flags['host-whitelist'],
+    browsers: browsers.clients,
     logsIn: logsIn(flags),
     adminGroup,
     clock,

@@ -29,6 +29,7 @@ import { BcryptWorker } from '../passwords/bcrypt-worker.js';
 import { nameOfHost } from '../registering/fleet-turns.js';
 import { otherHosts } from '../registering/other-hosts.js';
 import { exportInWorker } from '../snapshots/export.js';
+import type { BrowserPolicies } from './browser-policy.js';
 import type { Exposure } from './exposure.js';
 import type { MemberConfig } from './member-config.js';
 import { commandWithOtherPorts } from './other-ports.js';
@@ -46,6 +47,7 @@ export interface HostPorts {
   readonly log: Log;
   readonly exposure: Exposure;
   readonly adminGroup: AdminGroup | undefined;
+  readonly browsers: BrowserPolicies;
 }
 
 /** A member that has locked its data directory. */
@@ -70,7 +72,7 @@ export interface MemberHost {
 export async function startMemberHost(
   flags: DaemonFlags,
   config: MemberConfig,
-  { clock, log, exposure, adminGroup }: HostPorts,
+  { clock, log, exposure, adminGroup, browsers }: HostPorts,
   halted: (reason: ConfetdError) => void,
 ): Promise<MemberHost> {
   const disk = new NodeDisk();
@@ -98,6 +100,7 @@ export async function startMemberHost(
   const peers = new PeerApi({
     service: network.service,
     adminGroup,
+    browsers: browsers.peers,
     clock,
     log,
     versions,
@@ -187,8 +190,7 @@ export async function startMemberHost(
         limits: { maxTxnOps: flags['max-txn-ops'], maxRequestBytes: flags['max-request-bytes'] },
         servesV2: flags['enable-v2'],
         servesJson: flags['enable-grpc-gateway'],
-        corsOrigins: flags.cors.length === 0 ? undefined : flags.cors,
-        hosts: flags['host-whitelist'],
+        browsers: browsers.clients,
         // In etcd, 0 for either of them disables the pings.
         keepaliveIntervalMs: flags['grpc-keepalive-timeout'] && flags['grpc-keepalive-interval'],
         keepaliveTimeoutMs: flags['grpc-keepalive-timeout'],

@@ -91,7 +91,7 @@ export async function startProxyHost(
   flags: DaemonFlags,
   directory: string,
   findPeers: () => Promise<readonly string[]>,
-  { clock, log, exposure, adminGroup }: HostPorts,
+  { clock, log, exposure, adminGroup, browsers }: HostPorts,
 ): Promise<ProxyHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
@@ -109,7 +109,7 @@ export async function startProxyHost(
       {
         peers: { peerUrls: configured, ...saved, initial: configured },
         readOnly: flags.proxy === 'readonly',
-        hosts: flags['host-whitelist'],
+        browsers: browsers.clients,
         logsIn: logsIn(flags),
         adminGroup,
         failureWaitMs: flags['proxy-failure-wait'],

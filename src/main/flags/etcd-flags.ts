@@ -8,7 +8,7 @@ export const ETCD_FLAGS = {
     'directory for the write-ahead log, for example on another disk; default DATA-DIR/member/wal',
   ),
   cors: flag.values(
-    'origins whose web pages may use the HTTP API, such as http://example.com; *: all. By default, others may only read /v2',
+    'origins whose web pages may use the HTTP API, such as http://example.com; *: all. By default, none',
   ),
   'enable-v2': flag.boolean('serve etcd’s v2 API', { default: true }),
   'grpc-keepalive-interval': flag.seconds('interval between pings to a gRPC client; 0: none', 7_200),
@@ -40,9 +40,9 @@ export const ETCD_FLAGS = {
     min: 1,
     default: 300,
   }),
-  'host-whitelist': flag.values('host names to which HTTP clients may send requests without TLS; *: all', {
-    default: ['*'],
-  }),
+  'host-whitelist': flag.values(
+    'hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, and this host’s own and advertised names',
+  ),
   'listen-client-http-urls': flag.values('further URLs to listen on for clients'),
   'enable-grpc-gateway': flag.boolean('serve the v3 API as JSON, too', { default: true }),
   'feature-gates': flag.string('no effect', { hidden: true }),

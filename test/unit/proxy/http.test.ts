@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import type { ConfetdError } from '../../../src/base/errors.js';
 import { httpClient } from '../../../src/io/node/http.js';
-import { endToEnd } from '../../../src/proxy/headers.js';
+import { responseHeaders } from '../../../src/proxy/headers.js';
 import type { ProxyOptions } from '../../../src/proxy/proxy.js';
 import { FakeHttpMember, ProxyRig } from './rig.js';
 
@@ -62,7 +62,7 @@ test('passes requests and responses on unchanged, except for headers of the conn
   ]);
   expect(answer.headers['set-cookie']).toEqual(['a=1', 'b=2']);
   expect(await text(answer)).toBe(
-    'PUT /v2/keys/a%20b?recursive=true&x x-a=1 connection=close x-hop=undefined te=undefined host=h content-length=7 transfer-encoding=undefined value=1',
+    `PUT /v2/keys/a%20b?recursive=true&x x-a=1 connection=close x-hop=undefined te=undefined host=${new URL(url).host} content-length=7 transfer-encoding=undefined value=1`,
   );
   expect(via).toMatch(/^1\.1 confetd-[0-9a-f]+$/);
 });
@@ -78,7 +78,7 @@ test('an HTTP/1.0 request without Host, as HAProxy sends to check a server, gets
 test('a long header Connection takes no time', () => {
   const connection = `x-a${' '.repeat(2_000_000)}x-b , X-C`;
   const request = { headers: { connection }, rawHeaders: ['X-C', '1', 'X-D', '2'] };
-  expect(endToEnd(request as unknown as IncomingMessage)).toEqual(['X-D', '2']);
+  expect(responseHeaders(request as unknown as IncomingMessage)).toEqual(['X-D', '2']);
 });
 
 test('a body without a length stays one request, whatever the method', async () => {

@@ -4,12 +4,13 @@ import http, { type RequestListener } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { onlyForHosts } from '../../../../src/api/http/allowed-hosts.js';
+import { listedHosts, ownHosts } from '../../../../src/api/http/allowed-hosts.js';
+import { guardBrowsers } from '../../../../src/api/http/browsers.js';
 import { ProxyRig } from '../../proxy/rig.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
 
-const HOSTS = ['good.example', '127.0.0.1', '::1'];
+const browsers = { hosts: listedHosts(['good.example', '127.0.0.1', '::1']) };
 
 /** The status and the text of the response to a request with this header `Host`. */
 async function ask(url: string, host: string): Promise<[number | undefined, string]> {
@@ -33,9 +34,32 @@ async function servedTo(server: http.Server, scheme: string, hosts: readonly str
 }
 
 test('without TLS, requests are only served for the given host names, as in etcd', async () => {
-  const server = http.createServer(onlyForHosts(HOSTS, answer));
+  const server = http.createServer(guardBrowsers(answer, browsers));
   const hosts = ['good.example', 'good.example:99', '127.0.0.1:2379', '[::1]:2379', '[::1]'];
   const others = ['evil.example', 'evil.example:2379', 'localhost', 'sub.good.example', '127.0.0.2'];
+  expect(await servedTo(server, 'http', [...hosts, ...others])).toEqual({
+    ...Object.fromEntries(hosts.map((host) => [host, 200])),
+    ...Object.fromEntries(others.map((host) => [host, 421])),
+  });
+});
+
+test('by default, only hosts that no web site can own are served', async () => {
+  const server = http.createServer(guardBrowsers(answer, { hosts: ownHosts(['Web1.example.com']) }));
+  const hosts = [
+    '10.0.0.1:2379',
+    '[fe80::1]:1',
+    '[::ffff:1.2.3.4]',
+    'etcd:2379',
+    'LOCALHOST.',
+    'web1.EXAMPLE.com.:1',
+  ];
+  const others = [
+    'evil.example',
+    'evil.',
+    '10.0.0.1.evil.example',
+    'web1.example.com.evil.example',
+    'a:1@b.c',
+  ];
   expect(await servedTo(server, 'http', [...hosts, ...others])).toEqual({
     ...Object.fromEntries(hosts.map((host) => [host, 200])),
     ...Object.fromEntries(others.map((host) => [host, 421])),
@@ -46,17 +70,17 @@ test('over TLS, or if all names are accepted, it makes no difference', async () 
   const certificates = await Certificates.create();
   const { certFile, keyFile } = await certificates.authority('ca');
   const tls = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
-  const server = https.createServer(tls, onlyForHosts(HOSTS, answer));
+  const server = https.createServer(tls, guardBrowsers(answer, browsers));
   expect(await servedTo(server, 'https', ['evil.example'])).toEqual({ 'evil.example': 200 });
   await certificates.remove();
-  for (const hosts of [[], ['*'], ['a', '*']]) expect(onlyForHosts(hosts, answer)).toBe(answer);
+  for (const hosts of [['*'], ['a', '*']]) expect(listedHosts(hosts)('evil.example')).toBe(true);
 });
 
 test('members and proxies say which flag accepts a name', async () => {
-  const member = await Harness.start({ hosts: HOSTS });
-  const proxy = await ProxyRig.start([member.url], { hosts: HOSTS });
+  const member = await Harness.start({ browsers });
+  const proxy = await ProxyRig.start([member.url], { browsers });
   for (const { url } of [member, proxy]) {
-    for (const path of ['/version', '/v2/keys/a', '/v3/kv/range', '/metrics', '/none']) {
+    for (const path of ['/version', '/v2/keys/a', '/v3/kv/range', '/ui', '/none']) {
       const [status, text] = await ask(url + path, 'evil.example:1');
       expect([status, text]).toEqual([421, expect.stringMatching(/"evil\.example" .* --host-whitelist\n$/)]);
     }

@@ -3,6 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { text } from '../../../../src/api/http/answer.js';
+import { guardBrowsers } from '../../../../src/api/http/browsers.js';
 import type { HttpRequest, Route } from '../../../../src/api/http/route.js';
 import { httpRouter } from '../../../../src/api/http/router.js';
 import { silentLog } from '../../../../src/io/log.js';
@@ -27,11 +28,13 @@ const ROUTES: readonly Route[] = [
   { path: '/leaf', verbs: ['GET'], serve: async () => text(200, 'leaf') },
 ];
 
+const router = httpRouter(ROUTES, { maxBodyBytes: 4, log: silentLog });
+
 describe('the HTTP router', () => {
   let server: Server;
   let port: number;
   beforeEach(async () => {
-    server = createServer(httpRouter(ROUTES, { maxBodyBytes: 4, log: silentLog, corsOrigins: ['*'] }));
+    server = createServer(guardBrowsers(router, { origins: ['*'] }));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     port = (server.address() as AddressInfo).port;
@@ -112,9 +115,7 @@ describe('the HTTP router', () => {
   });
 
   it('lets only the scripts of chosen web sites read the responses', async () => {
-    const only = createServer(
-      httpRouter(ROUTES, { maxBodyBytes: 4, log: silentLog, corsOrigins: ['http://a'] }),
-    );
+    const only = createServer(guardBrowsers(router, { origins: ['http://a'] }));
     only.listen(0, '127.0.0.1');
     await once(only, 'listening');
     const url = `http://127.0.0.1:${(only.address() as AddressInfo).port}/leaf`;
@@ -129,11 +130,10 @@ describe('the HTTP router', () => {
   });
 
   it('lets the scripts of other web sites change something only if they are named', async () => {
-    const named = createServer(
-      httpRouter(ROUTES, { maxBodyBytes: 4, log: silentLog, corsOrigins: ['http://a'], corsChanges: true }),
-    );
-    named.listen(0, '127.0.0.1');
-    await once(named, 'listening');
+    const named = createServer(guardBrowsers(router, { origins: ['http://a'] }));
+    const unnamed = createServer(guardBrowsers(router));
+    for (const each of [named, unnamed]) await once(each.listen(0, '127.0.0.1'), 'listening');
+    const { port } = unnamed.address() as AddressInfo;
     const other = (named.address() as AddressInfo).port;
     const post = async (to: number, headers: Record<string, string>) =>
       (await fetch(`http://127.0.0.1:${to}/tree/a`, { method: 'PUT', headers })).status;
@@ -146,7 +146,6 @@ describe('the HTTP router', () => {
     expect(await post(port, { Origin: `http://127.0.0.1:${port}` })).toBe(200);
     expect(await post(port, { Origin: 'https://proxied', 'Sec-Fetch-Site': 'same-origin' })).toBe(200);
     expect(await post(other, { Origin: 'http://a' })).toBe(200);
-    named.closeAllConnections();
-    named.close();
+    for (const each of [named, unnamed]) each.close().closeAllConnections();
   });
 });

@@ -116,7 +116,7 @@ const TABLE: readonly (readonly [flag: string, given: string, read: unknown, fat
     '',
     /invalid value "" for LeaseCheckpoint in --feature-gates: expected true or/,
   ],
-  ['host-whitelist', 'a,b', ['a', 'b'], 'works', { default: ['*'] }],
+  ['host-whitelist', 'a,b', ['a', 'b']],
   ['addr', 'h:1', ['http://h:1'], 'works', { as: 'advertise-client-urls' }],
   ['bind-addr', 'h:1', ['http://h:1'], 'works', { as: 'listen-client-urls' }],
   ['peer-addr', 'h:1', ['http://h:1'], 'works', { as: 'initial-advertise-peer-urls' }],
