@@ -45,6 +45,8 @@ export interface PreviewFile {
   readonly held: string;
   /** The error; empty if there is none. */
   readonly error: string;
+  /** About the keys that the template has skipped. */
+  readonly warnings: readonly string[];
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
   /** The current destination; undefined if it wasn't requested or can't be inspected. */
@@ -185,6 +187,7 @@ export class Moment {
       content: draft?.content,
       held,
       error,
+      warnings: draft?.warnings ?? [],
       dependencies: target.dependencies,
       look,
       isPrivate,

@@ -24,6 +24,10 @@ const ARGUMENT_KINDS: Readonly<Record<string, 'key' | 'glob' | 'directory'>> = {
   safeLs: 'directory',
   tree: 'directory',
   safeTree: 'directory',
+  validGetv: 'key',
+  validGets: 'glob',
+  validLs: 'directory',
+  validLsdir: 'directory',
 };
 
 /** Whether a function reads from the store. */

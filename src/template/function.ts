@@ -1,4 +1,5 @@
 import type { LookupTracker } from './lookups.js';
+import type { SkippedKeys } from './skipped-keys.js';
 import type { KeyView } from './types.js';
 import type { Value, ValueMap } from './values.js';
 
@@ -9,6 +10,7 @@ export interface FunctionContext {
   readonly keys: KeyView;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly lookups: LookupTracker;
+  readonly skipped: SkippedKeys;
   /** Limit for the output in bytes. */
   readonly maxSize: number;
   /** Current time in Unix milliseconds, for the function of this name. */

@@ -1,6 +1,7 @@
 import { type FunctionContext, FunctionError } from './function.js';
 import { LookupTracker } from './lookups.js';
-import type { KeyView, RenderContext } from './types.js';
+import { SkippedKeys } from './skipped-keys.js';
+import type { KeyView, RenderContext, RenderResult } from './types.js';
 import type { Value } from './values.js';
 
 /** Number of steps between two checks of the deadline. */
@@ -12,6 +13,7 @@ export abstract class RenderRun implements FunctionContext {
   readonly keys: KeyView;
   readonly env: RenderContext['env'];
   readonly lookups: LookupTracker;
+  readonly skipped: SkippedKeys;
   readonly maxSize: number;
   readonly #context: RenderContext;
   /** Number of characters produced so far, whether or not they end up in the output. */
@@ -22,6 +24,7 @@ export abstract class RenderRun implements FunctionContext {
     this.keys = context.keys;
     this.env = context.env;
     this.lookups = new LookupTracker(context.answers);
+    this.skipped = new SkippedKeys(context.keys);
     this.maxSize = context.maxBytes;
     this.#context = context;
   }
@@ -32,7 +35,7 @@ export abstract class RenderRun implements FunctionContext {
   protected abstract refuse(message: string): never;
 
   /** Returns what `produce` renders. `explain` makes an error of the template from what it has thrown. */
-  complete(produce: () => string, explain: (error: unknown) => unknown): string {
+  complete(produce: () => string, explain: (error: unknown) => unknown): RenderResult {
     const { asked } = this.#context;
     try {
       const text = produce();
@@ -41,7 +44,7 @@ export abstract class RenderRun implements FunctionContext {
         this.refuse(this.#tooLarge());
       const missing = this.lookups.missing();
       if (missing !== undefined) throw missing;
-      return text;
+      return { text, warnings: this.skipped.warnings() };
     } catch (error) {
       // An error caused by placeholder results isn't an error of the template.
       throw this.lookups.missing() ?? explain(error);

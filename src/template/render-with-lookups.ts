@@ -2,7 +2,7 @@ import { ConfetdError, messageOf } from '../base/errors.js';
 import { type Clock, unlessAborted } from '../io/clock.js';
 import { withDeadline } from '../io/deadline.js';
 import { describeLookup, type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
-import type { RenderContext, Template } from './types.js';
+import type { RenderContext, RenderResult, Template } from './types.js';
 
 export interface LookupLimits {
   /** Timeout for each lookup. */
@@ -26,7 +26,7 @@ export async function renderWithLookups(
   context: RenderContext,
   resolver: Resolver,
   limits: LookupLimits,
-): Promise<string> {
+): Promise<RenderResult> {
   const answers = limits.answers ?? new LookupCache();
   const budgetMs = context.deadlineMs - context.monotonicMs();
   for (let pass = 1; ; pass++) {

@@ -5,6 +5,8 @@ import type { Lookup, LookupCache } from './lookups.js';
 /** The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency. */
 export interface KeyView {
   readonly revision: number;
+  /** What the source's names have in front of the keys: '', or a path without a trailing slash. */
+  readonly prefix: string;
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
@@ -17,6 +19,11 @@ export interface KeyView {
   ls(path: string): readonly string[];
   /** Returns the sorted names of the directories directly under a path. */
   lsdir(path: string): readonly string[];
+  /**
+   * Returns the revision of the last put of a key or, for a path with a trailing slash, of any key below it; 0 if there
+   * is none. It is only for messages, so it isn't recorded.
+   */
+  modRevision(path: string): number;
 }
 
 /** What a render looked up: a change that affects none of it can't change the result. */
@@ -55,12 +62,18 @@ export interface RenderContext {
   readonly asked?: (lookup: Lookup) => void;
 }
 
+export interface RenderResult {
+  readonly text: string;
+  /** A few lines about the keys that the template has skipped. They name keys, but never contain values. */
+  readonly warnings: readonly string[];
+}
+
 /** A compiled template. Rendering is synchronous and depends only on the context. */
 export interface Template {
   /** The files to watch: the template itself first, then those it includes. */
   readonly files: readonly string[];
   /** Throws a `template` ConfetdError that begins with `file:line:column:`, or {@link MissingLookups}. */
-  render(context: RenderContext): string;
+  render(context: RenderContext): RenderResult;
 }
 
 /** The disk operations that a template language needs. */

@@ -12,7 +12,7 @@ export async function outcome(tmpl: string, world: World, file: string): Promise
   const engine = new GoTemplateEngine(diskOf({ [file]: tmpl }));
   try {
     const template = await engine.compile(file, '/confdir/templates');
-    return { out: template.render(contextOf(world)), err: null };
+    return { out: template.render(contextOf(world)).text, err: null };
   } catch (error) {
     return { out: null, err: error instanceof Error ? error.message : String(error) };
   }

@@ -140,7 +140,7 @@ describe('the complete files', () => {
     const path = join(directory, 'app.env');
     await writeFile(path, await render('hbs', source('app.env.hbs'), worldOf('')));
     const names = Object.keys(keys).filter((key) => key.startsWith('/app/'));
-    const script = names.map((key) => `printf '%s\\0' "$${key.slice(5).toUpperCase()}"`).join(';');
+    const script = names.map((key) => `printf '%s\\0' "$APP_${key.slice(5).toUpperCase()}"`).join(';');
     const { stdout } = await run('/bin/sh', ['-c', `. ${path}; ${script}`], { env: {} });
     expect(stdout.split('\0').slice(0, -1)).toEqual(names.map((key) => keys[key]));
   });

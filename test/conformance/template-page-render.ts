@@ -89,7 +89,7 @@ export async function render(
   const template = await engine.compile(path, 'templates');
   const context = { ...contextOf(world), src: 't.hbs', nowMs: Date.parse(host.time) };
   const limits = { timeoutMs: 1000, clock: new NodeClock() };
-  return renderWithLookups(template, context, new PageHost(), limits);
+  return (await renderWithLookups(template, context, new PageHost(), limits)).text;
 }
 
 /** `text missing_key = "zero"` behind a fence: the resource's keys. */

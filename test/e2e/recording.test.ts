@@ -12,7 +12,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const IMAGE = join(ROOT, 'docs/images/put.svg');
 const TITLES = ['npm start', 'a second terminal'];
 const LABEL =
-  'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. A wrong value is refused, with the line of nginx.conf.';
+  'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. A wrong port is skipped, and a mistake in the template is refused by nginx.';
 
 test.skipIf(!hasTerminals || peer('nginx') === undefined)(
   'the recording in README.md shows what confetd prints today',
@@ -60,7 +60,10 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
       // The recording begins with a server that is there already.
       steps.length = 0;
       await type('npx confetctl put --wait /services/web/b 127.0.0.1:8002', ' server {');
-      await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003', '; # c');
+      await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003', 'such as');
+      const checked = readFileSync(join(directory, 'out/nginx.conf'), 'utf8');
+      await type(`echo 'gzip on;' >> ${template}`, '| gzip on;');
+      expect(readFileSync(join(directory, 'out/nginx.conf'), 'utf8')).toBe(checked);
     } finally {
       await run(peer('nginx') ?? '', ['-p', 'out', '-c', 'nginx.conf', '-s', 'stop'], { cwd: directory });
     }

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../child.js';
@@ -89,25 +89,44 @@ describe('the samples', () => {
     expect(elsewhere.stdout).toContain('no file changed');
   });
 
-  test('a value with a line break never reaches the file; the others go on', async () => {
-    const { code, stderr } = await daemon.confetctl(
-      'put',
-      '--wait',
-      '/services/web/d',
-      '1.2.3.4:1;\nevil on;',
-    );
-    expect(code).toBe(1);
-    // Handlebars refuses the value. Go's templates take any, and the check refuses the file.
-    expect(stderr).toMatch(/haproxy\.cfg\.hbs:\d+:\d+/);
-    expect(readFileSync(haproxy, 'utf8')).not.toContain('evil');
-    if (peer('nginx') !== undefined) {
-      expect(stderr).toMatch(/nginx\.conf:\d+: unknown directive "evil"\n +\d+ \| evil on;/);
-      expect(readFileSync(nginx, 'utf8')).not.toContain('evil');
-    }
-    expect((await daemon.confetctl('del', '/services/web/d')).stdout).toBe('1\n');
-    const again = await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004');
+  test('a bad registration is skipped, with a warning that names its key, and the others go on', async () => {
+    const warning = 'skipped "/services/web/d": its value must be IP:PORT';
+    const status = async (): Promise<string> =>
+      (await daemon.confetctl('render', 'status', '-w', 'fields')).stdout;
+    const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
+    expect(bad.code).toBe(0);
+    expect(bad.stderr).toContain(`nginx.conf: ${warning}`);
+    expect(bad.stderr).toContain(`haproxy.cfg: ${warning}`);
+    expect((await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004')).code).toBe(0);
+    const files = [nginx, haproxy].map((path) => readFileSync(path, 'utf8'));
+    for (const text of files) expect(text).toContain('127.0.0.1:8004');
+    expect(await status()).toContain('/services/web/d');
+    expect([...files, bad.stderr, await status(), daemon.process.output].join()).not.toContain('evil');
+    // Once for each file, although both were rendered twice.
+    await eventually(() => expect(daemon.process.output.match(/its value must be/g)).toHaveLength(2));
+
+    const again = await daemon.confetctl('put', '--wait', '/services/web/d', '127.0.0.1:8005');
     expect([again.code, withoutSkippedChecks(again.stderr)]).toEqual([0, '']);
-    expect(readFileSync(nginx, 'utf8')).toContain('127.0.0.1:8004');
+    expect(await status()).not.toContain('/services/web/d');
+    expect((await daemon.confetctl('del', '--wait', '/services/web/d')).code).toBe(0);
+  });
+
+  test.for([
+    ['nginx', 'nginx.conf.tmpl', /nginx\.conf:\d+: unknown directive "bogus"\n +\d+ \| bogus on;/],
+    ['haproxy', 'haproxy.cfg.hbs', /haproxy\.cfg.*unknown keyword 'bogus'/s],
+  ] as const)('if %s refuses the new file, the old one stays', async ([program, name, error], { skip }) => {
+    skip(peer(program) === undefined);
+    const dest = program === 'nginx' ? nginx : haproxy;
+    const template = join(directory, 'templates', name);
+    const [source, old] = [readFileSync(template, 'utf8'), readFileSync(dest, 'utf8')];
+    writeFileSync(template, `${source}bogus on;\n`);
+    await eventually(async () => {
+      const { code, stderr } = await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004');
+      expect([code, stderr]).toEqual([1, expect.stringMatching(error)]);
+    });
+    expect(readFileSync(dest, 'utf8')).toBe(old);
+    writeFileSync(template, source);
+    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
   });
 
   test('render status tells what is applied; a restart finds all in sync and writes nothing', async () => {

@@ -78,7 +78,7 @@ function mirrorOf(others: number): Mirror {
 function batchOf(template: Template, mirror: Mirror): number {
   const began = performance.now();
   for (let render = 0; render < RENDERS_A_BATCH; render++) {
-    const text = template.render({
+    const { text } = template.render({
       keys: new MirrorView(mirror, { prefix: '', subtrees: [''] }),
       env: {},
       src: 'matching',

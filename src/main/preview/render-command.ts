@@ -196,7 +196,11 @@ async function lookAtTwo(
 
 /** Prints the result. Returns the exit code. */
 function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Outcome): number {
-  const { files, errors, warnings, revision } = outcome;
+  const { files, errors, revision } = outcome;
+  const warnings = [
+    ...outcome.warnings,
+    ...files.flatMap(({ file }) => file.warnings.map((warning) => `${file.resource.dest}: ${warning}`)),
+  ];
   const differences = files.flatMap(({ difference }) => difference ?? []);
   // If files are named, only their problems matter.
   const named = words.length > 0 || own.resource !== '';

@@ -115,6 +115,8 @@ async function checkMock(
         const message = `${resource.dest}: ${checked.outcome}`;
         own.push({ severity: 'error', ...resource.position, message });
       }
+      for (const warning of preview.warnings)
+        own.push({ severity: 'warning', ...resource.position, message: `${resource.dest}: ${warning}` });
       problems.push(...own);
       const failed = own.some(({ severity }) => severity === 'error');
       files.push({

@@ -45,6 +45,10 @@ export class MirrorView implements KeyView {
     this.#lookups = new RecordedLookups(prefix, this.#whole ? undefined : subtrees);
   }
 
+  get prefix(): string {
+    return this.#prefix;
+  }
+
   /** What has been looked up so far. */
   get dependencies(): Dependencies {
     return this.#lookups;
@@ -110,6 +114,12 @@ export class MirrorView implements KeyView {
     const names = this.#directories(directory);
     this.#lookups.found ||= names.size > 0;
     return sortAsBytes([...names]);
+  }
+
+  modRevision(path: string): number {
+    const name = this.#prefix + path;
+    if (!name.endsWith('/')) return this.#mirror.get(name)?.modRevision ?? 0;
+    return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
   }
 
   /** The mirror's name for a template's key. A key without a leading slash never matches. */

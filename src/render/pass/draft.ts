@@ -3,7 +3,7 @@ import { ConfetdError } from '../../base/errors.js';
 import { bytesOf } from '../../base/text/byte-text.js';
 import { MissingLookups } from '../../template/lookups.js';
 import { renderWithLookups } from '../../template/render-with-lookups.js';
-import type { RenderContext, Template } from '../../template/types.js';
+import type { RenderContext, RenderResult, Template } from '../../template/types.js';
 import { MirrorView } from '../keys/view.js';
 import { Inputs } from '../target/inputs.js';
 import type { Stamp } from '../target/record.js';
@@ -21,6 +21,8 @@ export interface Draft {
   readonly madeFromKeys: boolean;
   /** Revision of the keys that it was rendered from. */
   readonly revision: number;
+  /** See {@link RenderResult}. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -46,6 +48,12 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
   const draft = await renderAt(target, template, now, context);
   target.stamp = draft.stamp;
   return draft;
+}
+
+/** Shows the template's warnings until the next render. Without a draft there are none. */
+export function warnOfSkippedKeys(target: Target, draft: Draft | undefined, context: PassContext): void {
+  if (draft === undefined || draft.warnings.length === 0) target.warn('skipped keys', '');
+  else warnOnce(target, 'skipped keys', draft.warnings.join('; '), context);
 }
 
 /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
@@ -81,7 +89,7 @@ export function absentDraft(target: Target, context: PassContext): Draft {
   refuseBackwards(target, context);
   const { origin, revision } = context.mirror;
   const stamp: Stamp = { revision, nowMs: context.ports.clock.wallMs(), sha256: NOTHING };
-  return { content: undefined, stamp, origin, madeFromKeys: false, revision };
+  return { content: undefined, stamp, origin, madeFromKeys: false, revision, warnings: [] };
 }
 
 async function renderAt(
@@ -113,9 +121,9 @@ async function renderAt(
   const view = new MirrorView(mirror, target.resource, at.revision);
   // Set before rendering, so that a failed render is retried when something that it looked up changes.
   target.dependencies = view.dependencies;
-  let text: string;
+  let result: RenderResult;
   try {
-    text = template.render(contextOf(view));
+    result = template.render(contextOf(view));
   } catch (error) {
     if (!(error instanceof MissingLookups)) throw error;
     // From here on this is asynchronous, so the render gets a copy of the keys that doesn't change.
@@ -125,7 +133,7 @@ async function renderAt(
       const { clock } = ports;
       const limits = { timeoutMs: pass.lookupTimeoutMs, clock, answers: target.answers };
       const signal = context.stopping;
-      text = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
+      result = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
     } finally {
       target.rendering = false;
       target.dependencies = still.dependencies;
@@ -135,9 +143,10 @@ async function renderAt(
     target.renderMs += tookMs;
     context.report({ type: 'rendered', durationMs: tookMs });
   }
+  const { text, warnings } = result;
   const content = bytesOf(text);
   const madeFromKeys = target.dependencies.found;
-  return { content, stamp: { ...at, sha256: sha256(content) }, origin, madeFromKeys, revision };
+  return { content, stamp: { ...at, sha256: sha256(content) }, origin, madeFromKeys, revision, warnings };
 }
 
 export function sha256(content: Buffer): string {

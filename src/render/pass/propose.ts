@@ -9,7 +9,7 @@ import type { Target } from '../target/target.js';
 import { askedAttributes, differences, fileNow, isHidden, type Look, reasonToKeep } from './compare.js';
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
-import { type Draft, warnIfUnsteady } from './draft.js';
+import { type Draft, warnIfUnsteady, warnOfSkippedKeys } from './draft.js';
 import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.js';
 import { examine } from './examine.js';
 import {
@@ -70,6 +70,7 @@ export async function propose(
     if (paused !== undefined) throw new Hold(paused);
     const { draft, look, obstacle } = await examine(target, context, { touched: due.cause !== undefined });
     revision = draft?.revision ?? 0;
+    warnOfSkippedKeys(target, draft, context);
     if (draft === undefined || look === undefined) throw obstacle;
     found = look;
     target.isPrivate ||= target.inputs.isPrivate || isHidden(found);

@@ -4,6 +4,7 @@ import type {
   RenderWhyResponse,
   ResourceStatus,
 } from '../../proto/generated/render.js';
+import { inSubtrees } from '../../source/subtree.js';
 import { type ConfigError, mayRead } from '../config/config-errors.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { KeyEvent, KeyFeed } from '../keys/feed.js';
@@ -263,7 +264,11 @@ export class Report {
     const troubles = this.#troubles(response.errors).filter(
       (trouble) => !told.some((known) => trouble.includes(known)),
     );
-    return { ...response, errors, warnings: [...warnings, ...troubles, ...this.#unconfirmed(response)] };
+    return {
+      ...response,
+      errors,
+      warnings: [...warnings, ...troubles, ...this.#skippedKeys(key), ...this.#unconfirmed(response)],
+    };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
@@ -284,6 +289,15 @@ export class Report {
           .map((warning) => `${target.resource.dest}: ${warning}`),
       )
       .slice(0, MAX_TROUBLES);
+  }
+
+  /** The warnings of the templates that may read `key`, one line for each file; '' stands for any key. */
+  #skippedKeys(key: string): string[] {
+    return [...this.#parts.targets]
+      .filter((target) => target.warningOn('skipped keys') !== '')
+      .filter(({ resource }) => key === '' || inSubtrees(resource.subtrees, key))
+      .slice(0, MAX_TROUBLES)
+      .map((target) => `${target.resource.dest}: ${target.warningOn('skipped keys')}`);
   }
 
   /** Files that don't match the keys, one line each, without the lines in `told`. */

@@ -11,7 +11,7 @@ import { Inputs } from './inputs.js';
 import type { DestinationState, Stamp } from './record.js';
 
 /** The subject of a warning. */
-export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'rollout' | 'unsteady';
+export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'rollout' | 'unsteady' | 'skipped keys';
 
 /** `postponed`: the change waits until its service may reload again. */
 export type Phase = 'pending' | 'in_sync' | 'failed' | 'held' | 'postponed';
@@ -177,6 +177,10 @@ export class Target {
   /** Problems that don't prevent the file from being rendered. */
   get warning(): string {
     return [...this.#warnings.values()].filter((warning) => warning !== '').join('; ');
+  }
+
+  warningOn(subject: Subject): string {
+    return this.#warnings.get(subject) ?? '';
   }
 
   /** Sets the warning on a subject; '' clears it. Returns whether it changed. */

@@ -14,11 +14,13 @@ import { storeFunctions } from './store.js';
 import { stringFunctions } from './strings.js';
 import { timeFunctions } from './time.js';
 import { treeFunctions } from './trees.js';
+import { validationFunctions } from './validation.js';
 
 /** All functions of both engines under the names of confd, its maintained fork and consul-template. */
 export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
   [
     ...storeFunctions,
+    ...validationFunctions,
     ...stringFunctions,
     ...numberFunctions,
     ...dataFunctions,

@@ -41,7 +41,7 @@ export const storeFunctions = [
 ];
 
 /** Validates the pattern first, so that the error names the function. Go's error doesn't contain the pattern. */
-function matching({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
+export function matching({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
   try {
     compileGlob(pattern);
   } catch (error) {
@@ -52,7 +52,7 @@ function matching({ keys, language }: FunctionContext, pattern: string): readonl
   return keys.glob(pattern);
 }
 
-function missing(context: FunctionContext, key: string): FunctionError {
+export function missing(context: FunctionContext, key: string): FunctionError {
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
   return new FunctionError(`key does not exist: ${key}${slash}`);
 }

@@ -31,7 +31,7 @@ async function outcome(name: string, world: Parameters<typeof contextOf>[0] = {}
   const { template, error = '' } = await templates.compile(join(directory, 'templates', name));
   if (template === undefined) return error.replaceAll(directory, '');
   try {
-    return template.render(contextOf(world));
+    return template.render(contextOf(world)).text;
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'template')
       return error.message.replaceAll(directory, '');

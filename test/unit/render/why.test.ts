@@ -14,7 +14,8 @@ function withTemplate(
   files = ['/c/templates/x.hbs'],
 ): Rig {
   rig.template('x', 'stands for the function');
-  rig.engine.compile = () => Promise.resolve({ files, render });
+  rig.engine.compile = () =>
+    Promise.resolve({ files, render: (context) => ({ text: render(context), warnings: [] }) });
   return rig;
 }
 

@@ -22,11 +22,13 @@ export class WordEngine implements Engine {
     if (source.includes('BROKEN')) return Promise.reject(new Error(`${path}:1:1: broken`));
     return Promise.resolve({
       files: [path],
-      render: (context: RenderContext) =>
-        source
+      render: (context: RenderContext) => ({
+        text: source
           .split(' ')
           .map((word) => wordOf(word, context, path))
           .join(' '),
+        warnings: [],
+      }),
     });
   }
 }

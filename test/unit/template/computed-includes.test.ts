@@ -27,7 +27,7 @@ it('a template with a computed include is compiled anew when a file below the di
     if (template === undefined) throw new Error(error);
     return template;
   };
-  const text = async (n: string) => (await compiled('t.tmpl')).render(contextOf({ keys: { '/n': n } }));
+  const text = async (n: string) => (await compiled('t.tmpl')).render(contextOf({ keys: { '/n': n } })).text;
   expect(await text('parts/a')).toBe('one');
   const [first, plain] = [await compiled('t.tmpl'), await compiled('plain.tmpl')];
   expect(await compiled('t.tmpl')).toBe(first);

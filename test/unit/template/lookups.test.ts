@@ -66,7 +66,7 @@ describe('renderWithLookups', () => {
     const clock = new HandClock();
     const lookups = new Set<string>();
     const context = { ...contextOf({}), asked: (lookup: Lookup) => void lookups.add(JSON.stringify(lookup)) };
-    expect(await renderWithLookups(template, context, directory, limits(clock))).toBe(
+    expect((await renderWithLookups(template, context, directory, limits(clock))).text).toBe(
       '10.0.0.1 10.0.0.2 ::1 h 1',
     );
     expect([...lookups]).toEqual(['{"type":"address","host":"db"}', '{"type":"hostname"}']);
@@ -89,14 +89,14 @@ describe('renderWithLookups', () => {
         return template.render(context);
       },
     };
-    const text = await renderWithLookups(counted, contextOf({}), new Directory(answers), limits());
+    const { text } = await renderWithLookups(counted, contextOf({}), new Directory(answers), limits());
     expect(text.split(';')).toHaveLength(101);
     expect(runs).toBe(2);
   });
 
   test('an error that an empty answer led to is not one', async () => {
     const template = await compile('{{index (lookupIP "db") 0}}');
-    const text = await renderWithLookups(
+    const { text } = await renderWithLookups(
       template,
       contextOf({}),
       new Directory({ db: ['10.0.0.1'] }),
@@ -110,7 +110,9 @@ describe('renderWithLookups', () => {
       Array.from({ length }).reduce<string>((inner) => `(index (lookupIP ${inner}) 0)`, '"h"');
     const next = new Proxy({}, { get: (_, name) => [`${String(name)}x`] });
     const template = await compile(`{{print ${chain(7)}}}`);
-    expect(await renderWithLookups(template, contextOf({}), new Directory(next), limits())).toBe('hxxxxxxx');
+    expect((await renderWithLookups(template, contextOf({}), new Directory(next), limits())).text).toBe(
+      'hxxxxxxx',
+    );
     const deeper = await compile(`{{print ${chain(8)}}}`);
     await expect(renderWithLookups(deeper, contextOf({}), new Directory(next), limits())).rejects.toThrow(
       /after 8 passes/,
@@ -125,7 +127,7 @@ describe('renderWithLookups', () => {
       code: 'template',
       message: 't.hbs:2:4: lookupIP: the addresses of db: SERVFAIL',
     });
-    expect(await renderWithLookups(template, contextOf({}), new Directory({ db: [] }), limits())).toBe(
+    expect((await renderWithLookups(template, contextOf({}), new Directory({ db: [] }), limits())).text).toBe(
       'x\nnone',
     );
   });
@@ -170,7 +172,7 @@ describe('renderWithLookups', () => {
       },
     };
     const context = { ...contextOf({}), monotonicMs: () => now, deadlineMs: 1000 };
-    expect(await renderWithLookups(template, context, slow, limits())).toBe('h');
+    expect((await renderWithLookups(template, context, slow, limits())).text).toBe('h');
   });
 });
 

@@ -33,7 +33,11 @@ const YIELDS: Partial<Record<Yields, string>> = {
   numbers: '[]int',
   pairs: '[]memkv.KVPair',
 };
-const LISTS: Readonly<Record<string, string>> = { gets: 'memkv.KVPairs', lookupSRV: '[]*net.SRV' };
+const LISTS: Readonly<Record<string, string>> = {
+  gets: 'memkv.KVPairs',
+  validGets: 'memkv.KVPairs',
+  lookupSRV: '[]*net.SRV',
+};
 
 /** Adapts a function of the registry. If Handlebars allows arguments to be omitted, Go allows any number of them. */
 function adapted(known: TemplateFunction): GoFunction {

@@ -2,7 +2,7 @@ import { ConfetdError } from '../../../base/errors.js';
 import { wellFormed } from '../../../base/text/byte-text.js';
 import { shortened } from '../../../base/text/shorten.js';
 import { FunctionError } from '../../function.js';
-import type { RenderContext, Template } from '../../types.js';
+import type { RenderContext, RenderResult, Template } from '../../types.js';
 import type { Value } from '../../values.js';
 import { cleanName, type Library } from './library.js';
 import type { Program } from './program.js';
@@ -22,7 +22,7 @@ export function goTemplate(
   library: Library,
   self: string | undefined,
 ): Template {
-  function render(context: RenderContext): string {
+  function render(context: RenderContext): RenderResult {
     const { source } = main;
     const run = new Run(context, { name: source.name, source }, include);
     return run.complete(

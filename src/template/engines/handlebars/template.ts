@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import { FunctionError } from '../../function.js';
-import type { RenderContext, Template } from '../../types.js';
+import type { RenderContext, RenderResult, Template } from '../../types.js';
 import { newMap } from '../../values.js';
 import { helperNames, makeHelpers } from './helpers.js';
 import { Handlebars } from './parse.js';
@@ -56,7 +56,7 @@ export function handlebarsTemplate(
     throw located(error, start, 'the template cannot be compiled');
   }
 
-  function render(context: RenderContext): string {
+  function render(context: RenderContext): RenderResult {
     if (running !== undefined) throw new Error('a template was rendered from within its own render');
     const data = Object.assign(Object.create(null), {
       revision: context.keys.revision,

@@ -55,7 +55,7 @@ describe('the limit on output', () => {
 /** Renders, and lets nothing but a `template` error with its place come out. */
 async function survives(source: string, world: World): Promise<void> {
   try {
-    const text = (await compile(source, world)).render(contextOf(world));
+    const text = (await compile(source, world)).render(contextOf(world)).text;
     expect(typeof text).toBe('string');
   } catch (error) {
     if (error instanceof MissingLookups) return;

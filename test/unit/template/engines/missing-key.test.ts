@@ -8,7 +8,7 @@ const zero = { missingKey: 'zero', keys: { '/there': '1' } } as const;
 
 async function renderGo(source: string, world: Parameters<typeof contextOf>[0]): Promise<string> {
   const template = await new GoTemplateEngine(diskOf({ 't.tmpl': source })).compile('t.tmpl', 'templates');
-  return template.render(contextOf(world));
+  return template.render(contextOf(world)).text;
 }
 
 describe('missing_key = "zero"', () => {

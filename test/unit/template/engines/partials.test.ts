@@ -92,7 +92,7 @@ describe('partials', () => {
     const { contextOf } = await import('../../render/support.js');
     for (let time = 0; time < 40; time++)
       expect(() => template.render(contextOf({}))).toThrow('key does not exist: /s/a');
-    expect(template.render(contextOf({ keys }))).toBe('server 1; # a');
+    expect(template.render(contextOf({ keys })).text).toBe('server 1; # a');
   });
 
   test('@index of a loop in another file is not known', async () => {

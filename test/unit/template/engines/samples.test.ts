@@ -12,6 +12,24 @@ const run = promisify(execFile);
 const nginx = peer('nginx') ?? '';
 const haproxy = peer('haproxy') ?? '';
 
+/** Without validation, nginx or HAProxy would refuse the file for each of these, or read more than a server from it. */
+const BAD: Readonly<Record<string, string>> = {
+  '/services/web/flag': '127.0.0.1:1 backup',
+  '/services/web/line': '127.0.0.1:1\n',
+  '/services/web/no-port': '127.0.0.1',
+  '/services/web/port-0': '127.0.0.1:0',
+  '/services/web/port-99999': '127.0.0.1:99999',
+  '/services/web/unresolved': 'none.invalid:80',
+  '/services/web/zone': '[fe80::1%lo]:80',
+  '/services/web/eight-colons': '[1:2:3:4:5:6:7::]:80',
+  '/services/web/two words': '127.0.0.1:1',
+  '/services/WEB/a': '127.0.0.1:1',
+  '/services/two words/a': '127.0.0.1:1',
+  '/services/pattern[/a': '127.0.0.1:1',
+  '/services/confetd:no_service/a': '127.0.0.1:1',
+  [`/services/${'x'.repeat(1900)}/a`]: '127.0.0.1:1',
+};
+
 const STORES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   empty: {},
   'one instance': { '/services/web/a': '127.0.0.1:8001' },
@@ -23,6 +41,18 @@ const STORES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     '/services/web.internal/c': '127.0.0.1:8003',
   },
   'a service with no instance of its own': { '/services/deep/er/x': '127.0.0.1:8001' },
+  'bad registrations': { ...BAD, '/services/web/a': '127.0.0.1:8001' },
+  'a service whose only instance is bad': { '/services/web/a': '' },
+  'keywords as names': Object.fromEntries(
+    ['if', 'unless', 'from', 'backend', 'check', 'confetd', 'unix', '80', 'x'.repeat(63)].map((name) => [
+      `/services/${name}/${name}`,
+      '127.0.0.1:1',
+    ]),
+  ),
+  'IPv6, and an address as a name': {
+    '/services/web/a': '[::ffff:127.0.0.1]:1',
+    '/services/web/127.0.0.1:2': '[::1]:2',
+  },
 };
 
 let directory = '';
@@ -72,9 +102,9 @@ test('the samples change with their keys only, not with the revision: an unchang
   }
 });
 
-test('a value with a line break never reaches a file made by a Handlebars template', async () => {
-  const keys = { '/services/web/a': '127.0.0.1:8001; }\nserver { listen 1; }' };
-  await expect(sample('haproxy.cfg.hbs', { keys })).rejects.toThrow(/rejects/);
+test.each(['nginx.conf.tmpl', 'haproxy.cfg.hbs'])('bad registrations leave no trace in %s', async (name) => {
+  const good = { '/services/web/a': '127.0.0.1:8001' };
+  expect(await sample(name, { keys: { ...good, ...BAD } })).toBe(await sample(name, { keys: good }));
 });
 
 const MANUAL = `{{#each (lsdir "/services") as |service|}}

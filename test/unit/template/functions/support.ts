@@ -1,6 +1,7 @@
 import type { FunctionContext } from '../../../../src/template/function.js';
 import { functions } from '../../../../src/template/functions/registry.js';
 import { LookupTracker } from '../../../../src/template/lookups.js';
+import { SkippedKeys } from '../../../../src/template/skipped-keys.js';
 import type { Value } from '../../../../src/template/values.js';
 import { contextOf, type World } from '../../render/support.js';
 
@@ -12,6 +13,7 @@ export function contextFor(language: 'handlebars' | 'go', world: World = {}): Fu
     env,
     nowMs: () => nowMs,
     lookups: new LookupTracker(world.answers),
+    skipped: new SkippedKeys(keys),
     maxSize: Number.POSITIVE_INFINITY,
     include: (name) => `<${name}>`,
     reserve: () => {},

@@ -21,7 +21,7 @@ async function outcome(template: string): Promise<'text' | 'error'> {
   };
   try {
     const engine = new GoTemplateEngine(diskOf({ 't.tmpl': template }));
-    const text = (await engine.compile('t.tmpl', '.')).render(context);
+    const text = (await engine.compile('t.tmpl', '.')).render(context).text;
     expect(Buffer.byteLength(text)).toBeLessThanOrEqual(100_000);
     return 'text';
   } catch (error) {

@@ -153,7 +153,7 @@ test('after an error the template renders again as before', async () => {
     '{{define "t"}}{{with .}}{{range .}}{{.}}{{end}}{{end}}{{end}}{{template "t" (jsonArray (getv "/x"))}}',
   );
   expect(() => template.render(contextOf({ keys: { '/x': 'no' } }))).toThrow('error calling jsonArray');
-  expect(template.render(contextOf({ keys: { '/x': '[1,2]' } }))).toBe('12');
+  expect(template.render(contextOf({ keys: { '/x': '[1,2]' } })).text).toBe('12');
 });
 
 describe('files', () => {

@@ -14,7 +14,7 @@ export async function compile(source: string, world: World = {}): Promise<Templa
 }
 
 export async function render(source: string, world: World = {}): Promise<string> {
-  return (await compile(source, world)).render(contextOf(world));
+  return (await compile(source, world)).render(contextOf(world)).text;
 }
 
 /** The sentence of the error that compiling or rendering ends in. */

@@ -120,7 +120,7 @@ describe('include', () => {
       ]),
     );
     expect(template.files).not.toContain('templates/.hidden.tmpl');
-    expect(template.render(contextOf({}))).toBe('plain');
+    expect(template.render(contextOf({})).text).toBe('plain');
     expect(await refusal('\n{{include (print "broken" ".tmpl")}}', { files: more })).toBe(
       'template: t.tmpl:2:2: executing "t.tmpl" at <include (print "broken" ".tmpl")>: error calling include: ' +
         'parse include broken.tmpl: template: broken.tmpl:1: missing value for if',
@@ -205,7 +205,7 @@ describe('data from outside the store', () => {
     expect(() => template.render(contextOf({}))).toThrow('the template needs the addresses of web.internal');
     const answers = new LookupCache();
     answers.set({ type: 'address', host: 'web.internal' }, { value: ['10.0.0.2', '10.0.0.1'] });
-    expect(template.render(contextOf({ answers }))).toBe('10.0.0.1 10.0.0.2 ');
+    expect(template.render(contextOf({ answers })).text).toBe('10.0.0.1 10.0.0.2 ');
   });
   test('a failed lookup is empty, as in confd', async () => {
     const answers = new LookupCache();
@@ -241,6 +241,6 @@ test('50,000 keys in 500 upstreams', async () => {
     '{{range lsdir "/svc"}}upstream {{.}} {\n{{range gets (printf "/svc/%s/*" .)}}  server {{.Value}}; # {{base .Key}}\n{{end}}}\n{{end}}',
   );
   const context = contextOf({ keys, maxBytes: 1e7 });
-  const text = template.render(context);
+  const text = template.render(context).text;
   expect(text.split('\n')).toHaveLength(51_001);
 });

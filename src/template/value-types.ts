@@ -1,0 +1,129 @@
+import { isIPv4, isIPv6 } from 'node:net';
+import { FunctionError } from './function.js';
+import { parseJson } from './text/json.js';
+import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
+
+/** Returns what is wrong with a value, such as `its value must be …`, or undefined. Never quotes the value. */
+export type ValueCheck = (value: string) => string | undefined;
+
+interface TextType {
+  /** Completes "must be". */
+  readonly expected: string;
+  accepts(text: string): boolean;
+}
+
+export const NAME: TextType = {
+  expected: 'a name of at most 63 letters, digits, "_", "." and "-" that begins with neither "." nor "-"',
+  accepts: (text) => /^\w[\w.-]{0,62}$/.test(text),
+};
+
+const PORT = range(1, 65_535);
+
+const TYPES: ReadonlyMap<string, TextType> = new Map([
+  ['ip:port', { expected: 'IP:PORT, such as 10.0.0.1:80', accepts: withPort(isIp) }],
+  ['host:port', { expected: 'HOST:PORT, such as db.internal:80', accepts: withPort(isHost) }],
+  ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
+  ['host', { expected: 'a host name or an IP address, such as db.internal or [fd00::1]', accepts: isHost }],
+  ['port', PORT],
+  ['name', NAME],
+  ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
+  ['json', { expected: 'a JSON object', accepts: (text) => isMap(jsonOf(text)) }],
+  ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(jsonOf(text)) }],
+]);
+
+/**
+ * Parses the TYPE argument of `validGets` and `validGetv`: a type such as `ip:port` or `1..256`, or the fields of a JSON
+ * object, such as `host=ip meta.zone=name weight?=1..256`. Throws a FunctionError if it is neither.
+ */
+export function parseValueType(source: string): ValueCheck {
+  if (!source.includes('=')) {
+    const { accepts, expected } = textType(source);
+    const fault = `its value must be ${expected}`;
+    return (value) => (accepts(value) ? undefined : fault);
+  }
+  const fields = source.trim().split(/\s+/).map(parseField);
+  return (value) => {
+    const object = jsonOf(value);
+    if (!isMap(object)) return 'its value must be a JSON object';
+    return fields.find(({ accepts }) => !accepts(object))?.fault;
+  };
+}
+
+function parseField(source: string): { readonly fault: string; accepts(object: Value): boolean } {
+  const [, path, optional, typeName] = /^([^=?]+)(\??)=(.+)$/.exec(source) ?? [];
+  if (path === undefined || typeName === undefined)
+    throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
+  const { accepts, expected } = textType(typeName);
+  const steps = path.split('.');
+  // JSON has a type for numbers, but a number where text is expected would fail in the functions for text.
+  const takesNumbers = /^(port|number)$|\.\./.test(typeName);
+  return {
+    fault: `its field ${path} must be ${expected}`,
+    accepts(object) {
+      let value = object;
+      for (const step of steps) {
+        if (value !== undefined && !isMap(value)) return false;
+        value = value?.[step];
+      }
+      if (isAbsent(value)) return optional === '?';
+      if (value instanceof Float64)
+        return takesNumbers && !Object.is(value.value, -0) && accepts(String(value.value));
+      return typeof value === 'string' && accepts(value);
+    },
+  };
+}
+
+function textType(name: string): TextType {
+  const [, min, max] = /^(-?\d{1,15})\.\.(-?\d{1,15})$/.exec(name) ?? [];
+  const type = Number(min) <= Number(max) ? range(Number(min), Number(max)) : TYPES.get(name);
+  if (type !== undefined) return type;
+  const known = [...TYPES.keys()].join(', ');
+  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${known} or MIN..MAX`);
+}
+
+function range(min: number, max: number): TextType {
+  return {
+    expected: `a whole number from ${min} to ${max}`,
+    accepts: (text) => /^(0|-?[1-9]\d{0,14})$/.test(text) && Number(text) >= min && Number(text) <= max,
+  };
+}
+
+/** Without leading zeros, because some programs read such a number as octal. */
+function isNumber(text: string): boolean {
+  return /^-?(0|[1-9]\d{0,14})(\.\d{1,15})?$/.test(text);
+}
+
+function withPort(isValidHost: (text: string) => boolean): (text: string) => boolean {
+  return (text) => {
+    const colon = text.lastIndexOf(':');
+    return colon > 0 && PORT.accepts(text.slice(colon + 1)) && isValidHost(text.slice(0, colon));
+  };
+}
+
+/** IPv6 is in brackets, as in a URL, so that a template can append a port to any address. */
+function isIp(text: string): boolean {
+  if (!text.startsWith('[')) return isIPv4(text);
+  // Node accepts more than nginx: a zone, and an eighth colon, as in 1:2:3:4:5:6:7::.
+  return /^\[[\da-f:.]{2,45}\]$/i.test(text) && text.split(':').length <= 8 && isIPv6(text.slice(1, -1));
+}
+
+const MAX_HOST_NAME = 253;
+/** With underscores, which the names of containers may have. */
+const LABEL = /^\w([\w-]{0,61}\w)?$/;
+
+function isHost(text: string): boolean {
+  if (isIp(text)) return true;
+  // Resolvers read a name that ends with a number as an IPv4 address, and nginx reads `unix:80` as a socket.
+  if (text.length > MAX_HOST_NAME || /(^|\.)(\d+|0x[\da-f]*)$|^unix$/i.test(text)) return false;
+  return text.split('.').every((label) => LABEL.test(label));
+}
+
+/** Undefined if the text isn't JSON. Uses the parser of `json`, so that `json` can't fail for an accepted value. */
+function jsonOf(text: string): Value {
+  try {
+    return parseJson(text, 'go');
+  } catch (error) {
+    if (error instanceof FunctionError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+
+test.each([
+  'render --mock keys.json',
+  'render --mock keys.json --output json',
+  'validate --mock keys.json',
+  '--onetime --backend file --file keys.json',
+])('confetd %s succeeds, and names a skipped key without its value', async (command) => {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'templates/a.tmpl': '{{range validGets "/ports/*" "port"}}{{.Value}}{{end}}\n',
+    'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nkeys = ["/ports"]\n',
+    'keys.json': JSON.stringify({ ports: { good: '80', bad: 'SECRET' } }),
+  });
+  const { code, stdout, stderr } = await runConfetd([...command.split(' '), '--confdir', '.'], { cwd });
+  expect([code, stdout + stderr]).toEqual([0, expect.stringMatching(/skipped \\?"\/ports\/bad/)]);
+  expect(stdout + stderr).not.toContain('SECRET');
+});
