@@ -154,8 +154,8 @@ function openEntry(entry: Entry, flags: number): OpenFile {
     checkHardLinks(entry, stats);
     const writers = writersOf(entry.directory, stats);
     // A hard link that was removed right after it was opened doesn't show in the number of links.
-    const isForeign = strangerTo(stats, writers) !== undefined;
-    if (isForeign && hasDescriptorPaths && readlinkSync(`${DESCRIPTORS}/${file}`).endsWith(' (deleted)'))
+    const isSuspect = stats.nlink > 0 && strangerTo(stats, writers) !== undefined;
+    if (isSuspect && hasDescriptorPaths && readlinkSync(`${DESCRIPTORS}/${file}`).endsWith(' (deleted)'))
       throw replaced(entry.path);
     return { file, stats, isExposed: writers.length > 0 };
   } catch (error) {
