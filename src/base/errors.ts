@@ -50,9 +50,12 @@ export function codeOfStatus(status: number): ErrorCode {
 export class ConfetdError extends Error {
   override readonly name = 'ConfetdError';
   readonly code: ErrorCode;
+  /** For a message that may quote values of keys: where it went wrong, without quoting any. */
+  readonly summary: string | undefined;
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; summary?: string }) {
     super(message, options);
+    this.summary = options?.summary;
     this.code = code;
   }
 }

@@ -164,7 +164,7 @@ export class Client {
     await connection.ready(this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const bound = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
-    return await connection.unary(RenderService.wait, { revision, timeoutMs, key }, bound);
+    return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, bound);
   }
 
   /** Calls any method, optionally with the caller's own codec. */

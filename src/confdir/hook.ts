@@ -1,4 +1,4 @@
-import { readSubtrees, type Surroundings } from './resource.js';
+import { readSensitive, readSubtrees, type Surroundings } from './resource.js';
 import type { Fields } from './toml/fields.js';
 import type { Hook } from './types.js';
 
@@ -10,6 +10,7 @@ export function readHook(fields: Fields, number: number, around: Surroundings): 
   const command = fields.command('command');
   fields.require('command', 'command = "…" under [[hook]]');
   const timeoutMs = fields.duration('timeout') ?? DEFAULT_HOOK_TIMEOUT_MS;
+  const sensitive = readSensitive(fields, around) ?? false;
   fields.refuseUnknown();
   if (command === undefined) return undefined;
   return {
@@ -19,5 +20,6 @@ export function readHook(fields: Fields, number: number, around: Surroundings): 
     subtrees,
     command,
     timeoutMs,
+    sensitive,
   };
 }

@@ -9,7 +9,7 @@ import type { Reserved } from './ownership.js';
 import { isRecipe, readOwnRecipes, recipesOf } from './recipes/own-recipes.js';
 import type { Recipes } from './recipes/recipes.js';
 import { NO_DEFAULTS } from './reloading.js';
-import type { PrefixMode, Selection } from './resource.js';
+import type { PrefixMode, Secrets, Selection } from './resource.js';
 import { settle } from './settle.js';
 import { contents } from './toml/contents.js';
 import {
@@ -29,6 +29,8 @@ export interface LoadOptions {
   readonly prefixMode?: PrefixMode | undefined;
   /** What `keys` selects in the backend; `paths` if undefined. */
   readonly selection?: Selection | undefined;
+  /** If undefined, only its own settings and its file make a resource sensitive. */
+  readonly secrets?: Secrets | undefined;
   /** Environment for `${NAME}` references; the process's own by default. */
   readonly env?: Environment | undefined;
   /** Defaults for settings that a resource doesn't have. */
@@ -115,6 +117,7 @@ function parse(
     prefix: options.prefix === undefined || options.prefix === '' ? undefined : options.prefix,
     prefixMode: options.prefixMode ?? 'replace',
     selection: options.selection ?? 'paths',
+    secrets: options.secrets,
     env: recorded(options.env ?? process.env, used),
     defaults: options.defaults ?? NO_DEFAULTS,
     recipes,

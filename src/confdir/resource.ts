@@ -21,7 +21,14 @@ export interface Surroundings extends ReloadingSurroundings {
   /** Whether the global prefix replaces a resource's own prefix, as in confd, or precedes it. */
   readonly prefixMode: PrefixMode;
   readonly selection: Selection;
+  readonly secrets?: Secrets | undefined;
 }
+
+/**
+ * Replaces the default of `sensitive`. `all`: the backend keeps secrets, so resources and hooks are sensitive unless they
+ * say otherwise. `none`: the user has asked to see everything, whatever they say.
+ */
+export type Secrets = 'all' | 'none';
 
 export type PrefixMode = (typeof PREFIX_MODES)[number];
 export const PREFIX_MODES = ['replace', 'join'] as const;
@@ -81,6 +88,7 @@ export function readResource(
     prefix,
     subtrees: forEach === undefined ? subtrees : followedSubtrees(forEach),
     mode: fields.mode('mode'),
+    sensitive: readSensitive(fields, around),
     ...readOwnership(fields, env),
     renderTimeoutMs: fields.duration('render_timeout') ?? around.defaults.renderTimeoutMs,
     maxOutputBytes: fields.integer('max_output_bytes', 1, MAX_OUTPUT_BYTES) ?? around.defaults.maxOutputBytes,
@@ -112,6 +120,13 @@ export function readResource(
   if (src === undefined || srcPath === undefined || destPath === undefined) return undefined;
   const missingKey = rest.missingKey === 'error' ? 'error' : 'zero';
   return { ...rest, missingKey, src, srcPath, dest: destPath };
+}
+
+/** Reads `sensitive`, which templates and hooks have in common. */
+export function readSensitive(fields: Fields, { secrets }: Surroundings): boolean | undefined {
+  const own = fields.boolean('sensitive');
+  if (secrets === 'none') return false;
+  return own ?? (secrets === 'all' ? true : undefined);
 }
 
 /** Reads `prefix` and `prefix_mode`, which all tables that name keys have in common. */

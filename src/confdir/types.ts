@@ -48,6 +48,8 @@ export interface Resource extends ReloadingSettings {
   readonly subtrees: readonly string[];
   /** Permission bits. If undefined, those of the existing destination are kept; a new file gets 0644. */
   readonly mode: number | undefined;
+  /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
+  readonly sensitive: boolean | undefined;
   /** If undefined, the existing destination's owner is kept; a new file belongs to the process's user. */
   readonly owner: string | undefined;
   readonly group: string | undefined;
@@ -175,6 +177,8 @@ export interface Hook {
   readonly subtrees: readonly string[];
   readonly command: CommandSpec;
   readonly timeoutMs: number;
+  /** Whether its output is kept out of the log. */
+  readonly sensitive: boolean;
 }
 
 /** One `[[register]]` of conf.d: a key that exists as long as its service is well. */

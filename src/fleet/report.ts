@@ -3,7 +3,8 @@ import { withoutVolatile } from '../base/text/volatile.js';
 import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/render.js';
 
 /** The part of a host's status that is reported. */
-export interface ReportedStatus extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError'> {
+export interface ReportedStatus
+  extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'> {
   readonly resources: readonly Pick<
     ResourceStatus,
     'dest' | 'state' | 'appliedRevision' | 'lastError' | 'subtrees' | 'cause' | 'waiting'
@@ -18,6 +19,8 @@ export interface HostReport {
   readonly total: number;
   /** The keys that its templates may read, as subtrees; '' is every key. */
   readonly subtrees: readonly string[];
+  /** The keys that its sensitive files and hooks may read, whose values the web page masks; absent if there are none. */
+  readonly sensitive?: readonly string[];
   /** Files that don't match the keys; the first few of `troubled`. */
   readonly files: readonly TroubledFile[];
   readonly troubled: number;
@@ -76,6 +79,7 @@ export function reportOf(status: ReportedStatus, revision: number): HostReport {
     revision,
     total: status.resources.length,
     subtrees: atMost(MAX_SUBTREES, subtrees),
+    ...(status.sensitiveSubtrees.length > 0 && { sensitive: atMost(MAX_SUBTREES, status.sensitiveSubtrees) }),
     files: troubled.slice(0, MAX_FILES).map((file) => ({
       dest: file.dest,
       state: file.state === 'held' ? 'held' : 'failed',
@@ -156,6 +160,7 @@ function isReport(value: unknown): value is HostReport {
     has(value, { revision: 'number', total: 'number', troubled: 'number', pending: 'number' }) &&
     isListOf(value.waiting, (one) => has(one, { dest: 'string', revision: 'number', reason: 'string' })) &&
     isListOf(value.subtrees, (one) => typeof one === 'string') &&
+    isListOf(value.sensitive ?? [], (one) => typeof one === 'string') &&
     isListOf(value.errors, (one) => typeof one === 'string') &&
     isListOf(
       value.files,

@@ -102,8 +102,8 @@ export class HookSet {
 
   #runner(hook: Hook): HookRunner {
     const { run, clock, log } = this.#ports;
-    const { name, command, timeoutMs } = hook;
-    return new HookRunner({ name, command, timeoutMs, run, clock, log, retry: 'again' });
+    const { name, command, timeoutMs, sensitive } = hook;
+    return new HookRunner({ name, command, timeoutMs, sensitive, run, clock, log, retry: 'again' });
   }
 
   #snapshot(snapshot: Snapshot): void {
@@ -152,7 +152,10 @@ function versionOf({ modRevision, value }: Pair): Version {
 }
 
 function sameHook(a: Hook, b: Hook): boolean {
-  return isDeepStrictEqual([a.command, a.subtrees, a.timeoutMs], [b.command, b.subtrees, b.timeoutMs]);
+  return isDeepStrictEqual(
+    [a.command, a.subtrees, a.timeoutMs, a.sensitive],
+    [b.command, b.subtrees, b.timeoutMs, b.sensitive],
+  );
 }
 
 /** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */

@@ -15,6 +15,8 @@ export interface HookOptions {
   readonly log: Log;
   /** Whether to repeat the batch of a failed run: `again` (with backoff, until a run succeeds) or `never`. */
   readonly retry: 'again' | 'never';
+  /** Keeps the command's output out of the log. */
+  readonly sensitive?: boolean;
   readonly limits?: PendingLimits;
   /** Called at the end of each run. */
   readonly onResult?: (result: CommandResult, input: HookInput) => void;
@@ -88,7 +90,7 @@ export class HookRunner {
 
   /** Returns whether the command has succeeded. */
   async #run(input: HookInput): Promise<boolean> {
-    const { command, timeoutMs, run, log, name, onOutput } = this.#options;
+    const { command, timeoutMs, run, log, name, sensitive, onOutput } = this.#options;
     const result = await run(command, {
       timeoutMs,
       env: environmentOf(input),
@@ -103,12 +105,14 @@ export class HookRunner {
       outcome: result.outcome,
       ms: Math.round(result.durationMs),
     };
+    const output = sensitive === true && result.output !== '' ? REDACTED : result.output;
     if (result.ok) log.info(fields, 'hook ran');
-    else if (!this.#abort.signal.aborted) log.error({ ...fields, output: result.output }, 'hook failed');
+    else if (!this.#abort.signal.aborted) log.error({ ...fields, output }, 'hook failed');
     this.#options.onResult?.(result, input);
     return result.ok;
   }
 }
 
+const REDACTED = '[redacted: with sensitive = false under [[hook]], it is logged]';
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 60_000;

@@ -1,5 +1,5 @@
 import { type Look, octal } from '../render/pass/compare.js';
-import { type DiffOptions, unifiedDiff, WHOLE } from '../render/report/diff.js';
+import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../render/report/diff.js';
 import { cleanKey } from '../source/subtree.js';
 import type { KeyChange } from './keys.js';
 import type { PreviewFile } from './previewer.js';
@@ -32,7 +32,7 @@ export function againstDisk(file: PreviewFile, options: Context): Difference {
   if (look === undefined || (content === undefined && look.now === undefined))
     return { ...unchanged, status: 'in sync', reason: '' };
   const before = look.now?.content;
-  const diff = contentDiff(resource.dest, before, content, options);
+  const diff = contentDiff(file, before, content, options);
   const attributes = content === undefined ? ['is removed with its item'] : attributesOf(look);
   const status =
     content === undefined
@@ -56,8 +56,9 @@ export function between(
   changes: readonly KeyChange[],
   options: Context & { readonly from: number; readonly to: number },
 ): Difference | undefined {
-  const { resource } = after ?? before ?? {};
-  if (resource === undefined) return undefined;
+  const newest = after ?? before;
+  if (newest === undefined) return undefined;
+  const { resource } = newest;
   const own = changes.filter(({ key }) => {
     const name = cleanKey(key);
     return [before, after].some((file) => file?.dependencies?.touchedBy(name));
@@ -80,7 +81,7 @@ export function between(
         return { ...common, status, reason: `at revision ${revision}: ${why}`, diff: '' };
     }
   }
-  const diff = contentDiff(resource.dest, before?.content, after?.content, options);
+  const diff = contentDiff(newest, before?.content, after?.content, options);
   const [was, is] = [before?.content !== undefined, after?.content !== undefined];
   // An empty file that was added or removed has no diff.
   if (diff === '' && was === is) return { ...common, status: 'in sync', reason: '', diff };
@@ -89,13 +90,14 @@ export function between(
 
 /** Returns an empty diff if both files exist and are equal; an added or removed file always counts as different. */
 function contentDiff(
-  dest: string,
+  { resource: { dest }, isSensitive }: PreviewFile,
   before: Buffer | undefined,
   after: Buffer | undefined,
   { context }: Context,
 ): string | undefined {
   if (before !== undefined && after !== undefined && before.equals(after)) return '';
-  return unifiedDiff(dest, before, after, { ...WHOLE, context });
+  if (before === undefined && after === undefined) return '';
+  return isSensitive ? redactedDiff(dest) : unifiedDiff(dest, before, after, { ...WHOLE, context });
 }
 
 function attributesOf({ now, wanted }: Look): readonly string[] {

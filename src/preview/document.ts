@@ -18,6 +18,8 @@ export interface FileDocument {
   readonly status: Difference['status'] | 'rendered' | 'ok';
   /** Why the file is held. */
   readonly reason?: string;
+  /** Set if the text and the diff are left out. */
+  readonly sensitive?: true;
   readonly text?: string;
   /** The content in base64, if it isn't valid UTF-8. */
   readonly base64?: string;
@@ -33,7 +35,7 @@ export interface FileDocument {
 
 /** Converts a file and its comparison to a document. */
 export function fileDocument(
-  { resource, content, held, error }: PreviewFile,
+  { resource, content, held, error, isSensitive }: PreviewFile,
   difference: Difference | undefined,
   withText: boolean,
 ): FileDocument {
@@ -44,7 +46,8 @@ export function fileDocument(
     ...namesOf(resource),
     status: difference?.status ?? plainStatus,
     ...(reason === '' ? {} : { reason }),
-    ...(withText && content !== undefined ? textOf(content) : {}),
+    ...(isSensitive ? { sensitive: true } : {}),
+    ...(withText && !isSensitive && content !== undefined ? textOf(content) : {}),
     ...(difference === undefined
       ? {}
       : {

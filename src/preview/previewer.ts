@@ -6,7 +6,7 @@ import type { Resource } from '../confdir/types.js';
 import { type Expanded, Expansion } from '../render/config/expansion.js';
 import { Templates } from '../render/config/templates.js';
 import { check } from '../render/pass/check.js';
-import { isHidden, type Look, reasonToKeep } from '../render/pass/compare.js';
+import { type Look, reasonToKeep } from '../render/pass/compare.js';
 import { createContext, type PassContext } from '../render/pass/context.js';
 import { examine } from '../render/pass/examine.js';
 import type { Activity } from '../render/pass/facts.js';
@@ -53,6 +53,8 @@ export interface PreviewFile {
   readonly look: Look | undefined;
   /** Whether it may contain secrets of the host, as far as that is known. */
   readonly isPrivate: boolean;
+  /** Whether its content may be shown only to somebody who asks for it. Its error is redacted already. */
+  readonly isSensitive: boolean;
 }
 
 export interface RenderOptions {
@@ -89,6 +91,7 @@ export class Previewer {
     const expansion = new Expansion(context, reservedDirectories(confdir, {}));
     expansion.declare(declared);
     const expanded = await expansion.expand(() => true);
+    for (const resource of expanded.resources) context.sensitivity.assess(resource);
     return new Moment(context, this.#templates, this.#options.ports.files, expanded);
   }
 }
@@ -181,7 +184,7 @@ export class Moment {
     if (stays !== undefined) held ||= `no longer wanted, but stays: ${stays}`;
     if (obstacle instanceof Hold) held ||= obstacle.message;
     const error = obstacle === undefined || obstacle instanceof Hold ? '' : messageOf(obstacle);
-    const isPrivate = target.inputs.isPrivate || look === undefined || isHidden(look);
+    const isPrivate = target.inputs.isPrivate || look === undefined;
     return {
       resource,
       content: draft?.content,
@@ -191,6 +194,7 @@ export class Moment {
       dependencies: target.dependencies,
       look,
       isPrivate,
+      isSensitive: context.sensitivity.isSensitive(resource),
     };
   }
 }

@@ -38,7 +38,6 @@ export async function propose(
   const before = await previewer.at(snapshot, concerned);
   const after = await previewer.at(changed, concerned);
   // Only files in the same group as a changed one could be held by others, and they would have the same problem already.
-  // The mode of a file on disk may say that it is private.
   const options = { disk: changedAt > 0, alone: true };
   const were = byDest(await before.render(() => true, options));
   const are = byDest(await after.render(() => true, options));
@@ -71,7 +70,8 @@ function compared(
   const { dest } = file.resource;
   const subtrees = [...file.resource.subtrees];
   const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
-  const common = { dest, subtrees, diffIsPrivate };
+  const sensitive = file.isSensitive;
+  const common = { dest, subtrees, diffIsPrivate, sensitive };
   const { error = '', held = '', content } = after ?? {};
   if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
   // A file that can't be rendered at present has nothing to compare with.
@@ -79,7 +79,7 @@ function compared(
   const was = before?.content;
   if (isKnown && (was === undefined ? content === undefined : content?.equals(was) === true))
     return undefined;
-  const diff = isKnown ? unifiedDiff(dest, was, content) : '';
+  const diff = isKnown && !sensitive ? unifiedDiff(dest, was, content) : '';
   if (held !== '') return { ...common, status: 'held', reason: held, diff };
   const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
   return { ...common, status, reason: '', diff };

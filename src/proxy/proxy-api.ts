@@ -69,9 +69,7 @@ export class ProxyApi extends ClientListener {
     const paths = {
       '/livez': livez,
       '/metrics': metrics(registry),
-      ...(render === undefined
-        ? {}
-        : { '/readyz/render': renderReadiness(render, clock, () => logsIn || adminGroup !== undefined) }),
+      ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
     };
     const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
     const page =

@@ -12,7 +12,7 @@ import { runPass } from './pass/pipeline.js';
 import type { Change } from './pass/result.js';
 import { settle } from './pass/settle.js';
 import type { RenderPorts } from './ports/ports.js';
-import { unifiedDiff } from './report/diff.js';
+import { redactedDiff, unifiedDiff } from './report/diff.js';
 import type { RenderEvent } from './report/events.js';
 import { reloadEvent } from './report/report.js';
 import { Reporter } from './report/reporter.js';
@@ -133,6 +133,7 @@ export async function renderOnce(
   };
 }
 
-function diffOf(dest: string, { before, after }: Change, context: number): string {
+function diffOf(dest: string, { before, after, isSensitive }: Change, context: number): string {
+  if (isSensitive) return redactedDiff(dest);
   return unifiedDiff(dest, before, after, { context }) ?? '(too large to compare)\n';
 }

@@ -1,12 +1,13 @@
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { inParts } from '../base/in-parts.js';
 import type { Reserved } from '../confdir/ownership.js';
-import type { Generation } from '../confdir/types.js';
+import { type Generation, NOTHING_DEFINED } from '../confdir/types.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.js';
+import { Redactions } from '../sensitive/redactions.js';
 import { Mirror } from '../source/mirror.js';
 import type { Source } from '../source/types.js';
 import { Adoption } from './adoption.js';
@@ -66,6 +67,8 @@ export class Renderer {
   readonly #report: Report;
   readonly #templates: Templates;
   readonly #saved: SavedConfiguration;
+  readonly #redactions: Redactions;
+  #declared: Pick<Generation, 'resources' | 'hooks'> = NOTHING_DEFINED;
   /** Resolves when all requested adoptions have ended. They run one after another. */
   #adopting: Promise<void> = Promise.resolve();
 
@@ -75,9 +78,11 @@ export class Renderer {
     const mirror = new Mirror();
     const reporter = new Reporter(options);
     this.#intervalMs = options.intervalMs;
+    this.#redactions = new Redactions(random);
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
       stateDirectory,
+      redactions: this.#redactions,
       mirror,
       stopping: this.#stopping.signal,
       ended: this.#ended.signal,
@@ -125,6 +130,7 @@ export class Renderer {
   setGeneration(generation: Generation): Promise<void> {
     return this.#adopt(async () => {
       if (this.#stopping.signal.aborted) return;
+      this.#declared = generation;
       this.#enqueue(await this.#adoption.adopt(generation), 'configuration');
       // A service may run with files that it has never taken, because confetd was killed. Proving that needs no keys.
       for (const group of this.#targets.groups) if (group.isUnproven) this.#reload(group);
@@ -275,20 +281,29 @@ export class Renderer {
   }
 
   status(): RenderStatusResponse {
-    return this.#report.status();
+    return {
+      ...this.#report.status(),
+      sensitiveSubtrees: this.#context.sensitivity.subtrees(this.#declared),
+    };
   }
 
-  /** Explains what a destination, or the only file of a resource, is made from. Fails like {@link Targets.find}. */
-  why(dest: string, resource: string, limit: number): Promise<RenderWhyResponse> {
-    return this.#report.why(dest, resource, limit);
+  /**
+   * Explains what a destination, or the only file of a resource, is made from; with `reveal`, including all that is
+   * sensitive. Fails like {@link Targets.find}.
+   */
+  async why(dest: string, resource: string, limit: number, reveal = false): Promise<RenderWhyResponse> {
+    const explained = await this.#report.why(dest, resource, limit, reveal);
+    return reveal ? this.#redactions.reveal(explained) : explained;
   }
 
   /**
    * Resolves when everything affected by changes up to `revision` has been applied or has failed, or after
    * `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
+   * With `reveal`, the errors aren't redacted. The warnings concern other changes, and always are.
    */
-  wait(revision: number, timeoutMs: number, key = ''): Promise<RenderWaitResponse> {
-    return this.#report.wait(revision, timeoutMs, key);
+  async wait(revision: number, timeoutMs: number, key = '', reveal = false): Promise<RenderWaitResponse> {
+    const waited = await this.#report.wait(revision, timeoutMs, key);
+    return reveal ? { ...waited, errors: this.#redactions.reveal(waited.errors) } : waited;
   }
 
   /**

@@ -55,6 +55,7 @@ export class TargetSetup {
       if (error !== undefined) errors.add(error, parent, parent.srcPath);
     }
     await inParts(resources, AT_ONCE, async (resource) => {
+      this.#context.sensitivity.assess(resource);
       const compiled = await compile(resource.srcPath);
       if (compiled.error !== undefined) errors.add(compiled.error, resource, resource.srcPath);
       const known = this.#targets.at(resource.dest);
@@ -118,8 +119,10 @@ export class TargetSetup {
     this.#targets.remove(target);
     const release = await target.acquire();
     // Another resource may have claimed the destination meanwhile.
-    if (!this.#context.pass.noop && this.#targets.at(dest) === undefined)
+    if (!this.#context.pass.noop && this.#targets.at(dest) === undefined) {
+      this.#context.sensitivity.forget(dest);
       await this.#context.states.forget(dest).catch(() => undefined);
+    }
     release();
     this.#targets.dropEmptyGroups();
   }

@@ -62,11 +62,13 @@ export class Attempt {
   readonly #timeoutMs: number;
   /** Why the probe failed before the change, if it did. */
   #oldFault: string | undefined;
+  readonly #redact: (text: string) => string;
 
   constructor(options: AttemptOptions) {
     const { spec, change, state } = options;
     if (change.purpose === 'change') state.wasRestarted = needsRestart(spec, change.files);
     this.#options = state.wasRestarted ? { ...options, spec: { ...spec, reload: 'restart' } } : options;
+    this.#redact = change.redact ?? ((text) => text);
     this.#steps = new Steps(options.host.clock);
     this.#timeoutMs =
       Math.max(spec.proofTimeoutMs, BASE_MS + CHECKS_PER_RELOAD * change.checkMs) +
@@ -152,7 +154,8 @@ export class Attempt {
     if (evidence.update === undefined) return this.#reload(main);
     const update = await this.#steps.take('update', async () => {
       const done = await this.#inTime((limit) => evidence.update?.(change.files, main, limit));
-      return done === undefined ? undefined : { ok: done.complete, text: done.text };
+      if (done === undefined) return undefined;
+      return { ok: done.complete, text: done.complete ? done.text : this.#redact(done.text) };
     });
     if (update?.ok !== true) return this.#reload(main);
     return this.#probe({ status: 'taken', reason: update.text, output: '', disturbed: true });
@@ -276,6 +279,7 @@ export class Attempt {
           ? addedAddresses(spec, change.files)
           : this.#addresses().filter(({ port }) => state.ports.has(port)),
       timeoutMs: this.#timeoutMs,
+      redact: this.#redact,
     };
     const proven = await this.#steps.take('proof', async () => {
       const result = await prove(task, reloaded, signal);

@@ -122,6 +122,8 @@ export interface ServiceChange {
   readonly recordRestart?: () => Promise<void>;
   /** Whether there is such a record: confetd has ended during a restart, and nobody else will start the service. */
   readonly isRestarting?: boolean;
+  /** Applied to the parts of reasons and steps that quote the service or its files. The output is left to the caller. */
+  readonly redact?: (text: string) => string;
 }
 
 /** What a service did with a change. */

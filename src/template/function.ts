@@ -26,6 +26,18 @@ export interface FunctionContext {
 /** The error of a function call. The engine adds file, line, column and the function's name. */
 export class FunctionError extends Error {
   override readonly name = 'FunctionError';
+  /** What is wrong, without quoting any value. It is shown in place of the message if the file is sensitive. */
+  readonly summary: string | undefined;
+
+  constructor(message: string, options?: { cause?: unknown; summary?: string }) {
+    super(message, options);
+    this.summary = options?.summary;
+  }
+}
+
+/** The summary of an error in a template: its place, and what a function can say without quoting a value. */
+export function summaryAt(place: string, cause: unknown): string {
+  return cause instanceof FunctionError && cause.summary !== undefined ? `${place}: ${cause.summary}` : place;
 }
 
 /** Adds a hint to an error message, except in Go templates, whose messages match those of Go. */

@@ -1,6 +1,7 @@
 import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd } from '../base/bytes.js';
 import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
 import { type KeyValue, rangeOf, readAll } from './api/messages.js';
+import { isMasked } from './masking.js';
 
 /** A key, or a folder of keys: what is the same up to the next slash. */
 export interface Entry {
@@ -92,7 +93,7 @@ const SEARCH_BATCH = 5_000;
 const SEARCH_BYTES = 1_000_000;
 
 /**
- * Finds the keys that contain a text in their name, and then those with the text in their value. Reports what it has found
+ * Finds the keys that contain a text in their name, and then those with the text in a value that isn't masked. Reports what it has found
  * so far after each batch.
  */
 export async function* findKeys(
@@ -111,7 +112,9 @@ export async function* findKeys(
       if (signal.aborted) return;
       searched += pairs.length;
       total = Math.max(total, searched);
-      const matching = pairs.filter(({ key, value }) => has(key) === isByName && (isByName || has(value)));
+      const matching = pairs.filter(
+        ({ key, value }) => has(key) === isByName && (isByName || (has(value) && !isMasked(key))),
+      );
       entries = [...entries, ...matching.map(({ key, value }) => ({ path: key, isFolder: false, value }))];
       isComplete = entries.length <= MAX_FOUND && searched < MAX_SEARCHED;
       entries = entries.slice(0, MAX_FOUND);

@@ -11,6 +11,8 @@ export interface ReportedHost {
   readonly isSilent?: boolean;
   /** The keys that its files may use. */
   readonly subtrees?: readonly string[];
+  /** Those that its sensitive files may use. */
+  readonly sensitive?: readonly string[];
 }
 
 /** Writes the reports of hosts that don't exist, as their daemons would. */
@@ -23,11 +25,13 @@ export async function report(daemon: Daemon, hosts: readonly ReportedHost[], tok
     waiting = [],
     isSilent = false,
     subtrees = ['/web'],
+    sensitive = [],
   } of hosts) {
     const content: HostReport = {
       revision,
       total: files.length,
       subtrees,
+      sensitive,
       files: troubled,
       troubled: troubled.length,
       waiting,

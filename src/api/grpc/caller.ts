@@ -4,6 +4,9 @@ import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.j
 import { commonNameOf } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
 
+/** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
+const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'];
+
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {
   readonly #stream: Http2Stream;
@@ -22,7 +25,9 @@ export class GrpcCaller implements Caller {
     return socket instanceof Socket ? (socket.remoteAddress ?? '') : '';
   }
 
+  /** Undefined for requests through a proxy: the account would be that of the proxy. */
   async account(): Promise<number | undefined> {
+    if (FORWARDING_HEADERS.some((name) => this.#stream.headers.get(name) !== undefined)) return undefined;
     const { socket } = this.#stream;
     if (!(socket instanceof Socket)) return undefined;
     const { socketOwner } = await import('../../io/node/socket-owner.js');

@@ -59,7 +59,7 @@ export function memberPaths({
     '/health': memberHealth(member, clock),
     ...checkPaths(member, clock),
     '/version': version(versions, () => member),
-    ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock, hidesReasons) }),
+    ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
     ...(registry === undefined ? {} : { '/metrics': metrics(registry) }),
   };
 }
@@ -93,7 +93,7 @@ export function renderPaths(
       },
     }),
     '/livez': livez,
-    '/readyz/render': renderReadiness(render, clock, () => hidesReasons),
+    '/readyz/render': renderReadiness(render, clock),
     '/metrics': metrics(registry),
   };
 }
@@ -118,13 +118,15 @@ export function metrics(registry: Registry): Method<unknown, PathAnswers['/metri
   });
 }
 
-/** For `hidesReasons`, see {@link forAnyone}. */
+/** Never has reasons: they may quote any file, and health checks are open even where the keys aren't. */
 export function renderReadiness(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
-  hidesReasons: () => boolean,
 ): Method<unknown, RenderStatusResponse | string> {
-  const latest = new LatestStatus(forAnyone(render, hidesReasons), clock);
+  const latest = new LatestStatus(
+    forAnyone(render, () => true),
+    clock,
+  );
   return method({ permission: 'none', run: () => latest.fresh() });
 }
 

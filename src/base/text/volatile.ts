@@ -1,9 +1,10 @@
 /**
  * Dates, times, durations, and the process IDs of nginx (`2026/12/17 07:23:51 [emerg] 4206#4206: `), HAProxy
- * (`[ALERT]    (4206) : `) and syslog (`named[4206]: `). Other numbers in brackets tell one failure from another.
+ * (`[ALERT]    (4206) : `) and syslog (`named[4206]: `). Other numbers in brackets tell one failure from another, except
+ * for the random references to redacted texts.
  */
 const VOLATILE =
-  /\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d:\d\d(?:[.,]\d+)?|\d+(?:\.\d+)? m?s\b|\d+#\d+|\((?<=\[[A-Z]+\] +\()\d+\)(?= : )|(?<=[\w.-])\[\d+\](?=: )/g;
+  /\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d:\d\d(?:[.,]\d+)?|\d+(?:\.\d+)? m?s\b|\d+#\d+|\((?<=\[[A-Z]+\] +\()\d+\)(?= : )|(?<=[\w.-])\[\d+\](?=: )|(?<=\[redacted )[\da-f]{8}/g;
 
 /** What remains the same in the output of a command when it fails again, or on another host. Only for comparing. */
 export function withoutVolatile(output: string): string {

@@ -214,7 +214,7 @@ function methodsOf({
     ...always,
     '/ready': health,
     '/ready/detailed': health,
-    '/readyz/render': renderReadiness(render, clock, hidesReasons),
+    '/readyz/render': renderReadiness(render, clock),
   };
 }
 

@@ -90,6 +90,12 @@ export function readConfig(
       `--election-timeout (${flags['election-timeout']} ms) must be at least 5 times --heartbeat-interval (${flags['heartbeat-interval']} ms)`,
     );
   }
+  if (flags.reveal && !RUN_ONCE.some((name) => flags[name])) {
+    throw new ConfetdError(
+      'usage',
+      '--reveal is not for a daemon, which would log secrets: run confetctl render why --reveal DEST, or write sensitive = false in the resource',
+    );
+  }
   refuseNegative(flags);
   refuseStray(flags);
   refuseVersion(flags['reported-version']);
@@ -153,6 +159,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
     prefix: flags.prefix || undefined,
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
     selection: SELECTIONS[flags.backend] ?? 'paths',
+    secrets: flags.reveal ? 'none' : flags.backend === 'vault' ? 'all' : undefined,
     defaults: {
       renderTimeoutMs: flags['render-timeout'],
       maxOutputBytes: flags['max-output-bytes'],

@@ -20,6 +20,7 @@ const READING = {
   ...daemonFlags('confdir', 'config-file', 'prefix', 'prefix-mode'),
   strict: STRICT,
   ...daemonFlags('render-timeout', 'max-output-bytes'),
+  reveal: flag.boolean('show the content and errors of sensitive files too'),
 } as const;
 
 export const RENDER_FLAGS = {

@@ -229,16 +229,20 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
       writeStdout(Buffer.from(texts.filter((text) => text !== '').join('\n')));
       if (ok && files.length > 0 && differences.every(({ status }) => status === 'in sync'))
         writeStderr(nothing(own, files.length, revision));
-    } else
-      writeStdout(
-        textsOf(
-          files.map(({ file }) => file),
-          color,
-        ),
-      );
+    } else {
+      // Whoever names a file asks for its text.
+      const texts = files.map(({ file }) => (words.length > 0 ? file : withoutSensitiveText(file)));
+      writeStdout(textsOf(texts, color));
+    }
   }
   if (!ok) return 1;
   return own['exit-code'] && differences.some(({ status }) => status !== 'in sync') ? 2 : 0;
+}
+
+function withoutSensitiveText(file: PreviewFile): PreviewFile {
+  if (!file.isSensitive || file.content === undefined) return file;
+  writeStderr(`confetd: ${file.resource.dest} is sensitive: name it, or add --reveal\n`);
+  return { ...file, content: undefined };
 }
 
 function nothing({ between: given, mock }: Line['own'], count: number, revision: number): string {

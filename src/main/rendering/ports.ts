@@ -6,6 +6,7 @@ import { NodeRandom } from '../../io/node/random.js';
 import { fileAccounts } from '../../render/ports/accounts.js';
 import { NodeRenderFiles } from '../../render/ports/node-files.js';
 import type { RenderPorts } from '../../render/ports/ports.js';
+import { isWorldReadable } from '../../sensitive/world-readable.js';
 import { linuxHost } from '../../service/linux/host.js';
 import { servicesOf } from '../../service/services.js';
 import { nodeResolver } from '../../template/resolver.js';
@@ -19,6 +20,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     random: new NodeRandom(),
     log,
     files,
+    isWorldReadable,
     accounts: fileAccounts,
     resolver: nodeResolver,
     run,

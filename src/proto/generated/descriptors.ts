@@ -562,12 +562,14 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"diff","number":4,"type":"string","oneof":"_diff"},
     {"name":"subtrees","number":5,"type":"string","repeated":true},
     {"name":"diff_is_private","jsonName":"diffIsPrivate","number":6,"type":"bool"},
+    {"name":"sensitive","number":7,"type":"bool"},
   ],
   "confetdpb.RenderWhyRequest": [
     {"name":"dest","number":1,"type":"string"},
     {"name":"resource","number":2,"type":"string"},
     {"name":"limit","number":3,"type":"int32"},
     {"name":"host","number":4,"type":"string"},
+    {"name":"reveal","number":5,"type":"bool"},
   ],
   "confetdpb.RenderWhyResponse": [
     {"name":"status","number":1,"type":"message","typeName":"confetdpb.ResourceStatus"},
@@ -589,6 +591,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"has_revisions","jsonName":"hasRevisions","number":17,"type":"bool"},
     {"name":"diff","number":18,"type":"string"},
     {"name":"diff_is_private","jsonName":"diffIsPrivate","number":19,"type":"bool"},
+    {"name":"sensitive","number":20,"type":"bool"},
   ],
   "confetdpb.KeyDependencies": [
     {"name":"count","number":1,"type":"int64"},
@@ -692,6 +695,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"warnings","number":12,"type":"string","repeated":true},
     {"name":"registrations","number":13,"type":"message","typeName":"confetdpb.RegistrationStatus","repeated":true},
     {"name":"hidden","number":14,"type":"int32"},
+    {"name":"sensitive_subtrees","jsonName":"sensitiveSubtrees","number":15,"type":"string","repeated":true},
   ],
   "confetdpb.RegistrationStatus": [
     {"name":"key","number":1,"type":"string"},
@@ -731,6 +735,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"lines","number":24,"type":"message","typeName":"confetdpb.LineCounts"},
     {"name":"cause","number":25,"type":"message","typeName":"confetdpb.RenderCause"},
     {"name":"waiting","number":26,"type":"string"},
+    {"name":"sensitive","number":27,"type":"bool"},
   ],
   "confetdpb.ServiceStatus": [
     {"name":"name","number":1,"type":"string"},
@@ -765,6 +770,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"revision","number":1,"type":"int64"},
     {"name":"timeout_ms","jsonName":"timeoutMs","number":2,"type":"int64"},
     {"name":"key","number":3,"type":"bytes"},
+    {"name":"reveal","number":4,"type":"bool"},
   ],
   "confetdpb.RenderWaitResponse": [
     {"name":"files","number":1,"type":"message","typeName":"confetdpb.RenderedFile","repeated":true},

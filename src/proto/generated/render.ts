@@ -53,6 +53,8 @@ export interface PreviewedFile {
   subtrees: string[];
   /** As in RenderWhyResponse. */
   diffIsPrivate: boolean;
+  /** The file is sensitive, so the diff is left out. */
+  sensitive: boolean;
 }
 
 export interface RenderWhyRequest {
@@ -63,6 +65,8 @@ export interface RenderWhyRequest {
   limit: number;
   /** The name of another host, which is asked through the store; empty: this one. */
   host: string;
+  /** Includes what is sensitive. Refused unless the caller is root or the daemon's account, on the daemon's host. */
+  reveal: boolean;
 }
 
 export interface RenderWhyResponse {
@@ -112,6 +116,11 @@ export interface RenderWhyResponse {
   diff: string;
   /** The file may contain more than keys, such as variables of its host. Without users, the diff is left out then. */
   diffIsPrivate: boolean;
+  /**
+   * The file is sensitive, or was at its last change. Without `reveal`, the diff is left out, and so are names that may
+   * have been made from values.
+   */
+  sensitive: boolean;
 }
 
 /** Every `count` is that of all; the list holds the first few. */
@@ -273,6 +282,8 @@ export interface RenderStatusResponse {
   registrations: RegistrationStatus[];
   /** Files that the response leaves out, because the user may not read all keys that their templates may see. */
   hidden: number;
+  /** The keys that sensitive files and hooks may read; '' is every key. */
+  sensitiveSubtrees: string[];
 }
 
 export interface RegistrationStatus {
@@ -340,6 +351,8 @@ export interface ResourceStatus {
     | undefined;
   /** Why it is pending, in words that stay the same while it waits; empty in other states. */
   waiting: string;
+  /** Its content, its values and the output of its commands are redacted. */
+  sensitive: boolean;
 }
 
 export interface ServiceStatus {
@@ -391,6 +404,8 @@ export interface RenderWaitRequest {
   timeoutMs: number;
   /** The key that the caller has changed; empty: any. */
   key: Buffer;
+  /** Asks for errors that aren't redacted. Ignored if `reveal` would be refused in a RenderWhyRequest. */
+  reveal: boolean;
 }
 
 export interface RenderWaitResponse {
@@ -618,7 +633,7 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
 };
 
 function createBasePreviewedFile(): PreviewedFile {
-  return { dest: "", status: "", reason: "", diff: undefined, subtrees: [], diffIsPrivate: false };
+  return { dest: "", status: "", reason: "", diff: undefined, subtrees: [], diffIsPrivate: false, sensitive: false };
 }
 
 export const PreviewedFile: MessageFns<PreviewedFile> = {
@@ -640,6 +655,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.diffIsPrivate !== false) {
       writer.uint32(48).bool(message.diffIsPrivate);
+    }
+    if (message.sensitive !== false) {
+      writer.uint32(56).bool(message.sensitive);
     }
     return writer;
   },
@@ -693,6 +711,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.diffIsPrivate = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.sensitive = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -714,12 +738,13 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.diff = object.diff ?? undefined;
     message.subtrees = object.subtrees?.map((e) => e) || [];
     message.diffIsPrivate = object.diffIsPrivate ?? false;
+    message.sensitive = object.sensitive ?? false;
     return message;
   },
 };
 
 function createBaseRenderWhyRequest(): RenderWhyRequest {
-  return { dest: "", resource: "", limit: 0, host: "" };
+  return { dest: "", resource: "", limit: 0, host: "", reveal: false };
 }
 
 export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
@@ -735,6 +760,9 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     }
     if (message.host !== "") {
       writer.uint32(34).string(message.host);
+    }
+    if (message.reveal !== false) {
+      writer.uint32(40).bool(message.reveal);
     }
     return writer;
   },
@@ -776,6 +804,12 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
             message.host = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.reveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -795,6 +829,7 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     message.resource = object.resource ?? "";
     message.limit = object.limit ?? 0;
     message.host = object.host ?? "";
+    message.reveal = object.reveal ?? false;
     return message;
   },
 };
@@ -820,6 +855,7 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     hasRevisions: false,
     diff: "",
     diffIsPrivate: false,
+    sensitive: false,
   };
 }
 
@@ -881,6 +917,9 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.diffIsPrivate !== false) {
       writer.uint32(152).bool(message.diffIsPrivate);
+    }
+    if (message.sensitive !== false) {
+      writer.uint32(160).bool(message.sensitive);
     }
     return writer;
   },
@@ -1012,6 +1051,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.diffIsPrivate = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 160) throw wrongWireType(tag);
+
+            message.sensitive = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1064,6 +1109,7 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     message.hasRevisions = object.hasRevisions ?? false;
     message.diff = object.diff ?? "";
     message.diffIsPrivate = object.diffIsPrivate ?? false;
+    message.sensitive = object.sensitive ?? false;
     return message;
   },
 };
@@ -2376,6 +2422,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     warnings: [],
     registrations: [],
     hidden: 0,
+    sensitiveSubtrees: [],
   };
 }
 
@@ -2422,6 +2469,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.hidden !== 0) {
       writer.uint32(112).int32(message.hidden);
+    }
+    for (const v of message.sensitiveSubtrees) {
+      writer.uint32(122).string(v!);
     }
     return writer;
   },
@@ -2523,6 +2573,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.hidden = reader.int32();
             continue;
           }
+          case 15: {
+            if (tag !== 122) throw wrongWireType(tag);
+
+            message.sensitiveSubtrees.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -2552,6 +2608,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.warnings = object.warnings?.map((e) => e) || [];
     message.registrations = object.registrations?.map((e) => RegistrationStatus.fromPartial(e)) || [];
     message.hidden = object.hidden ?? 0;
+    message.sensitiveSubtrees = object.sensitiveSubtrees?.map((e) => e) || [];
     return message;
   },
 };
@@ -2764,6 +2821,7 @@ function createBaseResourceStatus(): ResourceStatus {
     lines: undefined,
     cause: undefined,
     waiting: "",
+    sensitive: false,
   };
 }
 
@@ -2846,6 +2904,9 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.waiting !== "") {
       writer.uint32(210).string(message.waiting);
+    }
+    if (message.sensitive !== false) {
+      writer.uint32(216).bool(message.sensitive);
     }
     return writer;
   },
@@ -3019,6 +3080,12 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.waiting = reader.string();
             continue;
           }
+          case 27: {
+            if (tag !== 216) throw wrongWireType(tag);
+
+            message.sensitive = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3070,6 +3137,7 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
       ? RenderCause.fromPartial(object.cause)
       : undefined;
     message.waiting = object.waiting ?? "";
+    message.sensitive = object.sensitive ?? false;
     return message;
   },
 };
@@ -3451,7 +3519,7 @@ export const CommandStatus: MessageFns<CommandStatus> = {
 };
 
 function createBaseRenderWaitRequest(): RenderWaitRequest {
-  return { revision: 0, timeoutMs: 0, key: EMPTY };
+  return { revision: 0, timeoutMs: 0, key: EMPTY, reveal: false };
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
@@ -3464,6 +3532,9 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     }
     if (message.key.length !== 0) {
       writer.uint32(26).bytes(message.key);
+    }
+    if (message.reveal !== false) {
+      writer.uint32(32).bool(message.reveal);
     }
     return writer;
   },
@@ -3499,6 +3570,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             message.key = reader.bytes();
             continue;
           }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.reveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3517,6 +3594,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     message.revision = object.revision ?? 0;
     message.timeoutMs = object.timeoutMs ?? 0;
     message.key = object.key ?? EMPTY;
+    message.reveal = object.reveal ?? false;
     return message;
   },
 };

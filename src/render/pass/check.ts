@@ -4,7 +4,7 @@ import { namesSrc } from '../../command/substitute.js';
 import type { Resource } from '../../confdir/types.js';
 import type { Target } from '../target/target.js';
 import { missingProgram, runCommand, withOutput } from './command.js';
-import { aboutDestination, complaints } from './complaint.js';
+import { aboutDestination, complaints, firstPosition } from './complaint.js';
 import type { PassContext } from './context.js';
 
 /** The file that check_cmd examines. */
@@ -24,7 +24,7 @@ export async function check(
   if (checkCmd === undefined || context.pass.syncOnly) return;
   if (namesSrc(checkCmd)) assertNoForeignSyntax(path, target.resource);
   const subject = { kind: 'check', src: path, targets: [target], revision } as const;
-  const { result, record } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
+  const { result, record, unredacted } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
   const missing = context.pass.skipsUnavailable ? missingProgram(result) : undefined;
   if (missing !== undefined) {
     const reason = `${missing} is not installed`;
@@ -39,11 +39,14 @@ export async function check(
   if (result.ok) return;
   const examined = { path, dest, content };
   const why =
-    complaints(result.output, examined) ??
-    withOutput({ ...result, output: aboutDestination(result.output, examined) });
+    complaints(unredacted, examined) ??
+    withOutput({ ...result, output: aboutDestination(unredacted, examined) });
+  const position = firstPosition(unredacted, [examined]);
+  const summary = position === undefined ? result.outcome : `${result.outcome}: ${position}`;
+  const shown = unredacted === '' ? why : context.sensitivity.outputRedactor([target.resource])(why, summary);
   // nginx and Apache say this of a directive that belongs into another context.
-  const hint = partHint !== undefined && result.output.includes('not allowed here') ? `\n${partHint}` : '';
-  throw new ConfetdError('command', `Config check failed: ${why}${hint}`);
+  const hint = partHint !== undefined && unredacted.includes('not allowed here') ? `\n${partHint}` : '';
+  throw new ConfetdError('command', `Config check failed: ${shown}${hint}`);
 }
 
 /**

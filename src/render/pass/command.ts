@@ -1,8 +1,10 @@
 import { commandTitle, substitute } from '../../command/substitute.js';
 import type { CommandResult, CommandSpec } from '../../command/types.js';
 import { fitsVariable } from '../../command/variable.js';
+import type { Sensitivity } from '../../sensitive/sensitivity.js';
 import type { CommandRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
+import { firstPosition } from './complaint.js';
 import type { PassContext } from './context.js';
 import type { CommandKind } from './facts.js';
 
@@ -16,13 +18,21 @@ export interface CommandSubject {
   readonly revision: number;
 }
 
+export interface CommandRun {
+  /** Its output is redacted if it may quote a sensitive file. */
+  readonly result: CommandResult;
+  readonly record: CommandRecord;
+  /** The output as it is. Whatever is made from it has to be redacted. */
+  readonly unredacted: string;
+}
+
 /** Runs a check, verify or reload command. */
 export async function runCommand(
   spec: CommandSpec,
   timeoutMs: number,
   { kind, src, targets, revision }: CommandSubject,
-  { ports, report, stopping, ended }: PassContext,
-): Promise<{ readonly result: CommandResult; readonly record: CommandRecord }> {
+  { ports, report, stopping, ended, sensitivity }: PassContext,
+): Promise<CommandRun> {
   const dests = targets.map(({ resource }) => resource.dest);
   const list = dests.join('\n');
   const env = {
@@ -39,7 +49,8 @@ export async function runCommand(
   report({ type: 'command', kind, dests });
   const running = { kind, sinceMs: ports.clock.monotonicMs() };
   for (const target of targets) target.command = running;
-  const result = await ports.run(command, { timeoutMs, env, signal, ...input });
+  const ran = await ports.run(command, { timeoutMs, env, signal, ...input });
+  const result = { ...ran, output: redactedOutput(ran.output, targets, sensitivity) };
   for (const target of targets) target.command = undefined;
   const { ok, outcome, durationMs } = result;
   report({ type: 'command ended', kind, durationMs });
@@ -48,7 +59,16 @@ export async function runCommand(
   // A staged file no longer exists when somebody reads this.
   const name = commandTitle(substitute(spec, { src: dests[0] ?? src, dest: dests[0] ?? src }));
   const record = { at: ports.clock.wallMs(), ok, outcome, output, durationMs, command: name, revision };
-  return { result, record };
+  return { result, record, unredacted: ran.output };
+}
+
+/** What a command or a service has said about these files, as far as it may be shown. */
+export function redactedOutput(output: string, targets: readonly Target[], sensitivity: Sensitivity): string {
+  const resources = targets.map(({ resource }) => resource);
+  if (!sensitivity.hasSensitiveOutput(resources)) return output;
+  const lines = lastLines(output);
+  const files = resources.map(({ dest }) => ({ path: dest, dest }));
+  return sensitivity.outputRedactor(resources)(lines, firstPosition(lines, files));
 }
 
 /**

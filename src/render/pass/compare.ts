@@ -17,14 +17,6 @@ export interface Look {
   readonly wanted: Attributes;
 }
 
-/** The permission bit. */
-const READABLE_BY_OTHERS = 0o004;
-
-/** Whether not everybody on the host may read the file. */
-export function isHidden({ wanted }: Look): boolean {
-  return (wanted.mode & READABLE_BY_OTHERS) === 0;
-}
-
 /** Reads the current state of a destination. Creates its directory if the resource says so. */
 export async function look(target: Target, context: PassContext): Promise<Look> {
   const { resource } = target;
@@ -129,7 +121,12 @@ export function askedAttributes({ mode, uid, gid, owner, group }: Resource): str
 }
 
 /** How the file differs from what is wanted, in confd's words; empty if it is in sync. */
-export function differences(dest: string, { now, wanted }: Look, { content }: Draft): readonly string[] {
+export function differences(
+  dest: string,
+  { now, wanted }: Look,
+  { content }: Draft,
+  isSensitive: boolean,
+): readonly string[] {
   if (content === undefined) return now === undefined ? [] : [`${dest} is to be removed with its key`];
   if (now === undefined) return [`${dest} doesn't exist`];
   const found: string[] = [];
@@ -139,8 +136,10 @@ export function differences(dest: string, { now, wanted }: Look, { content }: Dr
     found.push(`${dest} has GID ${now.gid} should be ${wanted.gid}`);
   if (wanted.mode !== now.mode)
     found.push(`${dest} has mode ${octal(now.mode)} should be ${octal(wanted.mode)}`);
-  if (!now.content.equals(content))
-    found.push(`${dest} has md5sum ${hash('md5', now.content)} should be ${hash('md5', content)}`);
+  if (now.content.equals(content)) return found;
+  // A short secret can be found from a checksum by trying.
+  if (isSensitive) found.push(`${dest} has other content than it should`);
+  else found.push(`${dest} has md5sum ${hash('md5', now.content)} should be ${hash('md5', content)}`);
   return found;
 }
 

@@ -1,3 +1,5 @@
+import type { Redactions } from '../../sensitive/redactions.js';
+import { Sensitivity } from '../../sensitive/sensitivity.js';
 import type { Mirror } from '../../source/mirror.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { Slots } from '../ports/slots.js';
@@ -63,6 +65,7 @@ export interface PassContext {
   readonly pass: PassOptions;
   readonly states: StateDirectory;
   readonly pauses: Pauses;
+  readonly sensitivity: Sensitivity;
   /** The current keys. They may change between two turns of the event loop. */
   readonly mirror: Mirror;
   /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
@@ -92,10 +95,12 @@ interface ContextParts extends Pick<PassContext, 'mirror' | 'stopping' | 'report
   readonly pass: Partial<PassOptions>;
   /** Undefined if nothing outlives the process. */
   readonly stateDirectory: string | undefined;
+  /** Undefined if nobody can ask for what was redacted. */
+  readonly redactions?: Redactions;
 }
 
 export function createContext(outside: RenderPorts, parts: ContextParts): PassContext {
-  const { pass, stateDirectory, ...rest } = parts;
+  const { pass, stateDirectory, redactions, ...rest } = parts;
   const { files, clock, log } = outside;
   const states = new StateDirectory(files, stateDirectory, log, clock);
   const slots = new Slots(MAX_COMMANDS);
@@ -106,6 +111,7 @@ export function createContext(outside: RenderPorts, parts: ContextParts): PassCo
     pass: { ...DEFAULT_PASS, ...pass },
     states,
     pauses,
+    sensitivity: new Sensitivity(outside.isWorldReadable, redactions),
     ownKeys: new Set(),
     ended: rest.stopping,
     ...rest,

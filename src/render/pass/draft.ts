@@ -98,7 +98,7 @@ async function renderAt(
   at: Omit<Stamp, 'sha256'>,
   context: PassContext,
 ): Promise<Draft> {
-  const { mirror, ports, pass } = context;
+  const { mirror, ports, pass, sensitivity } = context;
   const { origin, revision } = mirror;
   const inputs = new Inputs();
   target.inputs = inputs;
@@ -125,7 +125,7 @@ async function renderAt(
   try {
     result = template.render(contextOf(view));
   } catch (error) {
-    if (!(error instanceof MissingLookups)) throw error;
+    if (!(error instanceof MissingLookups)) throw sensitivity.redactError(target.resource, error);
     // From here on this is asynchronous, so the render gets a copy of the keys that doesn't change.
     const still = new MirrorView(mirror.clone(), target.resource, at.revision);
     target.rendering = true;
@@ -134,6 +134,8 @@ async function renderAt(
       const limits = { timeoutMs: pass.lookupTimeoutMs, clock, answers: target.answers };
       const signal = context.stopping;
       result = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
+    } catch (failure) {
+      throw sensitivity.redactError(target.resource, failure);
     } finally {
       target.rendering = false;
       target.dependencies = still.dependencies;

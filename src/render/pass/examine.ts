@@ -23,10 +23,11 @@ export async function examine(
 ): Promise<Examined> {
   const { resource } = target;
   context.report({ type: 'rendering', dest: resource.dest, revision: context.mirror.revision });
+  context.sensitivity.assess(resource);
   let draft: Draft | undefined;
   try {
     draft = resource.absent ? absentDraft(target, context) : await renderDraft(target, touched, context);
-    if (draft.content !== undefined) await validate(resource, draft.content);
+    if (draft.content !== undefined) await validate(resource, draft.content, context.sensitivity);
     return { draft, look: disk ? await look(target, context) : undefined, obstacle: undefined };
   } catch (obstacle) {
     return { draft, look: undefined, obstacle };

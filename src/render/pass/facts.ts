@@ -44,6 +44,7 @@ export interface Swapped {
   /** Undefined if there was, or is, no file. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;
+  readonly isSensitive: boolean;
   /** The file had been edited by hand. */
   readonly drift: boolean;
   /** Clock.monotonicMs() */

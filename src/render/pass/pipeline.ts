@@ -47,7 +47,7 @@ async function replaceAll(
   );
   if (context.stopping.aborted && due.length > 0)
     return { results: await discardAll(prepared, 'stopped', ''), ...NO_RELOAD };
-  if (reader !== undefined) prepared = await avoidObstacles(reader, prepared);
+  if (reader !== undefined) prepared = await avoidObstacles(reader, prepared, context);
   if (atomic) prepared = await allOrNone(prepared);
   if (isLate()) prepared = await discardAll(prepared, 'postponed', '');
 
@@ -97,12 +97,16 @@ async function proposeAll(
 }
 
 /** What would change, in noop mode. */
-function preview(one: Proposal | Result, { ports: { log } }: PassContext): Result {
+function preview(one: Proposal | Result, { ports: { log }, sensitivity }: PassContext): Result {
   if (!isProposal(one)) return one;
   const { target, due, draft, look } = one;
   const { dest } = target.resource;
   log.warn({ dest }, `Noop mode enabled. ${dest} will not be modified`);
-  const change = { before: look.now?.content, after: draft.content };
+  const change = {
+    before: look.now?.content,
+    after: draft.content,
+    isSensitive: sensitivity.isSensitive(target.resource),
+  };
   return resultOf(target, due, 'would change', { revision: draft.revision, change });
 }
 

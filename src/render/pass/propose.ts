@@ -6,7 +6,7 @@ import type { PassOutcome } from '../target/history.js';
 import { subtreesReadBy } from '../target/read-names.js';
 import type { DestinationState } from '../target/record.js';
 import type { Target } from '../target/target.js';
-import { askedAttributes, differences, fileNow, isHidden, type Look, reasonToKeep } from './compare.js';
+import { askedAttributes, differences, fileNow, type Look, reasonToKeep } from './compare.js';
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
 import { type Draft, warnIfUnsteady, warnOfSkippedKeys } from './draft.js';
@@ -73,7 +73,8 @@ export async function propose(
     warnOfSkippedKeys(target, draft, context);
     if (draft === undefined || look === undefined) throw obstacle;
     found = look;
-    target.isPrivate ||= target.inputs.isPrivate || isHidden(found);
+    target.isPrivate ||= target.inputs.isPrivate;
+    const isSensitive = context.sensitivity.isSensitive(resource);
     checkBackups(target, context);
     noteUsedSubtrees(target, context);
     warnIfUnsteady(target, context);
@@ -82,7 +83,7 @@ export async function propose(
       log.warn({ dest, resource: resource.name }, `${dest} is no longer wanted, but stays: ${stays}`);
       return resultOf(target, due, 'in sync', { revision });
     }
-    const differing = differences(dest, found, draft);
+    const differing = differences(dest, found, draft, isSensitive);
     if (differing.length === 0) {
       log.debug({ dest }, `Target config ${dest} in sync`);
       forgetOtherWriter(target, context);
@@ -97,7 +98,7 @@ export async function propose(
     if (drift) countDrift(target, found, context);
     if (drift && resource.onDrift === 'report') {
       target.fileVersion = found.version;
-      target.excerpt = excerptOf(found.now?.content, draft.content);
+      target.excerpt = excerptOf(found.now?.content, draft.content, isSensitive);
       throw new Hold(
         `edited by hand, and left unchanged (on_drift = "report"): ${differing.join(', ')}; confetctl render accept ${dest} puts the file back`,
       );
@@ -106,7 +107,7 @@ export async function propose(
     for (const difference of differing) log[level]({ dest }, difference);
     const counts = countLines(found.now?.content, draft.content);
     target.lines = counts && { ...counts, revision };
-    target.excerpt = excerptOf(found.now?.content, draft.content);
+    target.excerpt = excerptOf(found.now?.content, draft.content, isSensitive);
     log[level]({ dest, resource: resource.name }, `Target config ${dest} out of sync`);
     warnWithoutKeys(target, found.now, context);
     return { target, due, draft, look: found, drift };

@@ -9,6 +9,7 @@ import type { Swapped } from './facts.js';
 export interface Change {
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;
+  readonly isSensitive: boolean;
 }
 
 /** The outcome of a pass for one target. */

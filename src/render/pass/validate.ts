@@ -4,6 +4,7 @@ import { jsonFaultPlace } from '../../base/text/json-fault.js';
 import { placeOfBadByte, type TextPlace } from '../../base/text/text-place.js';
 import { parseToml } from '../../confdir/toml/toml.js';
 import type { OutputFormat, Resource } from '../../confdir/types.js';
+import type { Sensitivity } from '../../sensitive/sensitivity.js';
 import { Hold } from './hold.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
@@ -15,19 +16,18 @@ interface Fault extends TextPlace {
  * Validates a rendered text before anything is staged. Fails with a `template` error, or holds the file if the text
  * is empty.
  */
-export async function validate(
-  { src, dest, refuseEmpty, outputFormat }: Resource,
-  content: Buffer,
-): Promise<void> {
+export async function validate(resource: Resource, content: Buffer, sensitivity: Sensitivity): Promise<void> {
+  const { src, dest, refuseEmpty, outputFormat } = resource;
   if (refuseEmpty && content.every(isSpace))
     throw new Hold(`the text is empty (refuse_empty): ${dest} is left as it is`);
   if (outputFormat === undefined) return;
   const fault = isUtf8(content) ? await FAULTS[outputFormat](content.toString('utf8')) : foreign(content);
   if (fault === undefined) return;
   const place = fault.line === 0 ? '' : `line ${fault.line}, column ${fault.column} of `;
-  throw new ConfetdError(
-    'template',
-    `${src}: ${place}the text for ${dest} is not ${outputFormat} (output_format): ${fault.message}`,
+  const summary = `${src}: ${place}the text for ${dest} is not ${outputFormat} (output_format)`;
+  throw sensitivity.redactError(
+    resource,
+    new ConfetdError('template', `${summary}: ${fault.message}`, { summary }),
   );
 }
 

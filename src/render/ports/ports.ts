@@ -3,6 +3,7 @@ import type { RolloutTurns } from '../../fleet/types.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import type { Random } from '../../io/random.js';
+import type { isWorldReadable } from '../../sensitive/world-readable.js';
 import type { Services } from '../../service/types.js';
 import type { Resolver } from '../../template/lookups.js';
 import type { Engine, TemplateDisk } from '../../template/types.js';
@@ -15,6 +16,7 @@ export interface RenderPorts {
   readonly random: Random;
   readonly log: Log;
   readonly files: RenderFiles;
+  readonly isWorldReadable: typeof isWorldReadable;
   readonly accounts: Accounts;
   readonly resolver: Resolver;
   readonly run: RunCommand;

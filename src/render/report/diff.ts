@@ -56,6 +56,11 @@ export function unifiedDiff(
   return `${lines.slice(0, maxLines).join('\n')}\n(${lines.length - maxLines} more lines)\n`;
 }
 
+/** Stands for the diff of a sensitive file in the output of a command that has --reveal. patch(1) ignores it. */
+export function redactedDiff(path: string): string {
+  return `# ${path} differs, and is sensitive: --reveal shows how\n`;
+}
+
 function isComparable(content: Buffer | undefined, maxBytes: number): boolean {
   return content === undefined || (content.length <= maxBytes && !content.includes(0) && isUtf8(content));
 }

@@ -23,7 +23,7 @@ export type RenderEvent =
       readonly createdLines: number | undefined;
       /** How its service took it; undefined if it has none. */
       readonly service?: Taken | undefined;
-      /** A unified diff of limited size; undefined if diffs are off, or if the file is new or too large. */
+      /** A unified diff of limited size; undefined if diffs are off, or if the file is new, sensitive or too large. */
       readonly diff: string | undefined;
     })
   | FileEvent<'in sync'>

@@ -213,7 +213,7 @@ export class Report {
     this.#outcomes.record({ dest, range: due.range, revision, swappedAtMs, endedAtMs, error, waits });
   }
 
-  status(): RenderStatusResponse {
+  status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
     const { errors } = this.#parts.adoption;
     return {
       resources: [...this.#parts.targets].map((target) => this.#statusOf(target, errors)),
@@ -229,9 +229,9 @@ export class Report {
   }
 
   /** See Renderer.why. */
-  async why(dest: string, resource: string, limit: number): Promise<RenderWhyResponse> {
+  async why(dest: string, resource: string, limit: number, reveal: boolean): Promise<RenderWhyResponse> {
     const target = this.#parts.targets.find(dest, resource);
-    return why(target, this.#statusOf(target, this.#parts.adoption.errors), limit, this.#parts.context);
+    return why(target, this.#statusOf(target, this.#parts.adoption.errors), { limit, reveal }, this.#parts.context);
   }
 
   #statusOf(target: Target, configErrors: readonly ConfigError[]): ResourceStatus {
@@ -246,6 +246,7 @@ export class Report {
       configErrors,
       clock,
       syncOnly,
+      sensitive: context.sensitivity.isSensitive(target.resource),
     });
   }
 

@@ -35,7 +35,7 @@ export class Reporter {
     else this.emit(fact);
   };
 
-  #swapped({ target, due, revision, before, after, drift, atMs, service }: Swapped): void {
+  #swapped({ target, due, revision, before, after, isSensitive, drift, atMs, service }: Swapped): void {
     const { name: resource, dest } = target.resource;
     const { committedAtMs, first, cause } = due;
     const latencyMs = committedAtMs === undefined ? undefined : atMs - committedAtMs;
@@ -56,7 +56,10 @@ export class Reporter {
       drift,
       createdLines: before === undefined ? numberOfLines(after) : undefined,
       service,
-      diff: diffs && before !== undefined ? unifiedDiff(dest, before, after, { context }) : undefined,
+      diff:
+        diffs && !isSensitive && before !== undefined
+          ? unifiedDiff(dest, before, after, { context })
+          : undefined,
     });
   }
 }

@@ -15,6 +15,7 @@ interface Around {
   readonly configErrors: readonly ConfigError[];
   readonly clock: Clock;
   readonly syncOnly: boolean;
+  readonly sensitive: boolean;
 }
 
 /** The status of a target, as shown by `render status`. */
@@ -58,6 +59,7 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     configError: around.configErrors.find((error) => concerns(error, resource))?.message ?? '',
     subtrees: [...resource.subtrees],
     service: serviceStatus(state.service),
+    sensitive: around.sensitive,
     lines: target.lines,
     cause: current === 'failed' || current === 'held' ? target.history.blamed : undefined,
   };

@@ -22,6 +22,7 @@ const MAX_LISTED = 10_000;
 const MAX_CHARACTERS = 1024 * 1024;
 /** Number of keys to look up before yielding to the event loop. */
 const SLICE = 5_000;
+const IS_SET = 'set';
 
 /**
  * Explains what a file is made from, and what caused its last render. The dependencies are those of the last render,
@@ -30,14 +31,14 @@ const SLICE = 5_000;
 export async function why(
   target: Target,
   status: ResourceStatus,
-  limit: number,
+  { limit, reveal }: { readonly limit: number; readonly reveal: boolean },
   context: PassContext,
 ): Promise<RenderWhyResponse> {
   const { resource, template, dependencies, history, state } = target;
   const { passes, caused } = history;
   const budget = new Budget(Math.min(limit, MAX_LISTED));
   const looked = await lookUp(target, dependencies, budget, context);
-  return {
+  const explained: RenderWhyResponse = {
     status,
     file: resource.position.file,
     line: resource.position.line,
@@ -53,6 +54,25 @@ export async function why(
     verify: commandStatus(state.verify),
     diff: lastDiff(target),
     diffIsPrivate: target.isPrivate,
+    sensitive: status.sensitive || target.excerpt?.isSensitive === true,
+  };
+  return explained.sensitive && !reveal ? withoutContent(explained) : explained;
+}
+
+/** A template can make a name from a value. So only names that the store or the environment has are listed. */
+function withoutContent(explained: RenderWhyResponse): RenderWhyResponse {
+  const { keys, globs, directories, others } = explained;
+  const only = <Entry>(
+    all: { count: number; list: Entry[] } | undefined,
+    isKept: (entry: Entry) => boolean,
+  ) => all && { count: all.count, list: all.list.filter(isKept) };
+  return {
+    ...explained,
+    diff: '',
+    keys: only(keys, ({ exists }) => exists),
+    globs: only(globs, ({ matches }) => matches > 0),
+    directories: only(directories, ({ names }) => names > 0),
+    others: only(others, ({ kind, state }) => kind === 'variable' && state === IS_SET),
   };
 }
 
@@ -130,7 +150,7 @@ function othersOf(target: Target, budget: Budget, variablesOf: RenderContext['en
   const env = environmentOf(target, variablesOf);
   const others: OtherDependencies = { count: variables.size + lookups.length, list: [] };
   for (const name of variables) {
-    const state = Object.hasOwn(env, name) && env[name] !== undefined ? 'set' : 'not set';
+    const state = Object.hasOwn(env, name) && env[name] !== undefined ? IS_SET : 'not set';
     budget.add(others.list, name.length, () => ({ kind: 'variable', name, state }));
   }
   for (const lookup of lookups) {

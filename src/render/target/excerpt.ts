@@ -5,6 +5,8 @@ export interface Excerpt {
   /** Undefined if there is no file. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;
+  /** Whether the file was sensitive at the time. */
+  readonly isSensitive: boolean;
 }
 
 /** Larger files aren't compared, and larger excerpts aren't kept: there may be ten thousand files. */
@@ -16,7 +18,11 @@ const NEWLINE = 10;
 const NOTHING = Buffer.alloc(0);
 
 /** Cuts two versions of a file down to the part in which they differ. Undefined if it is too large. */
-export function excerptOf(before: Buffer | undefined, after: Buffer | undefined): Excerpt | undefined {
+export function excerptOf(
+  before: Buffer | undefined,
+  after: Buffer | undefined,
+  isSensitive = false,
+): Excerpt | undefined {
   const [was, is] = [before ?? NOTHING, after ?? NOTHING];
   if (Math.max(was.length, is.length) > MAX_FILE_BYTES) return undefined;
   const shorter = Math.min(was.length, is.length);
@@ -40,5 +46,5 @@ export function excerptOf(before: Buffer | undefined, after: Buffer | undefined)
   for (let at = was.indexOf(NEWLINE); at !== -1 && at < start; at = was.indexOf(NEWLINE, at + 1)) skipped++;
   // Copies, since a part of a buffer keeps all of it in memory.
   const part = (text: Buffer | undefined) => text && Buffer.from(text.subarray(start, text.length - rest));
-  return { skipped, before: part(before), after: part(after) };
+  return { skipped, before: part(before), after: part(after), isSensitive };
 }

@@ -32,11 +32,11 @@ export function answerEvidence(proof: Proof & { type: 'answer' }, host: Host): E
         }
         const failure = found(refused, text);
         if (failure !== '' && failure !== oldFailure)
-          return { state: 'refused', reason: `it reports ${quote(failure)}` };
+          return { state: 'refused', reason: 'it reports', quote: quote(failure) };
         const state = found(changes, text);
         if (state === '' || state === oldState)
-          return { state: 'pending', reason: `it still reports ${quote(oldState)}` };
-        return { state: 'taken', reason: `it reports ${quote(state)}` };
+          return { state: 'pending', reason: 'it still reports', quote: quote(oldState) };
+        return { state: 'taken', reason: 'it reports', quote: quote(state) };
       };
     },
   };

@@ -41,6 +41,8 @@ export interface Verdict {
   readonly state: 'taken' | 'refused' | 'pending' | 'unproven';
   /** What was seen, such as `2 new workers` or `no new workers`. The time is added to it. */
   readonly reason: string;
+  /** Ends the reason with words of the service or of its files, which may have to be redacted. */
+  readonly quote?: string;
   /** What the service itself says about it, if it has said more than is in its log file. */
   readonly output?: string;
 }

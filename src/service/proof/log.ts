@@ -40,8 +40,9 @@ export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
           search(text);
         }
         if (!hasLines) search(await journal(sinceMs));
-        if (failure) return { state: 'refused', reason: `it reports "${failure[1] ?? failure[0]}"` };
-        if (success) return { state: 'taken', reason: `it reports "${success[1] ?? success[0]}"` };
+        if (failure)
+          return { state: 'refused', reason: 'it reports', quote: `"${failure[1] ?? failure[0]}"` };
+        if (success) return { state: 'taken', reason: 'it reports', quote: `"${success[1] ?? success[0]}"` };
         return { state: 'pending', reason: 'it reports no new configuration in its log' };
       };
     },

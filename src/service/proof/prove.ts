@@ -22,6 +22,8 @@ export interface ProofTask {
   /** The service must listen on them. */
   readonly addresses: readonly Address[];
   readonly timeoutMs: number;
+  /** See ServiceChange.redact. */
+  readonly redact: (text: string) => string;
 }
 
 export interface Proven {
@@ -38,7 +40,12 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const start = clock.monotonicMs();
   const watch = new MainWatch(main, task.find, clock);
   const verdictWithin = (ms: number): Promise<Verdict> =>
-    withDeadline(clock, ms, signal, (limit) => verdictOf(task, watch, limit));
+    withDeadline(clock, ms, signal, async (limit) => {
+      const { quote, ...verdict } = await verdictOf(task, watch, limit);
+      return quote === undefined
+        ? verdict
+        : { ...verdict, reason: `${verdict.reason} ${task.redact(quote)}` };
+    });
   const { state, reason, output = '' } = await verdictWithin(task.timeoutMs);
   const taken = `${reason} after ${seconds(clock.monotonicMs() - start)}`;
   if (!watch.hasEnded) await watch.during(state === 'taken' || state === 'unproven' ? SETTLE_MS : 0, signal);
@@ -89,5 +96,5 @@ async function withAddresses(
   const missing = addresses.find(({ port }) => !ports.has(port));
   return missing === undefined
     ? taken
-    : { state: 'pending', reason: `nothing listens on port ${missing.port}` };
+    : { state: 'pending', reason: 'nothing listens on port', quote: String(missing.port) };
 }

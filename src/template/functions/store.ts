@@ -54,5 +54,5 @@ export function matching({ keys, language }: FunctionContext, pattern: string): 
 
 export function missing(context: FunctionContext, key: string): FunctionError {
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
-  return new FunctionError(`key does not exist: ${key}${slash}`);
+  return new FunctionError(`key does not exist: ${key}${slash}`, { summary: 'key does not exist' });
 }

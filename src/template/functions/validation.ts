@@ -25,7 +25,8 @@ export const validationFunctions = [
     if (value !== undefined && fault === undefined) return value;
     if (fallback === undefined) {
       if (fault === undefined) throw missing(context, key);
-      throw new FunctionError(`invalid key ${quotedKey(context.keys, key)}: ${fault}`);
+      const message = `invalid key ${quotedKey(context.keys, key)}: ${fault}`;
+      throw new FunctionError(message, { summary: message });
     }
     if (fault !== undefined) context.skipped.add(key, fault);
     return fallback;

@@ -22,6 +22,7 @@ export async function renderStatus(): Promise<LocalStatus> {
     revision: number(status.source_revision),
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
+    sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
     resources: (status.resources ?? []).map((resource) => ({
       dest: resource.dest ?? '',
       state: resource.state ?? '',

@@ -2,7 +2,6 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { Change } from '../api/messages.js';
 import { showOlderChanges } from '../live.js';
-import { inLine } from '../model/bytes.js';
 import { placeOf } from '../model/grid.js';
 import { few } from '../model/problems.js';
 import { type Reach, reachOf } from '../model/reach.js';
@@ -11,6 +10,7 @@ import { Toggle, useAction } from './action.js';
 import { KeyLink } from './key-link.js';
 import { PastEffect } from './keys/effect.js';
 import { UndoButton } from './keys/undo.js';
+import { ShortValue } from './masked.js';
 import { Author, Time } from './time.js';
 
 /** Changes to show at first, and further ones after each click. */
@@ -166,13 +166,13 @@ function Files({ files, hosts: count, done, failed, isReplaced }: Reach & { read
 const MAX_VALUE = 60;
 
 /** What a change did to the value. */
-function Difference({ change: { value, previous } }: { readonly change: Change }) {
-  const was = previous !== undefined && <code>{inLine(previous, MAX_VALUE)}</code>;
+function Difference({ change: { key, value, previous } }: { readonly change: Change }) {
+  const was = previous !== undefined && <ShortValue name={key} value={previous} max={MAX_VALUE} />;
   if (value === undefined) return <span class="soft">deleted{was && <>, was {was}</>}</span>;
   return (
     <span class="soft">
       {was ? <>{was} to </> : 'new, '}
-      <code>{inLine(value, MAX_VALUE)}</code>
+      <ShortValue name={key} value={value} max={MAX_VALUE} />
     </span>
   );
 }

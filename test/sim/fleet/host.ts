@@ -149,6 +149,7 @@ export class RenderingHost {
       random: this.#prng,
       log: this.#log(),
       files,
+      isWorldReadable: () => true,
       accounts: { user: unused, group: unused },
       resolver: { resolve: unused } as unknown as Resolver,
       run: unused,

@@ -34,6 +34,7 @@ function hook(name: string, ...subtrees: string[]): Hook {
     name,
     position: { file: 'h.toml', line: 1, column: 1 },
     prefix: '',
+    sensitive: false,
     subtrees,
     command: name,
     timeoutMs: 1000,

@@ -189,6 +189,7 @@ export function resource(name: string, more: Partial<Resource> = {}): Resource {
     backup: 0,
     stageDir: undefined,
     inPlace: false,
+    sensitive: undefined,
     service: undefined,
     rollbackOnReloadFailure: false,
     reloadSplayMs: 0,
@@ -233,6 +234,7 @@ export class Rig {
       files?: MemoryFiles;
       source?: ManualSource;
       accounts?: Accounts;
+      isWorldReadable?: (dest: string) => boolean;
       service?: SimulatedService;
       turns?: RolloutTurns;
     } & Partial<RendererOptions> = {},
@@ -249,6 +251,7 @@ export class Rig {
       random: { uint32: () => prng.uint32(), float: () => prng.float() },
       log: this.#logger(),
       files: this.files,
+      isWorldReadable: options.isWorldReadable ?? (() => true),
       accounts: options.accounts ?? { user: () => Promise.resolve(33), group: () => Promise.resolve(44) },
       resolver,
       run: (spec, runOptions) => this.#run(spec, runOptions),

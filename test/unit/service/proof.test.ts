@@ -63,9 +63,9 @@ describe('a log file', () => {
     const judge = await mark(proof);
     expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
     write('web is ready');
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports "web is ready"' });
+    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"web is ready"' });
     write('error: line 3');
-    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports "line 3"' });
+    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"line 3"' });
   });
 
   describe('that is busy', () => {
@@ -96,10 +96,10 @@ describe('a log file', () => {
       appendFileSync(log, `${noise}error: li`);
       expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
       appendFileSync(log, 'ne 3\n');
-      expect(await judge(main, forever)).toMatchObject({ reason: 'it reports "line 3"' });
+      expect(await judge(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 3"' });
       const next = await judgeOf();
       writeFileSync(log, 'error: line 4\n');
-      expect(await next(main, forever)).toMatchObject({ reason: 'it reports "line 4"' });
+      expect(await next(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 4"' });
     });
 
     test('proves nothing if it is a link, which the service’s user may have made', async () => {
@@ -190,11 +190,11 @@ describe('an answer', () => {
   ])('of a %s tells what the service has taken, and what it has refused', async (_what, ask, says) => {
     says('failures 1\nloaded_at 5\n');
     const judge = await mark(answer(ask));
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it still reports "5"' });
+    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it still reports', quote: '"5"' });
     says('failures 2\nloaded_at 5\n');
-    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports "failures 2"' });
+    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"failures 2"' });
     says('failures 0\nloaded_at 6\n');
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports "6"' });
+    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"6"' });
   });
 
   test('that is missing before the reload can’t prove anything', async () => {

@@ -29,11 +29,14 @@ export interface FileControl {
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker. */
 export interface RenderControl extends FileControl {
   status(): Promise<RenderStatusResponse>;
+  /** `reveal` includes what is sensitive, which other hosts can't ask for. */
+  why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
   /**
    * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`
-   * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any.
+   * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any. With `reveal`, the
+   * errors aren't redacted.
    */
-  wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse>;
+  wait(revision: number, timeoutMs: number, key: string, reveal?: boolean): Promise<RenderWaitResponse>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
 }

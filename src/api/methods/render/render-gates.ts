@@ -5,6 +5,7 @@ import type { MemberService } from '../../../member/types.js';
 import { refuseRestricted } from '../../accounts/restriction.js';
 import { isLoopback } from '../../port/listen-url.js';
 import { type MemberGate, method } from '../method.js';
+import { isRootOrOwnAccount } from './own-account.js';
 import type { RenderGate } from './render.js';
 
 /** The users of the cluster, in a daemon with a member. */
@@ -57,8 +58,7 @@ export function localRenderGate(logsIn: boolean): RenderGate {
     refuseRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
     if (!logsIn) return LOCAL;
-    const account = await caller.account?.();
-    return account !== undefined && [0, process.geteuid?.()].includes(account) ? LOCAL : ANONYMOUS;
+    return (await isRootOrOwnAccount(caller)) ? LOCAL : ANONYMOUS;
   };
   const who = logsIn ? 'root or its own account on its host' : 'its own host';
   return {

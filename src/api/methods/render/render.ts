@@ -1,10 +1,11 @@
-import type { Author, KeyAccess } from '../../../auth/types.js';
+import type { Author, Caller, KeyAccess } from '../../../auth/types.js';
 import { ConfetdError, codeOf } from '../../../base/errors.js';
 import { etcdError } from '../../../base/etcd-errors.js';
 import { byteText } from '../../../base/text/byte-text.js';
 import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../../proto/generated/render.js';
 import type { Method, UnaryRow } from '../method.js';
 import type { ServiceMethods } from '../service-methods.js';
+import { isRootOrOwnAccount } from './own-account.js';
 import type { FileControl, RenderControl } from './render-control.js';
 
 /** Keys in one preview; as many as etcd allows in a transaction by default. */
@@ -12,6 +13,9 @@ const MAX_PROPOSED = 128;
 /** The maximum and default wait time of one call; milliseconds. */
 const MAX_WAIT_MS = 10 * 60 * 1000;
 const DEFAULT_WAIT_MS = 60 * 1000;
+
+const NO_REVEAL =
+  "confetd: --reveal is for root and the daemon's own account, with a user who may read all keys: run the command on the host of the file, without a proxy";
 
 export type RenderMethods = ServiceMethods<typeof RenderService>;
 
@@ -49,6 +53,9 @@ export function renderMethods(
   const sees = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
     gate.allows(author, subtrees, 'read');
   const seesAll = (author: Author): boolean => gate.allows(author, [''], 'read');
+  /** Root's account isn't enough: a program of root may pass on the requests of a user with few permissions. */
+  const mayReveal = async (author: Author, caller: Caller): Promise<boolean> =>
+    seesAll(author) && (await isRootOrOwnAccount(caller));
   const seen = <File extends Pick<ResourceStatus, 'subtrees'>>(author: Author, files: readonly File[]) => {
     // The thousands of files of a for_each have the same subtrees, and each decision reads the store.
     const decided = new Map<string, boolean>();
@@ -89,9 +96,10 @@ export function renderMethods(
     wait: gate.method({
       permission: 'user',
       check: ({ revision, timeoutMs }) => notNegative('revision and timeout_ms', revision, timeoutMs),
-      run: async ({ revision, timeoutMs, key }, author) => {
+      run: async ({ revision, timeoutMs, key, reveal }, author, caller) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
-        const waited = await render.wait(revision, limitMs, byteText(key));
+        const isRevealed = reveal && (await mayReveal(author, caller));
+        const waited = await render.wait(revision, limitMs, byteText(key), isRevealed);
         if (seesAll(author)) return waited;
         const { resources } = await render.status();
         const dests = seen(author, resources).map(({ dest }) => dest);
@@ -103,7 +111,12 @@ export function renderMethods(
     why: gate.method({
       permission: 'user',
       check: ({ limit }) => notNegative('limit', limit),
-      run: async ({ dest, resource, limit, host }, author) => {
+      run: async ({ dest, resource, limit, host, reveal }, author, caller) => {
+        if (reveal) {
+          if (on(host) !== render || !(await mayReveal(author, caller)))
+            throw new ConfetdError('permission_denied', NO_REVEAL);
+          return await render.why(dest, resource, limit, true);
+        }
         const explained = await on(host)
           .why(dest, resource, limit)
           .catch((error: unknown) => {

@@ -13,10 +13,14 @@ import { ago, commandJson, instant, oneLine, serviceJson, timeJson } from './wor
 
 /** Text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
 export function whyText(response: RenderWhyResponse, nowMs: number): string {
-  return [about(response), historyLines(response, nowMs), dependencies(response)]
+  return [about(response), historyLines(response, nowMs), dependencies(response), diffLines(response)]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.map((line) => `${printableLine(line)}\n`).join(''))
     .join('\n');
+}
+
+function diffLines({ diff }: RenderWhyResponse): string[] {
+  return diff === '' ? [] : diff.trimEnd().split('\n');
 }
 
 const STATES: Readonly<Record<string, string>> = { in_sync: 'in sync' };
@@ -33,6 +37,9 @@ function about({ status, file, line, templateFiles, item }: RenderWhyResponse): 
     ...(warning === '' ? [] : [field('warning', oneLine(warning))]),
     field('resource', `${name} (${file}:${line})`),
     ...(item === '' ? [] : [field('item', item)]),
+    ...(status.sensitive
+      ? [field('sensitive', 'its content and the output of its commands are shown only with --reveal')]
+      : []),
     field('template', template),
     ...partials.map((path) => field('', path)),
   ];
@@ -149,27 +156,30 @@ function passWords(pass: RenderPass, known: string, nowMs: number): string {
 
 function dependencies(response: RenderWhyResponse): string[] {
   const { known, subtrees, keys, globs, directories, others, hasRevisions } = response;
+  const flags = response.sensitive ? '--limit, --reveal' : '--limit';
   const revision = (one: number): string => (one === 0 || !hasRevisions ? '' : `  revision ${one}`);
   if (!known)
     return [
       `not rendered yet: every key of ${subtrees.map((one) => (one.endsWith('//') ? `${one.slice(0, -2)}*` : `${one}/`)).join(', ')} counts`,
     ];
   return [
-    ...section('keys', keys, ({ key, exists, revision: at }) =>
+    ...section('keys', flags, keys, ({ key, exists, revision: at }) =>
       exists ? `${key}${revision(at)}` : `${key}  doesn't exist`,
     ),
     ...section(
       'globs',
+      flags,
       globs,
       ({ glob, matches, revision: at }) =>
         `${glob}  ${counted(matches, 'key')}${at === 0 || !hasRevisions ? '' : `, the newest of revision ${at}`}`,
     ),
     ...section(
       'directories',
+      flags,
       directories,
       ({ directory, names }) => `${directory}  ${counted(names, 'name')}`,
     ),
-    ...section('besides keys', others, ({ kind, name, state }) =>
+    ...section('besides keys', flags, others, ({ kind, name, state }) =>
       [kind === 'file-exists' ? 'file' : kind, name, ` ${oneLine(state)}`]
         .filter((word) => word !== '')
         .join(' '),
@@ -179,12 +189,13 @@ function dependencies(response: RenderWhyResponse): string[] {
 
 function section<T>(
   name: string,
+  flags: string,
   list: { readonly count: number; readonly list: readonly T[] } | undefined,
   words: (one: T) => string,
 ): string[] {
   if (list === undefined || list.count === 0) return [];
   const more = list.count - list.list.length;
-  const rest = more > 0 ? [`  and ${more} more (--limit)`] : [];
+  const rest = more > 0 ? [`  and ${more} more (${flags})`] : [];
   return [`${name}: ${list.count}`, ...list.list.map((one) => `  ${words(one)}`), ...rest];
 }
 
@@ -200,7 +211,7 @@ export function whyJson(response: RenderWhyResponse, _nowMs: number): string {
     item: response.item === '' ? null : response.item,
     ...(status && snakeCase(status, 'state', 'appliedRevision', 'wantedRevision')),
     ...(status && snakeCase(status, 'pending', 'lastError', 'warning')),
-    ...snakeCase(response, 'known', 'subtrees'),
+    ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
     keys: list(response.keys, (each) => snakeCase(each, 'key', 'exists', 'revision')),
     globs: list(response.globs, (each) => snakeCase(each, 'glob', 'matches', 'revision')),
     directories: list(response.directories, (each) => snakeCase(each, 'directory', 'names')),
@@ -228,6 +239,7 @@ export function whyJson(response: RenderWhyResponse, _nowMs: number): string {
     reload: commandJson(status?.reload),
     service: serviceJson(status?.service),
     lines: status?.lines === undefined ? null : { ...status.lines },
+    ...(response.diff === '' ? {} : { diff: response.diff }),
   };
   return jsonLine(json);
 }

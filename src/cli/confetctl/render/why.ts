@@ -14,14 +14,19 @@ export const renderWhy = command({
   flags: {
     ...HOST,
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
+    reveal: flag.boolean(
+      'show the last diff, and what is redacted because it is sensitive; for root on the host of the file',
+    ),
   },
-  async run(invocation, { limit, host }) {
+  async run(invocation, { limit, host, reveal }) {
     const [name, ...more] = invocation.args;
     if (name === undefined || name === '') throw badArguments('render why needs the path of a file');
     if (more.length > 0) throw badArguments('render why takes one file');
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
-    const request = { dest: resolve(name), resource: name, limit, host };
+    const request = { dest: resolve(name), resource: name, limit, host, reveal };
     const response = await askRenderer(invocation.call(RenderService.why, request, 'read'));
-    await invocation.print(format(response, invocation.ports.clock.wallMs()));
+    await invocation.print(
+      format({ ...response, diff: reveal ? response.diff : '' }, invocation.ports.clock.wallMs()),
+    );
   },
 });

@@ -61,6 +61,7 @@ async function waitForTurn(
 export async function avoidObstacles(
   { spec, service }: Reader,
   prepared: readonly (Staged | Result)[],
+  { sensitivity }: PassContext,
 ): Promise<readonly (Staged | Result)[]> {
   const staged = prepared.filter(isStaged);
   const obstacle = staged.length === 0 ? undefined : await service.obstacle(staged.map(changeOf));
@@ -75,7 +76,8 @@ export async function avoidObstacles(
       // If none is an obstacle by itself, they are in the way of each other.
       const found = own.size === 0 ? obstacle : own.get(one);
       if (!isStaged(one) || found === undefined) return one;
-      return withdraw(one, 'failed', `${spec.name} can't use the new file: ${found}`);
+      const redact = sensitivity.outputRedactor([one.target.resource]);
+      return withdraw(one, 'failed', `${spec.name} can't use the new file: ${redact(found)}`);
     }),
   );
 }

@@ -1,6 +1,6 @@
 import type { ServiceChange, ServiceResult } from '../../../service/types.js';
 import type { Target } from '../../target/target.js';
-import { lastLines } from '../command.js';
+import { lastLines, redactedOutput } from '../command.js';
 import type { PassContext } from '../context.js';
 import type { Reader } from './reader.js';
 import { isRestored, serviceWords } from './refusals.js';
@@ -35,8 +35,10 @@ export async function tell(
   const isRestarting = targets.some(({ state }) => state.isRestarting);
   const recordRestart = (): Promise<void> => saveRestart(targets, context);
   const healthyForMs = Math.max(0, ...targets.map(({ resource }) => resource.rollout?.healthyForMs ?? 0));
-  const all = { ...change, healthyForMs, checkMs, isRestarting, recordRestart };
+  const redact = context.sensitivity.outputRedactor(targets.map(({ resource }) => resource));
+  const all = { ...change, healthyForMs, checkMs, isRestarting, recordRestart, redact };
   let result = await reader.service.apply(all, context.ended);
+  result = { ...result, output: redactedOutput(result.output, targets, context.sensitivity) };
   for (const target of targets) {
     target.command = undefined;
     if (!context.ended.aborted) target.state.isRestarting = false;

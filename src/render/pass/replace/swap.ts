@@ -28,7 +28,18 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
     target.reportedDrift = '';
     target.isRenewed = false;
     const [before, after] = [look.now?.content, content];
-    const fact: Swapped = { type: 'swapped', target, due, revision, before, after, drift, atMs: swappedAtMs };
+    const isSensitive = context.sensitivity.isSensitive(resource);
+    const fact: Swapped = {
+      type: 'swapped',
+      target,
+      due,
+      revision,
+      before,
+      after,
+      isSensitive,
+      drift,
+      atMs: swappedAtMs,
+    };
     // Otherwise it is reported with what the service has said.
     const isFinal = resource.service === undefined || context.pass.syncOnly;
     if (isFinal) context.report(fact);

@@ -1,5 +1,4 @@
 import { ConfetdError, messageOf } from '../../../base/errors.js';
-import { FunctionError } from '../../function.js';
 import { MissingLookups } from '../../lookups.js';
 import type { Time, Value } from '../../values.js';
 import type { GoFunction } from './builtins/go-function.js';
@@ -72,7 +71,7 @@ function failed(run: Run, place: Node, name: string, error: unknown): never {
   if (error instanceof RangeError && error.message.includes('call stack')) throw error;
   run.node = place;
   const message = error instanceof RangeError ? 'the result is too large' : messageOf(error);
-  return run.fail(`error calling ${name}: ${message}`, error instanceof FunctionError ? undefined : error);
+  return run.fail(`error calling ${name}: ${message}`, error);
 }
 
 /** Compiles `and` and `or`: the first decisive argument is the result, and later ones aren't evaluated. */

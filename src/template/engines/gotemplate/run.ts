@@ -1,6 +1,7 @@
 import { bytesOf, byteText, hasLoneBytes } from '../../../base/text/byte-text.js';
 import { goQuote } from '../../../base/text/go-quote.js';
 import { shortened } from '../../../base/text/shorten.js';
+import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value } from '../../values.js';
@@ -13,6 +14,13 @@ const MAX_SHOWN = 8192;
 /** A render error with Go's message and position. */
 export class ExecError extends Error {
   override readonly name = 'ExecError';
+  /** See ConfetdError.summary. */
+  readonly summary: string;
+
+  constructor(place: string, message: string, cause: unknown) {
+    super(`${place}: ${message}`, { cause });
+    this.summary = summaryAt(place, cause);
+  }
 }
 
 /** The running template: its name and its file. */
@@ -76,13 +84,13 @@ export class Run extends RenderRun {
     const { node } = this;
     const { name, source } = this.running;
     const shown = shortened(message, MAX_SHOWN);
-    if (node === undefined) return new ExecError(`template: ${name}: ${shown}`, { cause });
+    if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
     const { at } = node;
     // The column counts bytes, starting at 0.
     const column = Buffer.byteLength(source.text.slice(source.text.lastIndexOf('\n', at - 1) + 1, at));
     const place = `${source.name}:${lineAt(source.text, at)}:${at === 0 ? 0 : column}`;
     const code = shortened(showNode(node), MAX_SHOWN);
-    return new ExecError(`template: ${place}: executing ${goQuote(name)} at <${code}>: ${shown}`, { cause });
+    return new ExecError(`template: ${place}: executing ${goQuote(name)} at <${code}>`, shown, cause);
   }
 
   protected refuse(message: string): never {

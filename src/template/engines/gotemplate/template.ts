@@ -57,7 +57,10 @@ export function goTemplate(
       if (!(error instanceof ExecError)) throw error;
       run.running = running;
       run.node = node;
-      throw new FunctionError(`execute include ${name}: ${error.message}`, { cause: error });
+      throw new FunctionError(`execute include ${name}: ${error.message}`, {
+        cause: error,
+        summary: error.summary,
+      });
     } finally {
       run.including.pop();
     }
@@ -74,7 +77,10 @@ function quoted(name: string): string {
 /** Converts an error for the render pipeline. */
 function renderError(run: Run, error: unknown): unknown {
   if (error instanceof ExecError) {
-    return new ConfetdError('template', wellFormed(error.message), { cause: error });
+    return new ConfetdError('template', wellFormed(error.message), {
+      cause: error,
+      summary: wellFormed(error.summary),
+    });
   }
   if (error instanceof FunctionError) return renderError(run, run.error(error.message, error));
   if (!(error instanceof RangeError)) return error;

@@ -1,5 +1,5 @@
 import { ConfetdError, messageOf } from '../../../base/errors.js';
-import { FunctionError } from '../../function.js';
+import { FunctionError, summaryAt } from '../../function.js';
 import { MissingLookups } from '../../lookups.js';
 
 /** A position in a template; line and column start at 1. `text` is the source text there, for errors. */
@@ -34,7 +34,9 @@ export class Sites {
 
 /** Creates a `template` error that begins with its position. */
 export function failure(site: Site, message: string, cause?: unknown): ConfetdError {
-  return new ConfetdError('template', `${site.file}:${site.line}:${site.column}: ${message}`, { cause });
+  const place = `${site.file}:${site.line}:${site.column}`;
+  const summary = summaryAt(site.text === '' ? place : `${place}: ${site.text}`, cause);
+  return new ConfetdError('template', `${place}: ${message}`, { cause, summary });
 }
 
 /**

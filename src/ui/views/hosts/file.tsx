@@ -10,9 +10,10 @@ import { capital } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, problems } from '../../state.js';
 import { Diff } from '../diff.js';
-import { PRIVATE } from '../keys/effect.js';
+import { PRIVATE, SENSITIVE } from '../keys/effect.js';
 import { useLoaded } from '../loaded.js';
 import { Marked, Sign } from '../mark.js';
+import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
 import { Cause } from './cause.js';
 import { MadeFrom } from './made-from.js';
@@ -187,7 +188,7 @@ function State({ name, dest, details, waiting, again }: StateProps) {
 }
 
 function LastChange({ details }: { readonly details: FileDetails }) {
-  const { diff = '', diff_is_private: isDiffPrivate, status, passes = [] } = details;
+  const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, passes = [] } = details;
   const isRefused = status?.state === 'failed' || status?.state === 'held';
   const title = isRefused ? 'What the change would do' : 'The last change';
   const written = passes.find(({ outcome }) => outcome === 'written');
@@ -200,12 +201,16 @@ function LastChange({ details }: { readonly details: FileDetails }) {
         )}
       </h2>
       {diff !== '' ? (
-        <Diff lines={linesOf(diff)} label={title} />
+        <MaskedDiff subtrees={subtrees}>
+          <Diff lines={linesOf(diff)} label={title} />
+        </MaskedDiff>
       ) : (
         <p class="soft">
-          {isDiffPrivate
-            ? PRIVATE
-            : 'There was none since the host’s confetd was started, or it is too long.'}
+          {sensitive
+            ? SENSITIVE
+            : isDiffPrivate
+              ? PRIVATE
+              : 'There was none since the host’s confetd was started, or it is too long.'}
         </p>
       )}
     </section>

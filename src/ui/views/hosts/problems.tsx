@@ -11,6 +11,7 @@ import { hosts } from '../../state.js';
 import { Diff } from '../diff.js';
 import { useLoaded } from '../loaded.js';
 import { Sign } from '../mark.js';
+import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
 import { Cause } from './cause.js';
 import { Remedy } from './remedy.js';
@@ -92,7 +93,11 @@ function Edit({ host, dest, reason }: { readonly [Name in 'host' | 'dest' | 'rea
   const { value: details, failure } = useLoaded(() => fileDetails(address, dest, 0), [reason]);
   if (details === undefined && failure === '') return <p class="soft">Asking {host} …</p>;
   if (details?.status?.state !== 'held' || !details.diff) return <pre class="out">{shownOutput(reason)}</pre>;
-  return <Diff label="The edit" lines={reversed(linesOf(details.diff))} />;
+  return (
+    <MaskedDiff subtrees={details.subtrees}>
+      <Diff label="The edit" lines={reversed(linesOf(details.diff))} />
+    </MaskedDiff>
+  );
 }
 
 function Hosts({ names }: { readonly names: readonly string[] }) {

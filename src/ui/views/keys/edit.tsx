@@ -2,9 +2,11 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ByteString } from '../../../base/bytes.js';
 import type { KeyValue } from '../../api/messages.js';
+import { isMasked } from '../../masking.js';
 import { encoded, inLines } from '../../model/bytes.js';
 import { difference } from '../../model/diff.js';
 import { Diff } from '../diff.js';
+import { MaskedKey } from '../masked.js';
 import { Save } from './save.js';
 
 interface EditProps {
@@ -24,9 +26,12 @@ export function Edit({ name, known, text: proposed, close }: EditProps) {
   useEffect(() => field.current?.focus(), []);
   const { value: current } = base;
   const value = text.value === undefined ? undefined : encoded(text.value);
+  // What the user types into an empty field is no stored value.
+  const isHidden = isMasked(name) && proposed !== undefined && proposed !== '';
   return (
     <>
-      {text.value !== undefined && (
+      {isHidden && <MaskedKey name={name} />}
+      {text.value !== undefined && !isHidden && (
         <p class="value">
           <textarea
             rows={Math.min(20, text.value.split('\n').length + 1)}
@@ -50,7 +55,7 @@ export function Edit({ name, known, text: proposed, close }: EditProps) {
       ) : (
         <>
           {/* A short value is easier to compare in the files. */}
-          {`${current?.value}${value}`.includes('\n') && (
+          {!isMasked(name) && `${current?.value}${value}`.includes('\n') && (
             <Diff label="The change" lines={difference(shown(current?.value), shown(value))} />
           )}
           <Save

@@ -8,10 +8,14 @@ import { few } from '../../model/problems.js';
 import { cluster, hosts } from '../../state.js';
 import { Diff } from '../diff.js';
 import { type Loaded, useLoaded } from '../loaded.js';
+import { MaskedDiff } from '../masked.js';
 
 /** Why a difference isn't shown. */
 export const PRIVATE =
   'Not shown: the file may contain secrets of its host, such as variables. Users who sign in see it.';
+
+export const SENSITIVE =
+  'Not shown: the file is sensitive. On its host, root sees its last change with confetctl render why --reveal.';
 
 interface EffectProps {
   readonly look: Loaded<Preview>;
@@ -95,7 +99,7 @@ function Files({ preview: { files = [], more, errors = [] }, writes }: FilesProp
 }
 
 function File({ file }: { readonly file: PreviewedFile }) {
-  const { dest = '', status, reason = '', diff, diff_is_private: diffIsPrivate } = file;
+  const { dest = '', status, reason = '', diff, diff_is_private: diffIsPrivate, sensitive, subtrees } = file;
   const where = hostsWith([file]);
   const refusing = hosts.value.filter(({ marks }) => marks.get(dest) === 'bad').map(({ host }) => host.name);
   return (
@@ -117,12 +121,18 @@ function File({ file }: { readonly file: PreviewedFile }) {
           {few(refusing)} {refusing.length === 1 ? 'refuses' : 'refuse'} this file at the moment.
         </p>
       )}
-      {diff === undefined ? (
+      {sensitive ? (
+        <p class="soft">{SENSITIVE}</p>
+      ) : diff === undefined ? (
         <p class="soft">The difference is too long, or isn’t text.</p>
       ) : diff === '' && diffIsPrivate ? (
         <p class="soft">{PRIVATE}</p>
       ) : (
-        diff !== '' && <Diff label={`Change of ${dest}`} lines={linesOf(diff)} />
+        diff !== '' && (
+          <MaskedDiff subtrees={subtrees}>
+            <Diff label={`Change of ${dest}`} lines={linesOf(diff)} />
+          </MaskedDiff>
+        )
       )}
     </div>
   );

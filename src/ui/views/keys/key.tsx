@@ -2,11 +2,13 @@ import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../base/bytes.js';
 import { selects } from '../../../source/ranges.js';
 import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
+import { isSensitive, setMasked } from '../../masking.js';
 import { decoded, inLine, inLines, isEditable } from '../../model/bytes.js';
 import { linkTo } from '../../route.js';
 import { changes, cluster, local, session } from '../../state.js';
 import { ChangeTable, Older } from '../changes.js';
 import { useLoaded } from '../loaded.js';
+import { MaskedKey } from '../masked.js';
 import { Edit } from './edit.js';
 
 /** A change that the user is about to make. */
@@ -105,12 +107,21 @@ function Value({ pair, propose }: { readonly pair: KeyValue | undefined; readonl
         )}
       </>
     );
-  const { value } = pair;
+  const { key, value } = pair;
   const rest = value.length - MAX_BYTES;
   return (
     <div>
-      <pre class="out value">{value === '' ? <i>(empty)</i> : inLines(value, MAX_BYTES)}</pre>
-      {rest > 0 && <p class="soft">and {rest.toLocaleString('en')} more bytes: see confetctl get</p>}
+      <MaskedKey name={key}>
+        <pre class="out value">{value === '' ? <i>(empty)</i> : inLines(value, MAX_BYTES)}</pre>
+        {rest > 0 && <p class="soft">and {rest.toLocaleString('en')} more bytes: see confetctl get</p>}
+        {isSensitive(key) && (
+          <p class="value">
+            <button type="button" class="text" onClick={() => setMasked(key, true)}>
+              Hide value
+            </button>
+          </p>
+        )}
+      </MaskedKey>
       {propose !== undefined && (
         <p class="row">
           {canEdit(value) ? (

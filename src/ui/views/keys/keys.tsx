@@ -2,10 +2,12 @@ import { useSignal } from '@preact/signals';
 import type { ByteString, KeyRange } from '../../../base/bytes.js';
 import { isInRange, RESERVED, withoutReserved } from '../../../base/reserved-keys.js';
 import { type Entry, findKeys, inside, listFolder } from '../../folders.js';
+import { isMasked } from '../../masking.js';
 import { encoded, inLine } from '../../model/bytes.js';
 import { linkTo, selectedKey } from '../../route.js';
 import { changes, session } from '../../state.js';
 import { useLoaded } from '../loaded.js';
+import { MASK } from '../masked.js';
 import { Search } from '../search.js';
 import { Key } from './key.js';
 
@@ -128,7 +130,7 @@ function Leaf({ entry: { path, value = '' }, parent }: EntryProps) {
         aria-current={path === selectedKey.value ? 'true' : undefined}
       >
         {nameOf(path, parent)}
-        <span>{inLine(value, MAX_VALUE)}</span>
+        <span>{isMasked(path) ? MASK : inLine(value, MAX_VALUE)}</span>
       </a>
     </li>
   );

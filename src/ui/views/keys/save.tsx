@@ -6,6 +6,7 @@ import { inLine } from '../../model/bytes.js';
 import { connection } from '../../state.js';
 import { Refusal, useAction } from '../action.js';
 import { useLoaded } from '../loaded.js';
+import { ShortValue } from '../masked.js';
 import { Effect, hostsWith } from './effect.js';
 
 interface SaveProps {
@@ -79,7 +80,7 @@ function Conflict({
             <code>{inLine(key)}</code> {now === undefined ? "doesn't exist now" : 'is now '}
             {now !== undefined && (
               <>
-                <code>{inLine(now.value)}</code>, revision {now.modRevision.toLocaleString('en')}
+                <ShortValue name={key} value={now.value} />, revision {now.modRevision.toLocaleString('en')}
               </>
             )}
           </p>

@@ -7,6 +7,7 @@ import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messag
 import { inLine } from '../../model/bytes.js';
 import { connection, hosts, session } from '../../state.js';
 import { useLoaded } from '../loaded.js';
+import { ShortValue } from '../masked.js';
 import { Time } from '../time.js';
 import { Save } from './save.js';
 
@@ -120,7 +121,7 @@ function Undo({ changes, current, revision, close }: UndoProps) {
           return (
             <li key={key}>
               <code>{inLine(key)}</code> {previous === undefined ? 'is removed again' : 'goes back to '}
-              {previous !== undefined && <code>{inLine(previous)}</code>}
+              {previous !== undefined && <ShortValue name={key} value={previous} />}
               {isNewer && <b class="bad"> although it was changed again since</b>}
             </li>
           );

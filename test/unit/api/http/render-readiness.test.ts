@@ -9,7 +9,7 @@ const file = (dest: string, state: string, more: Partial<ResourceStatus> = {}) =
 
 function serving(status: () => Promise<RenderStatusResponse>) {
   const clock = new VirtualClock();
-  const method = renderReadiness({ status }, clock, () => false);
+  const method = renderReadiness({ status }, clock);
   const get = async (url: string): Promise<[number, string]> => {
     const answer = readinessText(await clock.until(method(undefined)), new URL(url, 'http://h').searchParams);
     return [answer.status, String(answer.body)];
@@ -32,11 +32,11 @@ test('ok when every file is in sync; with ?verbose each of them', async () => {
 test('503 while the source of the keys is lost: nobody knows whether the files are still right', async () => {
   const lost = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
   const { get } = withFiles([file('/a', 'in_sync')], lost);
-  expect(await get('/readyz/render')).toEqual([503, 'source lost\tcut off; from the leader\n']);
-  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tcut off; from the leader\n']);
+  expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl render status\n']);
 });
 
-test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
+test('503 while conf.d or a template has errors; with ?dest only for the file that is affected', async () => {
   const configErrors = ['conf.d/x.toml:1:\nbad', 'a.hbs:2: bad'];
   const { get } = withFiles(
     [
@@ -48,13 +48,13 @@ test('503 while conf.d or a template has errors, a line each; with ?dest only fo
   );
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/c\tfailed\tc.hbs: missing\nconfig error\tconf.d/x.toml:1:; bad\nconfig error\ta.hbs:2: bad\n',
+    '/c\tfailed\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
   ]);
-  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\ta.hbs:2: bad\n']);
+  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
 });
 
-test('503 with a line for each file that is not in sync: path, state, reason', async () => {
+test('503 with a line for each file that is not in sync: path and state, never the error', async () => {
   const { get } = withFiles([
     file('/a', 'in_sync'),
     file('/b', 'failed', {
@@ -66,7 +66,7 @@ test('503 with a line for each file that is not in sync: path, state, reason', a
   ]);
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/b\tfailed\tConfig check failed: exit 1: one; two [2J\n/c\tpending\treload\n/d; /e\theld\n',
+    '/b\tfailed\tsee confetctl render status\n/c\tpending\treload\n/d; /e\theld\n',
   ]);
   expect((await get('/readyz/render?verbose'))[1]).toContain('/a\tin_sync\n/b\tfailed');
 });
@@ -74,7 +74,7 @@ test('503 with a line for each file that is not in sync: path, state, reason', a
 test('?dest asks for one file, whatever the others are; 404 where there is none', async () => {
   const { get } = withFiles([file('/a b', 'in_sync'), file('/c', 'failed', { lastError: 'bad' })]);
   expect(await get('/readyz/render?dest=%2Fa+b')).toEqual([200, 'ok\n']);
-  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tbad\n']);
+  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/none')).toEqual([404, 'no resource has dest /none\n']);
 });
 
@@ -85,7 +85,7 @@ test('503 before it is known which files there are, and where the renderer is bu
   });
   expect(await starting.get('/readyz/render')).toEqual([
     503,
-    'the keys are not loaded yet: connection refused\n',
+    'the keys are not loaded yet: see confetctl render status\n',
   ]);
   expect(await starting.get('/readyz/render?dest=/a')).toEqual([200, 'ok\n']);
   expect((await starting.get('/readyz/render?dest=/b'))[0]).toBe(503);
@@ -94,7 +94,7 @@ test('503 before it is known which files there are, and where the renderer is bu
   expect(await busy.get('/readyz/render')).toEqual([503, 'the renderer does not respond\n']);
   expect(busy.clock.monotonicMs() - began).toBe(1_000);
   const gone = serving(() => Promise.reject(new Error('the renderer is not running: EACCES')));
-  expect(await gone.get('/readyz/render')).toEqual([503, 'the renderer is not running: EACCES\n']);
+  expect(await gone.get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
 });
 
 test('of thousands of files it lists a thousand', async () => {

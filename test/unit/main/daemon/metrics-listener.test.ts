@@ -80,7 +80,7 @@ describe('--metrics-addr', () => {
     expect((await get('/ready/detailed'))[0]).toBe(503);
     expect(await get('/readyz/render')).toEqual([
       503,
-      '/b\tfailed\tone; two\n/c\tpending\treload\nsource lost\tconnection refused\n',
+      '/b\tfailed\tsee confetctl render status\n/c\tpending\treload\nsource lost\tsee confetctl render status\n',
     ]);
   });
 
@@ -89,7 +89,7 @@ describe('--metrics-addr', () => {
     const get = await open(renderer(() => answer()));
     expect(await get('/readyz/render')).toEqual([503, 'the keys are not loaded yet\n']);
     answer = () => Promise.reject(new Error('the renderer is not running'));
-    expect(await get('/readyz/render')).toEqual([503, 'the renderer is not running\n']);
+    expect(await get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
     expect(await get('/ready')).toEqual([503, 'backend unhealthy: the renderer is not running']);
     expect(await get('/health')).toEqual([200, 'ok']);
   });
@@ -131,7 +131,7 @@ describe('--metrics-addr', () => {
     other.close();
   });
 
-  it('doesn’t say why a file isn’t ready if the keys need a user', async () => {
+  it('doesn’t say why a file isn’t ready, with or without users', async () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
     const render = renderer(async () => ({ ...well, resources }));
@@ -144,7 +144,7 @@ describe('--metrics-addr', () => {
       logsIn: false,
     });
     const ready = async () => (await fetch(`http://${listener?.address}/readyz/render`)).text();
-    expect(await ready()).toBe('/a\tfailed\tsecret\n');
+    expect(await ready()).toBe('/a\tfailed\tsee confetctl render status\n');
     member.rules.set('root', []);
     expect(await ready()).not.toContain('secret');
   });

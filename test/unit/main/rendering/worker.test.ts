@@ -46,6 +46,7 @@ function hostOf(): RenderHost {
     random: new NodeRandom(),
     files: new NodeRenderFiles(clock, silentLog),
     accounts: fileAccounts,
+    isWorldReadable: () => true,
     resolver: nodeResolver,
     run: commandRunner(clock),
     services: () => {

@@ -80,7 +80,9 @@ describe('in a cluster with users', () => {
     expect(resources.map(({ dest }) => dest)).toEqual(['/etc/web']);
     expect(configErrors).toEqual([]);
     expect((await methods.status({}, as('root'))).resources).toHaveLength(4);
-    expect(await methods.wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0) }, as('web'))).toMatchObject({
+    expect(
+      await methods.wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, as('web')),
+    ).toMatchObject({
       files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
       errors: [
         '/etc/web: exit 1',
@@ -89,9 +91,9 @@ describe('in a cluster with users', () => {
       ],
     });
     await expect(
-      methods.why({ dest: '/etc/db', resource: '', limit: 1, host: '' }, as('web')),
+      methods.why({ dest: '/etc/db', resource: '', limit: 1, host: '', reveal: false }, as('web')),
     ).rejects.toThrow(DENIED);
-    await methods.why({ dest: '/etc/web', resource: '', limit: 1, host: '' }, as('web'));
+    await methods.why({ dest: '/etc/web', resource: '', limit: 1, host: '', reveal: false }, as('web'));
   });
 
   test('other hosts are asked with the same permissions', async () => {
@@ -108,10 +110,10 @@ describe('in a cluster with users', () => {
       expect(name).toBe('web2');
       return other;
     });
-    await why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2' }, as('web'));
-    await expect(why({ dest: '/etc/db', resource: '', limit: 1, host: 'web2' }, as('web'))).rejects.toThrow(
-      DENIED,
-    );
+    await why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2', reveal: false }, as('web'));
+    await expect(
+      why({ dest: '/etc/db', resource: '', limit: 1, host: 'web2', reveal: false }, as('web')),
+    ).rejects.toThrow(DENIED);
     await retry({ dest: '/etc/web', host: 'web2' }, as('web'));
     for (const dest of ['/etc/db', '/etc/unknown', ''])
       await expect(retry({ dest, host: 'web2' }, as('web')), dest).rejects.toThrow(DENIED);
@@ -196,8 +198,10 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   const { status, why, wait, pause } = renderMethods(render, localRenderGate(true));
   const remote = { ...NOBODY, address: '10.0.0.1' };
   expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
-  await expect(why({ dest: '/etc/db', resource: '', limit: 1, host: '' }, remote)).rejects.toThrow(DENIED);
-  const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0) }, remote);
+  await expect(
+    why({ dest: '/etc/db', resource: '', limit: 1, host: '', reveal: false }, remote),
+  ).rejects.toThrow(DENIED);
+  const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
   expect(errors.join()).not.toContain('exit 1');
   const local = (account: number | undefined) => ({
     ...NOBODY,
@@ -228,7 +232,7 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
-    const request = { dest: '/etc/web', resource: '', limit: 1, host: '' };
+    const request = { dest: '/etc/web', resource: '', limit: 1, host: '', reveal: false };
     return (await renderMethods(control, localRenderGate(false)).why(request, { ...NOBODY, address })).diff;
   };
   expect(await explain(false, '10.0.0.1')).toBe(diff);
@@ -245,20 +249,17 @@ test('without a member, nobody can read files through a preview', async () => {
 
 test('only members ask other hosts', async () => {
   const { why } = renderMethods(render, localRenderGate(false));
-  await expect(why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2' }, NOBODY)).rejects.toThrow(
-    'only members of the cluster can ask other hosts',
-  );
+  await expect(
+    why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2', reveal: false }, NOBODY),
+  ).rejects.toThrow('only members of the cluster can ask other hosts');
 });
 
-test('without a user, health checks learn which files are not ready, but not why', async () => {
+test('health checks learn which files are not ready, but not why', async () => {
   const status = RenderStatusResponse.fromPartial({
     resources: [{ dest: '/etc/web', state: 'failed', lastError: 'exit 1: password=secret' }],
     configErrors: ['db.toml:1: wrong'],
   });
-  let hides = false;
-  const ready = renderReadiness({ status: async () => status }, new NodeClock(), () => hides);
-  expect(await ready(new URLSearchParams())).toEqual(status);
-  hides = true;
+  const ready = renderReadiness({ status: async () => status }, new NodeClock());
   const shown = await ready(new URLSearchParams());
   expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', state: 'failed' }] });
   expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
