@@ -1,4 +1,4 @@
-import { join, relative, resolve, sep } from 'node:path';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { otherAction } from '../command/substitute.js';
 import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
@@ -89,6 +89,7 @@ export function readResource(
     subtrees: forEach === undefined ? subtrees : followedSubtrees(forEach),
     mode: fields.mode('mode'),
     sensitive: readSensitive(fields, around),
+    workspace: dest === undefined || isAbsolute(dest) ? around.templates : around.cwd,
     ...readOwnership(fields, env),
     renderTimeoutMs: fields.duration('render_timeout') ?? around.defaults.renderTimeoutMs,
     maxOutputBytes: fields.integer('max_output_bytes', 1, MAX_OUTPUT_BYTES) ?? around.defaults.maxOutputBytes,

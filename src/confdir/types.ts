@@ -50,6 +50,11 @@ export interface Resource extends ReloadingSettings {
   readonly mode: number | undefined;
   /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
   readonly sensitive: boolean | undefined;
+  /**
+   * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and those
+   * of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is private.
+   */
+  readonly workspace: string;
   /** If undefined, the existing destination's owner is kept; a new file belongs to the process's user. */
   readonly owner: string | undefined;
   readonly group: string | undefined;

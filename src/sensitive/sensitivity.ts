@@ -29,8 +29,8 @@ export class Sensitivity {
 
   /** Finds out whether a file is sensitive now. Must be called for each file of conf.d, and again before each render. */
   assess(resource: Resource): void {
-    const { dest, srcPath } = resource;
-    const isSensitive = declaredAs(resource) ?? !this.#isWorldReadable(dest, srcPath);
+    const { dest, workspace } = resource;
+    const isSensitive = declaredAs(resource) ?? !this.#isWorldReadable(dest, workspace);
     const groups = isSensitive ? groupsOf(resource) : [];
     this.forget(dest);
     this.#assessed.set(dest, { isSensitive, groups });

@@ -11,17 +11,14 @@ const MAX_LINKS = 40;
 
 /**
  * Whether every account may read the file at `dest`, or could if it were created with mode 0644. False if that can't be
- * found out.
- *
- * Directories that also contain the file's `template` don't count. Those are home and temporary directories, in which
- * everything is private, so that their mode says nothing about this file.
+ * found out. The directory `workspace` and those above it count as open to all.
  */
-export function isWorldReadable(dest: string, template: string): boolean {
+export function isWorldReadable(dest: string, workspace: string): boolean {
   try {
     const path = nearestExisting(dest);
     const stats = statSync(path);
     if (!stats.isDirectory() && (stats.mode & OTHERS_READ) === 0) return false;
-    const shared = nearestExisting(dirname(template));
+    const shared = nearestExisting(workspace);
     for (let at = stats.isDirectory() ? path : dirname(path); !isWithin(at, shared); at = dirname(at))
       if ((statSync(at).mode & OTHERS_ENTER) === 0) return false;
     return true;

@@ -296,6 +296,8 @@ describe('defaults', () => {
     expect(rest.map(({ table, key, unsaid }) => [`${table}.${key}`, unsaid])).toEqual([
       ['root.template', 'none'],
       ['group.template', 'none'],
+      ['template.sensitive', 'unset'],
+      ['hook.sensitive', 'unset'],
       ['hook.keys', 'unset'],
       ['hook.prefix', '`""`'],
       ['register.prefix', '`""`'],

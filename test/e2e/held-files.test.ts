@@ -35,7 +35,7 @@ test('a host that lost its data directory keeps its files, says so everywhere, a
   const ready = await fetch(`${daemon.url}/readyz/render`);
   expect([ready.status, await ready.text()]).toEqual([
     503,
-    expect.stringContaining('\theld\tnone of the keys'),
+    expect.stringContaining('\theld\tsee confetctl render status'),
   ]);
 
   const near = await daemon.confetctl('put', '--wait', '/s/a/note', 'x');

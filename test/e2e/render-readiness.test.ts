@@ -28,7 +28,7 @@ test('/readyz/render and /metrics follow the files of a member, while /readyz st
   const [code, body] = await get(`${daemon.url}/readyz/render`);
   expect([code, body]).toEqual([
     503,
-    expect.stringContaining(`${directory}/b.out\tfailed\tConfig check failed: exit 1`),
+    expect.stringContaining(`${directory}/b.out\tfailed\tsee confetctl render status`),
   ]);
   expect(body.trimEnd().split('\n').length).toBe(1);
   expect(await get(`${daemon.url}/readyz`)).toEqual([200, 'ok\n']);

@@ -138,15 +138,15 @@ command = "cat; exit 3"
       found[words.join(' ')] = said(await daemon.confetctl(...words));
     for (const path of ['/health', '/readyz?verbose', '/readyz/render?verbose', '/metrics'])
       found[path] = await get(daemon.url + path);
-    const { header } = JSON.parse(await post(`${daemon.url}/v3/maintenance/status`, {}));
+    const { kvs } = JSON.parse(await post(`${daemon.url}/v3/kv/range`, { key: base64('/secret/line') }));
     found.status = await post(`${daemon.url}/v3/render/status`, {});
     for (const dest of [file, `${directory}/public.part`, `${directory}/app.json`]) {
       found[`why ${dest}`] = (await why(dest)) + (await why(dest, '-w', 'json'));
       found[`page ${dest}`] = await post(`${daemon.url}/v3/render/why`, { dest, limit: 100 });
       expect(found[`page ${dest}`]).toContain('"template_files"');
     }
-    const keys = ['/secret/line', '/app/password'].map((key) => ({ key: base64(key) }));
-    found.preview = await post(`${daemon.url}/v3/render/preview`, { keys, revision: header.revision });
+    const keys = [{ key: base64('/secret/line') }];
+    found.preview = await post(`${daemon.url}/v3/render/preview`, { keys, revision: kvs[0].mod_revision });
     const states = join(daemon.dataDir, 'render');
     for (const name of readdirSync(states, { recursive: true, encoding: 'utf8' })) {
       const path = join(states, name);

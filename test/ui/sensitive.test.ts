@@ -59,7 +59,6 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await page.getByText('Not shown: the file is sensitive').waitFor({ timeout: 60_000 });
     await row('/shared/token').getByRole('button', { name: 'Diff' }).click();
     await page.getByRole('button', { name: 'Show diff' }).waitFor();
-    await page.screenshot({ path: '/tmp/sec/a.png' }); // SHOT
     await row('/db/password').getByRole('button', { name: 'Undo…' }).click();
     await page.getByText('goes back to').waitFor();
     expect(await shown(opened)).not.toContain(MARKER);
@@ -79,7 +78,6 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     const { page } = opened;
     await page.getByRole('link', { name: 'password ••••••' }).waitFor();
     await page.getByRole('button', { name: 'Use again…' }).waitFor();
-    await page.screenshot({ path: '/tmp/sec/b.png' }); // SHOT
     expect(await shown(opened)).not.toContain(MARKER);
     for (const name of ['Use again…', 'Edit', 'Delete…']) {
       await page.getByRole('button', { name }).click();

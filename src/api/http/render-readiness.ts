@@ -8,7 +8,7 @@ const MAX_LINES = 1_000;
 /**
  * `/readyz/render`: status 200 if every file matches its keys, has passed its checks and its service was reloaded, the
  * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
- * isn't ready (path, state and reason, separated by tabs), for a lost source and for errors in conf.d. `?dest=PATH` checks
+ * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
  */
 export function readinessText(status: RenderStatusResponse | string, query: URLSearchParams): HttpAnswer {
@@ -37,10 +37,7 @@ function answer(
   const behind = asked.filter(({ state }) => state !== 'in_sync');
   const shown = (verbose ? asked : behind).map(lineOf);
   const wrong = dest === null ? configErrors : asked.map(({ configError }) => configError);
-  const errors = wrong
-    .filter((error) => error !== '')
-    .slice(0, 1)
-    .map((error) => `config error\t${oneLine(error)}`);
+  const errors = wrong.filter((error) => error !== '').map((error) => `config error\t${oneLine(error)}`);
   if (asked.length === 0 && dest !== null && filesKnown)
     return { status: 404, lines: [`no resource has dest ${oneLine(dest)}`] };
   // The files of a for_each are known only after the keys have been loaded.

@@ -4,7 +4,6 @@ import type { Clock } from '../../io/clock.js';
 import type { MemberService } from '../../member/types.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { AdminGroup } from '../accounts/admin-group.js';
 import { type Checked, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import { LatestStatus } from './render/latest-status.js';
@@ -42,19 +41,10 @@ interface MemberPathParts {
   readonly versions: ApiVersions;
   readonly render?: RenderControl;
   readonly registry?: Registry;
-  readonly adminGroup?: AdminGroup | undefined;
 }
 
 /** The paths on a member's client port. */
-export function memberPaths({
-  member,
-  clock,
-  versions,
-  render,
-  registry,
-  adminGroup,
-}: MemberPathParts): PathMethods {
-  const hidesReasons = () => adminGroup !== undefined || member.rules.isEnabled;
+export function memberPaths({ member, clock, versions, render, registry }: MemberPathParts): PathMethods {
   return {
     '/health': memberHealth(member, clock),
     ...checkPaths(member, clock),

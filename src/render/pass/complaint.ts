@@ -20,7 +20,7 @@ export interface Examined {
  */
 export function complaints(output: string, { path, dest, content }: Examined): string | undefined {
   const name = basename(dest);
-  const position = positionPattern(path);
+  const position = positionPattern(path, basename(path));
   const lines = output.split('\n');
   const found: string[] = [];
   for (const [index, whole] of lines.entries()) {
@@ -42,21 +42,24 @@ export function complaints(output: string, { path, dest, content }: Examined): s
   return found.length === 0 ? undefined : found.join('\n');
 }
 
-/** The first line of one of the files that a command names, as `NAME:LINE`; undefined if it names none. */
+/**
+ * The first line of one of the files that a command names, as `NAME:LINE`; undefined if it names none. Only whole paths
+ * count, because `db:1234` may as well be the content of a file called `db`.
+ */
 export function firstPosition(
   output: string,
   files: readonly Omit<Examined, 'content'>[],
 ): string | undefined {
   for (const { path, dest } of files) {
-    const match = output.includes(basename(path)) ? positionPattern(path).exec(output) : null;
+    const match = output.includes(path) ? positionPattern(path).exec(output) : null;
     if (match !== null) return `${basename(dest)}:${match[1] ?? match[2] ?? match[3]}`;
   }
   return undefined;
 }
 
 /** One of its three groups is the number of the line. */
-function positionPattern(path: string): RegExp {
-  const file = `"?(?:${escaped(path)}|${escaped(basename(path))})"?`;
+function positionPattern(...names: readonly string[]): RegExp {
+  const file = `"?(?:${names.map(escaped).join('|')})"?`;
   return new RegExp(`${file}(?::(\\d+)(?::\\d+)?|,? line (\\d+))|(?:on |at |in )?line (\\d+) of ${file}`);
 }
 

@@ -231,7 +231,12 @@ export class Report {
   /** See Renderer.why. */
   async why(dest: string, resource: string, limit: number, reveal: boolean): Promise<RenderWhyResponse> {
     const target = this.#parts.targets.find(dest, resource);
-    return why(target, this.#statusOf(target, this.#parts.adoption.errors), { limit, reveal }, this.#parts.context);
+    return why(
+      target,
+      this.#statusOf(target, this.#parts.adoption.errors),
+      { limit, reveal },
+      this.#parts.context,
+    );
   }
 
   #statusOf(target: Target, configErrors: readonly ConfigError[]): ResourceStatus {

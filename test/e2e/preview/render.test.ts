@@ -35,7 +35,15 @@ describe('confetd render --mock', () => {
       'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\nprefix = "/app"\nmode = "0600"\n`,
     });
     chmodSync(join(directory, 'app.out'), 0o644);
-    const diff = await render(directory, '--mock', 'keys.yaml', '--diff', '--exit-code', 'app.out');
+    const diff = await render(
+      directory,
+      '--mock',
+      'keys.yaml',
+      '--diff',
+      '--reveal',
+      '--exit-code',
+      'app.out',
+    );
     expect([diff.code, diff.stderr]).toEqual([2, '']);
     expect(diff.stdout).toBe(
       `# ${directory}/app.out: mode 0644 becomes 0600\n--- a${directory}/app.out\n+++ b${directory}/app.out\n@@ -1,1 +1,1 @@\n-port=79\n+port=80\n`,

@@ -34,6 +34,7 @@ describe('a resource', () => {
         'in_place = true',
         'rollback_on_reload_failure = true',
         'reload_splay = "30s"',
+        'sensitive = false',
       ),
     );
     expect(resource).toEqual({
@@ -41,6 +42,8 @@ describe('a resource', () => {
       position: { file: join(root, 'conf.d/a.toml'), line: 1, column: 1 },
       src: 'a.hbs',
       srcPath: join(root, 'templates/a.hbs'),
+      workspace: join(root, 'templates'),
+      sensitive: false,
       dest: '/tmp/a.conf',
       prefix: '/production',
       subtrees: ['/production/services', '/production/config'],

@@ -190,6 +190,7 @@ export function resource(name: string, more: Partial<Resource> = {}): Resource {
     stageDir: undefined,
     inPlace: false,
     sensitive: undefined,
+    workspace: '/templates',
     service: undefined,
     rollbackOnReloadFailure: false,
     reloadSplayMs: 0,

@@ -187,7 +187,7 @@ describe('what caused the last render', () => {
     expect((await ask(rig)).diffIsPrivate).toBe(true);
     const closed = new Rig({ source: sourceOf({}) }).template('x', 'text');
     await closed.start(resource('x', { mode: 0o600 }));
-    expect((await ask(closed)).diffIsPrivate).toBe(true);
+    expect(await ask(closed)).toMatchObject({ sensitive: true, diff: '' });
   });
 
   it('of a storm the newest few keys, and how many there were', async () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { isWorldReadable } from '../../../src/sensitive/world-readable.js';
 import { scratch, writeFiles } from '../../daemon.js';
 
-test('every directory on the real path counts, except those that contain the template too', () => {
+test('every directory on the real path counts, except the workspace and those above it', () => {
   const top = scratch();
   writeFiles(top, { 'templates/a': '', 'open/file': '', 'open/secret': '', 'closed/below/file': '' });
   const modes = {
@@ -17,7 +17,7 @@ test('every directory on the real path counts, except those that contain the tem
   symlinkSync(`${top}/closed/below/file`, `${top}/open/link`);
   symlinkSync(`${top}/closed/below/new`, `${top}/open/dangling`);
   symlinkSync('loop', `${top}/open/loop`);
-  const isReadable = (name: string) => isWorldReadable(`${top}/${name}`, `${top}/templates/a`);
+  const isReadable = (name: string) => isWorldReadable(`${top}/${name}`, `${top}/templates`);
   const readable = ['new', 'open/file', 'open/new', 'open/new/below'];
   const others = [
     'open/secret',
@@ -28,5 +28,5 @@ test('every directory on the real path counts, except those that contain the tem
     'closed/new/below',
   ];
   expect([...readable, ...others].filter(isReadable)).toEqual(readable);
-  expect(isWorldReadable(`${top}/open/file`, `${scratch()}/a`)).toBe(false);
+  expect(isWorldReadable(`${top}/open/file`, scratch())).toBe(false);
 });

@@ -63,7 +63,11 @@ describe('a log file', () => {
     const judge = await mark(proof);
     expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
     write('web is ready');
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"web is ready"' });
+    expect(await judge(main, forever)).toEqual({
+      state: 'taken',
+      reason: 'it reports',
+      quote: '"web is ready"',
+    });
     write('error: line 3');
     expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"line 3"' });
   });
@@ -190,9 +194,17 @@ describe('an answer', () => {
   ])('of a %s tells what the service has taken, and what it has refused', async (_what, ask, says) => {
     says('failures 1\nloaded_at 5\n');
     const judge = await mark(answer(ask));
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it still reports', quote: '"5"' });
+    expect(await judge(main, forever)).toEqual({
+      state: 'pending',
+      reason: 'it still reports',
+      quote: '"5"',
+    });
     says('failures 2\nloaded_at 5\n');
-    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"failures 2"' });
+    expect(await judge(main, forever)).toEqual({
+      state: 'refused',
+      reason: 'it reports',
+      quote: '"failures 2"',
+    });
     says('failures 0\nloaded_at 6\n');
     expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"6"' });
   });

@@ -36,7 +36,7 @@ test('503 while the source of the keys is lost: nobody knows whether the files a
   expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl render status\n']);
 });
 
-test('503 while conf.d or a template has errors; with ?dest only for the file that is affected', async () => {
+test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
   const configErrors = ['conf.d/x.toml:1:\nbad', 'a.hbs:2: bad'];
   const { get } = withFiles(
     [
@@ -48,7 +48,7 @@ test('503 while conf.d or a template has errors; with ?dest only for the file th
   );
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/c\tfailed\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
+    '/c\tfailed\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
   ]);
   expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);

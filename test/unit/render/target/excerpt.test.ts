@@ -17,6 +17,7 @@ test('keeps the lines that differ, with three around them', () => {
 test('has no previous text for a new file', () => {
   expect(excerptOf(undefined, Buffer.from('a\n'))).toEqual({
     skipped: 0,
+    isSensitive: false,
     before: undefined,
     after: Buffer.from('a\n'),
   });
