@@ -15,6 +15,7 @@ import { type MethodParts, type Methods, methodsOf } from './methods/methods.js'
 import { CallCounts } from './metrics/calls.js';
 import { registerClientTraffic } from './metrics/traffic.js';
 import { ClientListener, type ListenerLimits } from './port/listener.js';
+import { RequestBudget } from './port/request-budget.js';
 import type { ListenerTls } from './port/tls.js';
 import { v2Routes } from './v2/routes.js';
 import { reflection } from './v3/reflection.js';
@@ -32,6 +33,8 @@ export interface ClientApiOptions extends MethodParts, Partial<Http2Limits> {
   /** Reads the files of the web page; without it, there is none. */
   readonly page?: () => Promise<PageFiles>;
   readonly browsers?: BrowserPolicy | undefined;
+  /** See {@link RequestBudget}. */
+  readonly requestBudgetBytes?: number;
   readonly progressIntervalMs?: number;
 }
 
@@ -48,7 +51,9 @@ export class ClientApi extends ClientListener {
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
     const ports = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
     const accounts = new AccountGate(options.adminGroup, options.member.rules);
+    const requests = new RequestBudget(options.requestBudgetBytes);
     const grpc = new Http2Server({
+      requests,
       serve: accounts.grpc(grpcServer([...served, reflection(served)], ports, counts)),
       limits: { ...DEFAULT_HTTP2_LIMITS, ...options },
       clock,
@@ -60,6 +65,7 @@ export class ClientApi extends ClientListener {
     const page = options.page === undefined ? [] : pageRoutes(options.page);
     const http = httpRouter([...pathRoutes(methods.paths, PATH_WORDS), ...gateway, ...v2, ...page], {
       maxBodyBytes: methods.limits.maxRequestBytes,
+      requests,
       log,
     });
     super({

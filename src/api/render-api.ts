@@ -18,6 +18,7 @@ import type { RenderControl } from './methods/render/render-control.js';
 import { localRenderGate } from './methods/render/render-gates.js';
 import { registerRenderMetrics } from './metrics/render-metrics.js';
 import { ClientListener } from './port/listener.js';
+import { RequestBudget } from './port/request-budget.js';
 import type { ListenerTls } from './port/tls.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
@@ -50,7 +51,13 @@ export class RenderApi extends ClientListener {
     const paths = renderPaths(render, registry, clock, logsIn || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_WORDS), ...noPageRoutes(() => hintFor(stores))];
     super({
-      grpc: new Http2Server({ serve, limits: DEFAULT_HTTP2_LIMITS, clock, log }),
+      grpc: new Http2Server({
+        serve,
+        limits: DEFAULT_HTTP2_LIMITS,
+        requests: new RequestBudget(),
+        clock,
+        log,
+      }),
       http: guardBrowsers(accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })), browsers),
       admit: accounts.admit,
       clock,

@@ -13,6 +13,8 @@ export class ClientCall extends Readable implements StreamReceiver {
   readonly headers: OutgoingHttpHeaders;
   readonly #stream: Http2Stream;
   readonly #ended: () => void;
+  /** What has been read of the request, and is still in the reader's memory. */
+  retainedBytes = 0;
   /** The client has left. */
   onLeft = (): void => {};
   /** Everything that was written has been sent. */
@@ -46,13 +48,13 @@ export class ClientCall extends Readable implements StreamReceiver {
   }
 
   override _read(): void {
-    this.#stream.keep(this.readableLength);
+    this.#stream.keep(this.readableLength + this.retainedBytes);
     this.#stream.pause(false);
   }
 
   data(bytes: Buffer): void {
     if (!this.push(bytes)) this.#stream.pause(true);
-    this.#stream.keep(this.readableLength);
+    this.#stream.keep(this.readableLength + this.retainedBytes);
     if (this.#stream.hasRequest) this.push(null);
   }
 

@@ -4,7 +4,6 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import type { Readable } from 'node:stream';
 import { type GrpcStatus, Status } from '../api/grpc/status.js';
 import type { Http2Stream } from '../api/http2/stream.js';
 import { effectOf } from '../api/methods/checks/effects.js';
@@ -172,12 +171,11 @@ interface UnaryRequest {
 }
 
 /** Reads the whole request. Rejects if it is too long, compressed or incomplete. */
-async function readRequest(stream: Readable, maxBytes: number): Promise<UnaryRequest> {
+async function readRequest(call: ClientCall, maxBytes: number): Promise<UnaryRequest> {
   const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of stream as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > maxBytes) throw new Error(`the request is longer than ${maxBytes} bytes`);
+  for await (const chunk of call as AsyncIterable<Buffer>) {
+    call.retainedBytes += chunk.length;
+    if (call.retainedBytes > maxBytes) throw new Error(`the request is longer than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   const raw = Buffer.concat(chunks);

@@ -18,6 +18,7 @@ import { renderMethods } from '../api/methods/render/render.js';
 import type { RenderControl } from '../api/methods/render/render-control.js';
 import { localRenderGate } from '../api/methods/render/render-gates.js';
 import { ClientListener } from '../api/port/listener.js';
+import { RequestBudget } from '../api/port/request-budget.js';
 import type { ListenerTls } from '../api/port/tls.js';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
@@ -83,7 +84,14 @@ export class ProxyApi extends ClientListener {
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
     const own = new Set(routes.map(({ path }) => path));
     super({
-      grpc: new Http2Server({ serve: accounts.grpc(serve), limits: DEFAULT_HTTP2_LIMITS, clock, log }),
+      // HTTP/1 needs no budget here: a body is read only as fast as the member takes it.
+      grpc: new Http2Server({
+        serve: accounts.grpc(serve),
+        limits: DEFAULT_HTTP2_LIMITS,
+        requests: new RequestBudget(),
+        clock,
+        log,
+      }),
       http: guardBrowsers(
         accounts.http((request: IncomingMessage, response: ServerResponse) => {
           const [path = ''] = (request.url ?? '').split('?');

@@ -1,6 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { ConfetdError } from '../../base/errors.js';
+import { ConfetdError, GRPC_STATUS } from '../../base/errors.js';
+import type { RequestBudget } from '../port/request-budget.js';
 import { json, send } from './answer.js';
+
+/** What a chunk costs besides its bytes. It counts, because a client decides how small the chunks are. */
+const CHUNK_OVERHEAD_BYTES = 512;
 
 /**
  * The body of a request. It is read or discarded, and its length is limited in both cases: a client must not be able to
@@ -10,12 +14,16 @@ export class RequestBody {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #maxBytes: number;
+  readonly #budget: RequestBudget | undefined;
   #isTaken = false;
+  /** Ends the reception with an error. */
+  #abort: (error: ConfetdError) => void = () => {};
 
-  constructor(request: IncomingMessage, response: ServerResponse, maxBytes: number) {
+  constructor(request: IncomingMessage, response: ServerResponse, maxBytes: number, budget?: RequestBudget) {
     this.#request = request;
     this.#response = response;
     this.#maxBytes = maxBytes;
+    this.#budget = budget;
   }
 
   /** Must be called in the turn in which the request arrived. Rejects if the body is too long or incomplete. */
@@ -23,9 +31,28 @@ export class RequestBody {
     this.#isTaken = true;
     if (this.#isAnnouncedTooLong()) throw this.#refusal();
     const chunks: Buffer[] = [];
-    await this.#receive((chunk) => chunks.push(chunk));
-    const [first] = chunks;
-    return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);
+    let heldBytes = 0;
+    try {
+      await this.#receive((chunk) => {
+        chunks.push(chunk);
+        heldBytes += chunk.length + CHUNK_OVERHEAD_BYTES;
+        this.#budget?.set(this, heldBytes);
+      });
+      const [first] = chunks;
+      return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);
+    } finally {
+      // The request's listeners would keep the chunks for as long as its response lasts.
+      chunks.length = 0;
+      this.#budget?.set(this, 0);
+    }
+  }
+
+  /** For the budget: responds with status 429, and lets {@link read} reject. */
+  evict(): void {
+    const message = 'confetd: too many unfinished requests, and this one is among the oldest: send it again';
+    const answer = json(429, { error: message, message, code: GRPC_STATUS.resource_exhausted });
+    send(this.#response, { ...answer, headers: { Connection: 'close' } });
+    this.#abort(new ConfetdError('resource_exhausted', message));
   }
 
   /** Refuses a request that announces a longer body; returns whether it did. */
@@ -53,14 +80,17 @@ export class RequestBody {
     const request = this.#request;
     return new Promise((complete, failed) => {
       const left = () => {
-        if (!request.readableEnded) failed(new ConfetdError('cancelled', 'the client has disconnected'));
+        if (!request.readableEnded) this.#abort(new ConfetdError('cancelled', 'the client has disconnected'));
       };
       let bytes = 0;
       const receive = (chunk: Buffer) => {
         bytes += chunk.length;
-        if (bytes <= this.#maxBytes) return take(chunk);
+        if (bytes <= this.#maxBytes) take(chunk);
+        else this.#abort(this.#refusal());
+      };
+      this.#abort = (error) => {
         request.off('data', receive);
-        failed(this.#refusal());
+        failed(error);
       };
       request.on('error', left);
       request.on('close', left);

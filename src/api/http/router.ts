@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { ConfetdError } from '../../base/errors.js';
 import type { Log } from '../../io/log.js';
+import type { RequestBudget } from '../port/request-budget.js';
 import { json, NOT_FOUND, send, text } from './answer.js';
 import { RequestBody } from './body.js';
 import type { Route, Verb } from './route.js';
@@ -9,12 +10,14 @@ import { cleanPath, escapePath, parseTarget } from './target.js';
 export interface RouterOptions {
   /** For routes that don't read the body. */
   readonly maxBodyBytes: number;
+  /** Needed if a route reads its body. */
+  readonly requests?: RequestBudget;
   readonly log: Log;
 }
 
 /** The HTTP/1.1 handler. Requests for which there is no route get the same responses as from etcd. */
 export function httpRouter(routes: readonly Route[], options: RouterOptions): RequestListener {
-  const { maxBodyBytes, log } = options;
+  const { maxBodyBytes, requests, log } = options;
   const exact = new Map(routes.map((route) => [route.path, route]));
   const below = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
   const routeOf = (path: string) =>
@@ -25,7 +28,7 @@ export function httpRouter(routes: readonly Route[], options: RouterOptions): Re
     const target = parseTarget(request.url ?? '/');
     const path = target && cleanPath(target.path);
     const route = path === undefined ? undefined : routeOf(path);
-    const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes);
+    const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes, requests);
     if (route?.maxBodyBytes === undefined && body.refuse()) return;
     if (target === undefined || path === undefined) {
       send(response, { ...text(400, '400 Bad Request'), headers: { Connection: 'close' } });

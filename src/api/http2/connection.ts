@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../io/clock.js';
 import { KeepAlive } from '../../io/keep-alive.js';
 import type { Log } from '../../io/log.js';
+import type { RequestBudget } from '../port/request-budget.js';
 import { CODE, ConnectionError } from './errors.js';
 import { FrameBudget } from './frame-budget.js';
 import { FrameReader } from './frame-reader.js';
@@ -26,6 +27,8 @@ export interface ConnectionPorts {
   readonly log: Log;
   readonly limits: Http2Limits;
   readonly memory: Memory;
+  /** A further limit for the parts of requests, which HTTP/1 shares. */
+  readonly requests?: RequestBudget;
   readonly serve: ServeStream;
   /** The connection has something to send: {@link Connection.flush} must be called at the end of this turn. */
   readonly due: (connection: Connection) => void;
@@ -35,6 +38,7 @@ export interface ConnectionPorts {
 export class Connection implements StreamPort {
   readonly socket: Duplex;
   readonly output: Output;
+  readonly requests: RequestBudget | undefined;
   readonly streamWindow: number;
   readonly #ports: ConnectionPorts;
   readonly #budget: FrameBudget;
@@ -69,6 +73,7 @@ export class Connection implements StreamPort {
     const { clock, limits, memory } = ports;
     this.socket = socket;
     this.#ports = ports;
+    this.requests = ports.requests;
     this.streamWindow = limits.streamWindow;
     this.#reader = new FrameReader(limits.maxFrameBytes, (type, flags, id, payload) =>
       this.#take(type, flags, id, payload),

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import { MAX_FRAME_BYTES } from './frames.js';
 
 /** What clients may do. */
@@ -21,6 +22,9 @@ export interface Http2Limits {
 export const STREAM_WINDOW = 256 * 1024;
 export const CONNECTION_WINDOW = 4 * 1024 * 1024;
 
+/** Of the host, or of the container if that has less. */
+const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+
 /** The intervals are etcd's. */
 export const DEFAULT_HTTP2_LIMITS: Http2Limits = {
   maxConcurrentStreams: 16_384,
@@ -28,7 +32,7 @@ export const DEFAULT_HTTP2_LIMITS: Http2Limits = {
   streamWindow: STREAM_WINDOW,
   keepaliveIntervalMs: 2 * 60 * 60 * 1000,
   keepaliveTimeoutMs: 20_000,
-  maxHeldBytes: 512 * 1024 * 1024,
+  maxHeldBytes: Math.min(512 * 1024 * 1024, MEMORY_BYTES / 8),
 };
 
 /** Size of a request's headers, encoded and decoded. */

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { RequestBudget } from '../port/request-budget.js';
 import { CODE } from './errors.js';
 import { MAX_WINDOW } from './frames.js';
 import type { Output, WaitingStream } from './output.js';
@@ -21,6 +22,7 @@ export type ServeStream = (stream: Http2Stream) => void;
 export interface StreamPort {
   readonly socket: Duplex;
   readonly output: Output;
+  readonly requests: RequestBudget | undefined;
   /** Bytes of a request that the client may send before they are read. */
   readonly streamWindow: number;
   /** Calls back when the client has responded; never if the connection is lost before. */
@@ -127,18 +129,25 @@ export class Http2Stream implements WaitingStream {
 
   /** The receiver keeps so much of the request, because it isn't complete or has to wait. */
   keep(bytes: number): void {
-    if (bytes === this.#keptBytes) return;
-    this.hold(bytes - this.#keptBytes);
+    if (bytes === this.#keptBytes || this.isOver) return;
+    const more = bytes - this.#keptBytes;
     this.#keptBytes = bytes;
+    this.#port.requests?.set(this, bytes);
+    this.hold(more);
   }
 
   /** Counts memory that is used for the client, or is free again. Resets the stream if the server holds too much. */
   hold(bytes: number): void {
     if (this.isOver) return;
     this.#heldBytes += bytes;
-    if (this.#port.output.hold(bytes)) return;
+    if (!this.#port.output.hold(bytes)) this.evict();
+  }
+
+  /** Resets the stream to free its memory. */
+  evict(): void {
+    if (this.isOver) return;
     this.reset(CODE.enhanceYourCalm);
-    // Not now: the receiver is just doing something with this stream.
+    // Not now: the receiver may be doing something with this stream.
     queueMicrotask(() => this.#receiver?.aborted());
   }
 
@@ -250,6 +259,7 @@ export class Http2Stream implements WaitingStream {
   }
 
   #close(isEarly: boolean): void {
+    this.keep(0);
     this.hold(-this.#heldBytes);
     this.unsentBytes = 0;
     this.isOver = true;

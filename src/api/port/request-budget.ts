@@ -1,0 +1,40 @@
+/** With the garbage that such requests leave, and everything else that the daemon needs, it fits a host with 1 GiB. */
+const MAX_BYTES = 128 * 1024 * 1024;
+
+/** A request of which a part is in memory. */
+export interface UnfinishedRequest {
+  /** Must refuse the request and free its memory. The budget has already forgotten it. */
+  evict(): void;
+}
+
+/**
+ * Limits the memory of a server's unfinished requests, over HTTP/1 and HTTP/2 together. If it is used up, the oldest
+ * ones are evicted, so a client that sends slowly or never finishes can't keep it from those that do.
+ */
+export class RequestBudget {
+  readonly #maxBytes: number;
+  /** The oldest first. */
+  readonly #requests = new Map<UnfinishedRequest, number>();
+  #bytes = 0;
+
+  constructor(maxBytes = MAX_BYTES) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Records how many bytes a request occupies now; 0 removes it. May evict others, but never this one. */
+  set(request: UnfinishedRequest, bytes: number): void {
+    this.#bytes += bytes - (this.#requests.get(request) ?? 0);
+    if (bytes === 0) {
+      this.#requests.delete(request);
+      return;
+    }
+    this.#requests.set(request, bytes);
+    for (const oldest of this.#requests.keys()) {
+      if (this.#bytes <= this.#maxBytes) return;
+      // One request may be as large as --max-request-bytes allows.
+      if (oldest === request) continue;
+      this.set(oldest, 0);
+      oldest.evict();
+    }
+  }
+}
