@@ -40,7 +40,7 @@ export const MAX_HEADER_BYTES = 64 * 1024;
 /** Unsent bytes in the socket above which no more data follows, and above which no more requests are read. */
 export const MAX_DATA_IN_SOCKET = 256 * 1024;
 export const MAX_IN_SOCKET = 1024 * 1024;
-/** Bytes that one connection holds above which no more of its requests are served. */
+/** Unsent bytes of one connection's responses above which no more of its requests are served. */
 export const MAX_BUSY_BYTES = 32 * 1024 * 1024;
 /** Number of remembered streams that this side ended first: the client may still send something for them. */
 export const MAX_ENDED_EARLY = 1_000;

@@ -30,6 +30,8 @@ export class Output {
   readonly #memory: Memory;
   /** What all streams hold: parts of requests, and responses that wait. */
   #heldBytes = 0;
+  /** Only the responses. Parts of requests must not make a stream wait: it could never complete them. */
+  unsentBytes = 0;
 
   /** `due` is called with the first frame of a turn; {@link flush} must follow. */
   constructor(socket: Duplex, budget: FrameBudget, memory: Memory, due: () => void) {
@@ -86,7 +88,7 @@ export class Output {
   }
 
   mustWait(stream: WaitingStream): boolean {
-    if (this.#heldBytes <= MAX_BUSY_BYTES) return false;
+    if (this.unsentBytes <= MAX_BUSY_BYTES) return false;
     this.#delayed.add(stream);
     return true;
   }
@@ -102,7 +104,7 @@ export class Output {
   flush(): void {
     const socket = this.#socket;
     for (const stream of this.#delayed) {
-      if (this.#heldBytes > MAX_BUSY_BYTES) break;
+      if (this.unsentBytes > MAX_BUSY_BYTES) break;
       this.#delayed.delete(stream);
       stream.retry();
     }

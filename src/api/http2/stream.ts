@@ -244,6 +244,7 @@ export class Http2Stream implements WaitingStream {
 
   #wait(bytes: number): void {
     this.unsentBytes += bytes;
+    this.#port.output.unsentBytes += bytes;
     this.hold(bytes);
   }
 
@@ -261,6 +262,7 @@ export class Http2Stream implements WaitingStream {
   #close(isEarly: boolean): void {
     this.keep(0);
     this.hold(-this.#heldBytes);
+    this.#port.output.unsentBytes -= this.unsentBytes;
     this.unsentBytes = 0;
     this.isOver = true;
     this.#port.output.forget(this);

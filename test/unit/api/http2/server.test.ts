@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FRAME, MAX_WINDOW, PREFACE } from '../../../../src/api/http2/frames.js';
-import { DEFAULT_HTTP2_LIMITS } from '../../../../src/api/http2/limits.js';
+import { DEFAULT_HTTP2_LIMITS, MAX_BUSY_BYTES } from '../../../../src/api/http2/limits.js';
 import { Http2Server } from '../../../../src/api/http2/server.js';
 import type { Http2Stream } from '../../../../src/api/http2/stream.js';
 import { silentLog } from '../../../../src/io/log.js';
@@ -65,6 +65,24 @@ describe('an HTTP/2 server', () => {
     await modest.turn();
     (await open(modest, 3)).hold(MAX_HELD_BYTES);
     expect(streams.at(-1)?.isOver).toBe(false);
+  });
+
+  it('lets requests wait for responses that are not read, but not for other requests', async () => {
+    server = new Http2Server({
+      serve: (stream) => void streams.push(stream),
+      limits: DEFAULT_HTTP2_LIMITS,
+      clock,
+      log: silentLog,
+    });
+    const wire = await connect();
+    const [first, second] = [await open(wire, 1), await open(wire, 3)];
+    first.keep(MAX_BUSY_BYTES + 1);
+    expect(second.mustWait()).toBe(false);
+    first.respond(BLOCK);
+    first.write(Buffer.alloc(MAX_BUSY_BYTES + 100_000));
+    expect(second.mustWait()).toBe(true);
+    first.abort();
+    expect(second.mustWait()).toBe(false);
   });
 
   it('serves requests that a client sends before it knows that the server stops', async () => {
