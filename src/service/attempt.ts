@@ -1,11 +1,12 @@
 import { messageOf } from '../base/errors.js';
+import { commandText } from '../command/substitute.js';
 import { sleep, unlessAborted } from '../io/clock.js';
 import { withDeadline } from '../io/deadline.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type ProbeResult, probe } from './probe.js';
 import { type Address, addedAddresses, addressesIn } from './process/addresses.js';
 import { type Finding, findMain, type NotRunning } from './process/find.js';
-import { noAnswerFor, type Unit, unitOf } from './process/unit.js';
+import { noAnswerFor, resetStartLimit, type Unit, unitOf } from './process/unit.js';
 import type { Evidence, Judge } from './proof/evidence.js';
 import { prove, STOPPING } from './proof/prove.js';
 import { needsRestart, reload, reloadBy } from './reload.js';
@@ -136,7 +137,7 @@ export class Attempt {
     const { state, change } = this.#options;
     return finding.state === 'ended' || state.hasEnded || change.isRestarting === true
       ? this.#startAgain(finding, finding.reason)
-      : { status: 'stopped', reason: notRunning(finding), output: '', disturbed: false };
+      : leftAlone(finding);
   }
 
   /** Changes the running process without a reload if it can do that, and reloads it otherwise. */
@@ -175,6 +176,8 @@ export class Attempt {
 
   async #reload(main: ProcessInfo): Promise<Outcome> {
     const { spec, host, change, earlyJudge, signal } = this.#options;
+    // Before the baseline of the proof, because it also clears the unit's NRestarts.
+    await this.#allowRestartByCommand();
     const judge = earlyJudge ?? (await this.#mark(main));
     if (signal.aborted) return { status: 'unproven', reason: STOPPING, output: '', disturbed: false };
     if (judge === undefined) {
@@ -184,6 +187,10 @@ export class Attempt {
     const unit = spec.reload === 'restart' ? await unitOf(spec, host, signal) : undefined;
     if (unit?.state === 'unknown')
       return { status: 'refused', reason: noAnswerFor(unit), output: '', disturbed: false };
+    if (unit?.disabledAs === 'masked') {
+      const reason = `it has to be restarted, but ${unit.name} is masked: unmask or stop it`;
+      return { status: 'refused', reason, output: '', disturbed: false };
+    }
     // A restart isn't interrupted, because nobody else would start the service.
     const restart = () => this.#start(judge, { unit, endedPid: main.pid }, new AbortController().signal);
     // systemd stops its units itself.
@@ -197,6 +204,18 @@ export class Attempt {
     if (!hasEnded(now)) return { status: 'refused', reason: text, output, disturbed };
     if (!disturbed) return this.#startIfEnded(now);
     return this.#refuse(now, { reason: `${text}, and it has ended`, output, disturbed });
+  }
+
+  /** A restart above systemd's start limit stops the service and doesn't start it. */
+  async #allowRestartByCommand(): Promise<void> {
+    const { spec, host, change, signal } = this.#options;
+    if (typeof spec.reload !== 'object' || !('command' in spec.reload)) return;
+    const command = commandText(spec.reload.command);
+    // A script may restart the unit too, which matters when the refused files have used up the limit.
+    const mayRestart =
+      command.includes('restart') || (change.purpose === 'restore' && !command.includes('reload'));
+    const unit = mayRestart ? await unitOf(spec, host, signal) : undefined;
+    if (unit !== undefined) await resetStartLimit(unit, host, signal);
   }
 
   /**
@@ -214,8 +233,10 @@ export class Attempt {
   }
 
   /** Reloads a unit that has no process. Its state is the only proof. */
-  async #reloadUnit({ name }: Unit): Promise<Outcome> {
+  async #reloadUnit(unit: Unit): Promise<Outcome> {
     const { spec, host, signal } = this.#options;
+    const { name } = unit;
+    await resetStartLimit(unit, host, signal);
     const { reload: way } = spec;
     const restart = ['systemctl', 'restart', '--', name];
     const command = typeof way === 'object' && 'command' in way ? way.command : restart;
@@ -228,8 +249,9 @@ export class Attempt {
     return this.#probe({ status: 'taken', reason: `${name} is active`, output, disturbed });
   }
 
-  /** Starts a service that has ended by itself. */
-  async #startAgain(ended: Pick<StartTask, 'unit' | 'endedPid'>, why: string): Promise<Outcome> {
+  /** Starts a service that has ended by itself, unless the operator has turned its unit off. */
+  async #startAgain(ended: NotRunning, why: string): Promise<Outcome> {
+    if (ended.unit !== undefined && isTurnedOff(ended.unit, this.#options.change)) return leftAlone(ended);
     const outcome = await this.#start(await this.#markStart(), ended, this.#options.signal);
     const runs = outcome.status === 'taken' || outcome.status === 'unproven';
     const then = runs ? ' and was started again' : ', and starting it again failed';
@@ -371,6 +393,20 @@ function mainOf(finding: Finding): ProcessInfo | undefined {
 
 function hasEnded(finding: Finding): finding is NotRunning {
   return finding.state === 'ended' || finding.state === 'stopped';
+}
+
+/**
+ * Whether the operator wants a unit without a process to stay down. After a crash, a unit remains `failed` even if it is
+ * stopped, so only `disabled` shows that. But a disabled unit may have been started by hand: if systemd is restarting it,
+ * or the files that are being rolled back have just ended it, it is meant to run.
+ */
+function isTurnedOff({ state, disabledAs }: Unit, { purpose, isResumed }: ServiceChange): boolean {
+  const wasRunning = state === 'activating' || (purpose === 'restore' && isResumed !== true);
+  return disabledAs === 'masked' || (disabledAs === 'disabled' && !wasRunning);
+}
+
+function leftAlone(finding: NotRunning): Outcome {
+  return { status: 'stopped', reason: notRunning(finding), output: '', disturbed: false };
 }
 
 function probeFailed(outcome: Outcome, { text, output }: Omit<ProbeResult, 'ok'>): Outcome {

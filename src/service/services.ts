@@ -7,6 +7,7 @@ import type { Host, ProcessInfo } from './host.js';
 import { followLog } from './last-lines.js';
 import { takenPort } from './obstacle.js';
 import { findMain } from './process/find.js';
+import { otherUnitOf } from './process/unit.js';
 import type { Evidence, Judge } from './proof/evidence.js';
 import { evidenceFor } from './proof/select.js';
 import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
@@ -34,6 +35,8 @@ class RunningService implements Service {
   #spec: ServiceSpec;
   #evidence: Evidence;
   #earlyJudge: Judge | undefined;
+  /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
+  #otherUnit: string | undefined;
   readonly #turns: Turns;
 
   constructor(spec: ServiceSpec, host: Host, turns: Turns) {
@@ -70,8 +73,9 @@ class RunningService implements Service {
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
     return this.#turns.take(this.#spec, async () => {
       const spec = await this.#withItsLog(signal).catch(() => this.#spec);
+      await this.#detectUnit(signal).catch(() => undefined);
       const attempt = new Attempt({
-        spec,
+        spec: this.#otherUnit === undefined ? spec : { ...spec, unit: this.#otherUnit, isUnitAssumed: false },
         host: this.#host,
         evidence: spec === this.#spec ? this.#evidence : evidenceFor(spec, this.#host),
         state: this.#state,
@@ -90,6 +94,14 @@ class RunningService implements Service {
         return { status: 'unproven', reason, output: '', disturbed: true, steps: attempt.steps };
       }
     });
+  }
+
+  /** Asks the running service for its unit, so that `start_cmd` doesn't start it outside of that unit later. */
+  async #detectUnit(signal: AbortSignal): Promise<void> {
+    if (this.#spec.startCmd === undefined || !(await this.#host.hasSystemd())) return;
+    const finding = await findMain(this.#spec, this.#host, this.#state.last, signal);
+    if (finding.state === 'running')
+      this.#otherUnit = await otherUnitOf(finding.main.pid, this.#spec, this.#host, signal);
   }
 
   /** If there is no log where it is expected, the main process may show where it writes it. */

@@ -3,7 +3,7 @@ import type { CommandSpec } from '../command/types.js';
 import type { Host, Launched, ProcessInfo } from './host.js';
 import { endProcesses } from './process/end.js';
 import { type Ended, orphansOf } from './process/orphans.js';
-import { type Unit, unitOf } from './process/unit.js';
+import { resetStartLimit, type Unit, unitOf } from './process/unit.js';
 import { seconds, waitUntil } from './time.js';
 
 /** Time for the workers of a main process that was killed to finish their requests. */
@@ -64,11 +64,9 @@ export async function hasSupervisor(main: ProcessInfo | undefined, { processes }
 
 async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<Started> {
   const { host, spec } = task;
-  const limits = { timeoutMs: spec.reloadTimeoutMs, signal };
-  // After several failed starts, systemd refuses to start a unit until its failures are forgotten.
-  await host.run(['systemctl', 'reset-failed', '--', unit.name], limits);
+  await resetStartLimit(unit, host, signal);
   const command = ['systemctl', 'restart', '--', unit.name];
-  const { ok, outcome, output } = await host.run(command, limits);
+  const { ok, outcome, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
   const text = `${commandTitle(command)}: ${outcome}`;
   if (!ok) return { ok, text, output };
   const main = await appears(task, APPEAR_MS, signal);

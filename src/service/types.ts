@@ -16,6 +16,8 @@ export interface ServiceSpec {
   readonly pidFile: string | undefined;
   /** Its systemd unit, where the host uses systemd. */
   readonly unit: string | undefined;
+  /** The resource sets a PID file but no unit. If the recipe's unit has another PID file, it is another instance's. */
+  readonly isUnitAssumed?: boolean;
   /** The file to which the service writes its errors. */
   readonly logFile: string | undefined;
   /**

@@ -53,7 +53,7 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
   const { spec, ...commands } = fillRecipe(recipe, values);
   return {
     ...commands,
-    spec: { ...spec, probe: probe ?? spec.probe },
+    spec: { ...spec, probe: probe ?? spec.probe, isUnitAssumed: given.has('pid_file') && !given.has('unit') },
     partHint:
       main &&
       `${main} is taken for the main file of ${name}. If ${usualConfig} includes it, write service = { name = "${name}", config = "${usualConfig}" }`,

@@ -6,7 +6,10 @@ import type { ServiceSpec } from '../../service/types.js';
  * settings. Durations are in milliseconds.
  */
 export interface Recipe
-  extends Omit<ServiceSpec, 'id' | 'config' | 'pidFile' | 'unit' | 'logFile' | 'reloadTimeoutMs'> {
+  extends Omit<
+    ServiceSpec,
+    'id' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
+  > {
   /** The file that it was read from, after the file that it extends. */
   readonly files: readonly string[];
   readonly title: string;

@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import { isMainOf, searchMain } from './search.js';
-import { noAnswerFor, type Unit, unitOf } from './unit.js';
+import { noAnswerFor, stateText, type Unit, unitOf } from './unit.js';
 
 /** Whether a service is running, and as which process. */
 export type Finding =
@@ -76,7 +76,7 @@ export async function findMain(
   const ended = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
   const pids = possible.map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
-  const reason = unit === undefined ? `${file.problem}${hint}` : `${unit.name} is ${unit.state}`;
+  const reason = unit === undefined ? `${file.problem}${hint}` : stateText(unit);
   return { state: ended ? 'ended' : 'stopped', reason, unit, endedPid };
 }
 

@@ -155,14 +155,16 @@ describe('the main process', () => {
     host.systemd = true;
     const { pid } = host.start('web');
     host.start('web');
-    const show = 'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service';
+    const show =
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service';
     const unit = (pidFile: string) => ({
       output: `MainPID=${pid}\nPIDFile=${pidFile}\nLoadState=loaded\nActiveState=active\n`,
     });
     host.commands.set(show, () => unit('/var/run/web.pid'));
     expect(await find({ unit: 'web.service' })).toMatchObject({ state: 'running', main: { pid } });
     host.commands.set(show, () => unit('/run/other.pid'));
-    expect(await find({ unit: 'web.service' })).toMatchObject({ state: 'unclear' });
+    expect(await find({ unit: 'web.service', isUnitAssumed: true })).toMatchObject({ state: 'unclear' });
+    expect(await find({ unit: 'web.service' })).toMatchObject({ state: 'running', main: { pid } });
   });
 });
 
@@ -213,7 +215,7 @@ describe('a service that isn’t running', () => {
     host.systemd = true;
     host.texts.set(PID_FILE, '4711');
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
     expect(await find({ unit: 'web.service' })).toMatchObject({

@@ -226,7 +226,8 @@ describe('a service that doesn’t answer', () => {
 });
 
 describe('a unit without a process', () => {
-  const show = 'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile -- rules.service';
+  const show =
+    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- rules.service';
   let state: string;
   beforeEach(() => {
     host.systemd = true;

@@ -1,0 +1,97 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../booted-host.js';
+
+/** Exits at once on a bad file. The unit isn't enabled, which must not prevent a rollback. */
+const APP_UNIT = `[Service]
+ExecStart=/bin/sh -c '! grep -q bad /etc/app.conf && exec sleep infinity'
+Restart=on-failure
+[Install]
+WantedBy=multi-user.target
+`;
+
+const OWN_UNIT = `[Service]
+ExecStart=/usr/sbin/nginx -p /srv/own -c /srv/own/nginx.conf -g "daemon off;"
+`;
+
+describe.skipIf(!canBootHosts())('services under systemd', () => {
+  let host: BootedHost;
+
+  const declare = async (name: string, dest: string, service: string, template: string): Promise<void> => {
+    await host.write(`/etc/confetd/templates/${name}.tmpl`, `${template}\n# {{getv "/${name}"}}\n`);
+    const settings = `src = "${name}.tmpl"\ndest = "${dest}"\nkeys = ["/${name}"]\nservice = ${service}`;
+    await host.write(
+      `/etc/confetd/conf.d/${name}.toml`,
+      `[template]\n${settings}\nmin_reload_interval = "0s"\n`,
+    );
+  };
+  const put = (key: string, value: string): Promise<string> =>
+    host.sh(`confetctl put --wait ${key} ${value} 2>&1`);
+  const processes = async (program: string): Promise<string> =>
+    (await host.run(`pgrep -x ${program}`)).stdout;
+  const crash = (unit: string): Promise<string> =>
+    host.sh(`systemctl kill -s KILL ${unit}; until systemctl -q is-failed ${unit}; do sleep 0.05; done`);
+
+  beforeAll(async () => {
+    host = await BootedHost.boot();
+    await host.install();
+    await host.write('/etc/systemd/system/app.service', APP_UNIT);
+    await host.sh(
+      'touch /etc/app.conf; systemctl start app; for key in app haproxy nginx; do confetctl put /$key first; done',
+    );
+    await declare('app', '/etc/app.conf', '{ name = "app.service", action = "restart" }', '');
+    await declare(
+      'haproxy',
+      '/etc/haproxy/haproxy.cfg',
+      '"haproxy"',
+      await host.sh('cat /etc/haproxy/haproxy.cfg'),
+    );
+    await declare('nginx', '/etc/nginx/conf.d/a.conf', '"nginx"', '');
+    await host.sh('systemctl restart confetd; confetctl render wait');
+  }, FIRST_BOOT_TIMEOUT_MS);
+  afterAll(() => host?.stop());
+
+  it('a masked service isn’t started, although it has left its PID file behind', async () => {
+    await host.sh('systemctl mask --now haproxy; test -s /run/haproxy.pid');
+    const printed = await put('/haproxy', 'second');
+    expect(await processes('haproxy')).toBe('');
+    expect(printed).toContain('haproxy.service is masked');
+    expect(await host.sh('tail -1 /etc/haproxy/haproxy.cfg')).toBe('# second\n');
+  });
+
+  it('a service that has crashed is started in its unit, but not once it is disabled', async () => {
+    await crash('nginx');
+    await put('/nginx', 'second');
+    expect(await host.sh('cat /proc/$(cat /run/nginx.pid)/cgroup')).toContain('/nginx.service');
+    await crash('nginx');
+    await host.sh('systemctl disable --now nginx');
+    const printed = await put('/nginx', 'third');
+    expect(await processes('nginx')).toBe('');
+    expect(printed).toContain('nginx.service is failed and disabled');
+  });
+
+  it('an instance of its own is started in its unit, although the resource doesn’t name that', async () => {
+    const main = 'pid nginx.pid;\nerror_log error.log;\nevents {}';
+    await host.write('/srv/own/nginx.conf', main);
+    await host.write('/etc/systemd/system/own.service', OWN_UNIT);
+    await host.sh(
+      'systemctl start own; until test -s /srv/own/nginx.pid; do sleep 0.05; done; confetctl put /own first',
+    );
+    await declare('own', '/srv/own/nginx.conf', '"nginx"', main);
+    await host.sh('systemctl restart confetd; confetctl render wait');
+    await crash('own');
+    await put('/own', 'second');
+    expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
+  });
+
+  it('a rollback doesn’t run into the start limit', async () => {
+    for (let round = 0; round < 4; round++) {
+      expect((await host.run(`confetctl put --wait /app bad-${round}`)).code).toBe(1);
+      expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# first\n');
+    }
+  });
+
+  it('neither do more restarts than systemd allows in ten seconds', async () => {
+    await host.sh('for round in $(seq 7); do confetctl put --wait /app good-$round; done');
+    expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# good-7\n');
+  });
+});
