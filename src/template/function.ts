@@ -19,7 +19,7 @@ export interface FunctionContext {
   include(name: string, data: Value): string;
   /** Must be called before creating `size` characters or elements; throws if that exceeds the render's output limit. */
   reserve(size: number): void;
-  /** Must be called in loops; throws after the render's deadline. */
+  /** Must be called in loops; throws after the render's deadline, or if it uses too much memory. */
   tick(): void;
 }
 

@@ -1,11 +1,14 @@
 import { type FunctionContext, FunctionError } from './function.js';
 import { LookupTracker } from './lookups.js';
+import { MemoryBudget } from './memory-budget.js';
 import { SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
-import type { Value } from './values.js';
+import { isList, type Value } from './values.js';
 
-/** Number of steps between two checks of the deadline. */
+/** Number of steps between two checks of the deadline and the memory. */
 const TICKS = 64;
+/** Length of a text or a list for which they are checked at once. */
+const LARGE = 16_384;
 
 /** One render: what the functions get from it, and its limits. Each template language has a class of its own. */
 export abstract class RenderRun implements FunctionContext {
@@ -16,6 +19,7 @@ export abstract class RenderRun implements FunctionContext {
   readonly skipped: SkippedKeys;
   readonly maxSize: number;
   readonly #context: RenderContext;
+  readonly #memory: MemoryBudget | undefined;
   /** Number of characters produced so far, whether or not they end up in the output. */
   #size = 0;
   #ticks = 0;
@@ -27,6 +31,7 @@ export abstract class RenderRun implements FunctionContext {
     this.skipped = new SkippedKeys(context.keys);
     this.maxSize = context.maxBytes;
     this.#context = context;
+    this.#memory = context.memory && new MemoryBudget(context.memory, context.maxBytes);
   }
 
   abstract include(name: string, data: Value): string;
@@ -42,10 +47,13 @@ export abstract class RenderRun implements FunctionContext {
       // Earlier checks counted characters.
       if (text.length * 3 > this.maxSize && Buffer.byteLength(text) > this.maxSize)
         this.refuse(this.#tooLarge());
+      // Callers keep the output in buffers, which V8's limit doesn't count.
+      if (text.length > LARGE) this.checkLimits();
       const missing = this.lookups.missing();
       if (missing !== undefined) throw missing;
       return { text, warnings: this.skipped.warnings() };
     } catch (error) {
+      this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.
       throw this.lookups.missing() ?? explain(error);
     } finally {
@@ -63,12 +71,29 @@ export abstract class RenderRun implements FunctionContext {
   }
 
   tick(): void {
-    if (++this.#ticks % TICKS === 0) this.checkDeadline();
+    if (++this.#ticks % TICKS === 0) this.checkLimits();
   }
 
-  checkDeadline(): void {
+  /** Must be called before each function, because a function may allocate a multiple of its arguments at once. */
+  beforeCall(args: readonly Value[]): void {
+    let characters = 0;
+    for (const arg of args) if (typeof arg === 'string') characters += arg.length;
+    if (characters > LARGE) this.checkLimits(characters);
+    else this.tick();
+  }
+
+  /** Must be called with the result of each function, so that values that double in a loop are stopped in time. */
+  afterCall(result: Value): void {
+    if (typeof result === 'string') this.reserve(result.length);
+    if ((typeof result === 'string' || isList(result)) && result.length > LARGE) this.checkLimits();
+  }
+
+  /** Checks the deadline and the memory. For `characters`, see {@link MemoryBudget.check}. */
+  checkLimits(characters = 0): void {
     if (this.#context.monotonicMs() > this.#context.deadlineMs)
       this.refuse('the render exceeded its deadline: the template loops over too much data');
+    const exceeded = this.#memory?.check(characters);
+    if (exceeded !== undefined) this.refuse(exceeded);
   }
 
   /** Counts characters that were printed. */

@@ -1,4 +1,5 @@
 import type { Disk } from '../io/disk.js';
+import type { Memory } from '../io/memory.js';
 import type { Pair } from '../source/types.js';
 import type { Lookup, LookupCache } from './lookups.js';
 
@@ -56,6 +57,8 @@ export interface RenderContext {
   /** Maximum size of the output in bytes. */
   readonly maxBytes: number;
   readonly monotonicMs: () => number;
+  /** Without it, the memory of the render isn't limited. */
+  readonly memory?: Memory | undefined;
   /** Results of earlier lookups. A render that needs a missing one throws {@link MissingLookups}. */
   readonly answers?: LookupCache;
   /** Called once per run with each lookup that the render requested. */

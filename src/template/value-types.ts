@@ -121,7 +121,8 @@ function isHost(text: string): boolean {
 /** Undefined if the text isn't JSON. Uses the parser of `json`, so that `json` can't fail for an accepted value. */
 function jsonOf(text: string): Value {
   try {
-    return parseJson(text, 'go');
+    // Without the limits of the render, whose errors must not count as invalid JSON. The caller checks them.
+    return parseJson(text, { language: 'go', tick: () => undefined });
   } catch (error) {
     if (error instanceof FunctionError) return undefined;
     throw error;

@@ -6,6 +6,7 @@ import type { RenderPreviewResponse } from '../../proto/generated/render.js';
 import type { EmbeddedFeed, FeedMessage } from '../../source/embedded/feed.js';
 import { FeedServer } from '../../source/embedded/feed-server.js';
 import { Calls, type Thread } from '../rendering/calls.js';
+import { heapLimit } from '../rendering/heap-limit.js';
 import type { MainCalls, WorkerSettings } from '../rendering/messages.js';
 
 export interface PreviewCalls {
@@ -29,7 +30,6 @@ const LIMIT_MS = 30_000;
 const IDLE_MS = 60_000;
 const IDLE = new ConfetdError('unavailable', 'confetd: the thread for previews has ended');
 const MAX_WAITING = 8;
-const MAX_HEAP_MB = 512;
 
 interface Running {
   readonly thread: Thread;
@@ -123,7 +123,7 @@ export class Previews {
 function workerThread(settings: WorkerSettings): Thread {
   return new Worker(new URL('./preview-thread.cjs', import.meta.url), {
     workerData: settings,
-    resourceLimits: { maxOldGenerationSizeMb: MAX_HEAP_MB },
+    resourceLimits: heapLimit(),
     // As for the renderer's thread.
     trackUnmanagedFds: false,
   });

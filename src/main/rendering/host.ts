@@ -19,6 +19,8 @@ export interface RenderHostOptions {
   readonly turns?: RolloutTurns | undefined;
   /** Called whenever conf.d was read. */
   readonly onRegisters?: (registers: readonly Register[]) => void;
+  /** Called when a template has left the quarantine. */
+  readonly onReleased?: (template: string) => void;
 }
 
 /** The main thread's handle on a renderer in a worker. */
@@ -27,13 +29,14 @@ export class RenderHost {
   readonly #calls: Calls<WorkerCalls>;
   readonly call: Calls<WorkerCalls>['call'] = (name, ...values) => this.#calls.call(name, ...values);
 
-  constructor(port: Port, { feed, clock, log, turns, onEvent, onRegisters }: RenderHostOptions) {
+  constructor(port: Port, { feed, clock, log, turns, onEvent, onRegisters, onReleased }: RenderHostOptions) {
     const served: MainCalls = {
       ask: async (request) => (await turns?.ask(request)) ?? { status: 'go', revision: 0 },
       end: async (...outcome) => await turns?.end(...outcome),
       feed: (request) => this.#feed?.receive(request),
       event: onEvent,
       registers: (registers) => onRegisters?.(registers),
+      released: (template) => onReleased?.(template),
       log: (level, fields, message) => log[level](fields, message),
     };
     this.#calls = new Calls(port, served);

@@ -7,6 +7,7 @@ import type { PassOptions } from '../../render/pass/context.js';
 import type { RenderEvent } from '../../render/report/events.js';
 import type { FeedMessage, FeedRequest } from '../../source/embedded/feed.js';
 import type { SourceSpec } from '../../source/spec.js';
+import type { QuarantineData } from './quarantine.js';
 
 /** The settings of a renderer's worker. Plain data, so that the worker could become a separate process. */
 export interface WorkerSettings extends Omit<LoadOptions, 'env'> {
@@ -25,7 +26,7 @@ export interface WorkerSettings extends Omit<LoadOptions, 'env'> {
 /** What the main thread can ask of the renderer's thread. */
 export interface WorkerCalls extends Omit<RenderControl, 'preview'> {
   /** Comes first. Resolves with the problems of the first configuration once it is in effect. */
-  start(settings: WorkerSettings): Promise<readonly Problem[]>;
+  start(settings: WorkerSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   /** Reads conf.d and the templates again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload may take `reloadTimeoutMs`. */
@@ -41,5 +42,7 @@ export interface MainCalls extends Pick<RolloutTurns, 'ask' | 'end'> {
   event(event: RenderEvent): void;
   /** What conf.d registers now. */
   registers(registers: readonly Register[]): void;
+  /** A template has left the quarantine. */
+  released(template: string): void;
   log(level: keyof Log, fields: object, message: string): void;
 }

@@ -2,6 +2,7 @@ import { commandRunner } from '../../command/run.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { NodeDisk } from '../../io/node/disk.js';
+import { NodeMemory } from '../../io/node/memory.js';
 import { NodeRandom } from '../../io/node/random.js';
 import { fileAccounts } from '../../render/ports/accounts.js';
 import { NodeRenderFiles } from '../../render/ports/node-files.js';
@@ -18,6 +19,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
   return {
     clock,
     random: new NodeRandom(),
+    memory: new NodeMemory(),
     log,
     files,
     isWorldReadable,

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { RenderControl } from '../../api/methods/render/render-control.js';
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import { byteText } from '../../base/text/byte-text.js';
 import { formatProblem } from '../../confdir/load.js';
 import type { Timer } from '../../io/clock.js';
@@ -17,8 +17,10 @@ import { Previews } from '../preview/previews.js';
 import type { Registrations } from '../registering/registrations.js';
 import { sourceSpec } from '../wiring/source-spec.js';
 import type { Thread } from './calls.js';
+import { heapLimit } from './heap-limit.js';
 import { RenderHost, type RenderHostOptions } from './host.js';
 import type { WorkerSettings } from './messages.js';
+import { CurrentTemplate } from './quarantine.js';
 
 /** Delay before a renderer that exited is restarted; it doubles with each consecutive failure, up to the limit. */
 const FIRST_RESTART_MS = 1_000;
@@ -26,7 +28,7 @@ const MAX_RESTART_MS = 60_000;
 /** The exit of a renderer that ran for this long doesn't count as another consecutive failure. */
 const STABLE_MS = 60_000;
 
-export interface RenderingOptions extends Omit<RenderHostOptions, 'onRegisters'> {
+export interface RenderingOptions extends Omit<RenderHostOptions, 'onRegisters' | 'onReleased'> {
   readonly flags: DaemonFlags;
   /** Undefined if there is no member. */
   readonly dataDirectory: string | undefined;
@@ -60,6 +62,8 @@ export class Rendering implements RenderControl {
   #restarts: boolean;
   #restart: Timer | undefined;
   readonly #previews: Previews;
+  /** Paths of the templates that have made a thread run out of memory. */
+  readonly #quarantined = new Set<string>();
   readonly wait: RenderControl['wait'] = async (...of) => await this.#current().call('wait', ...of);
   readonly why: RenderControl['why'] = async (...of) => await this.#current().call('why', ...of);
   readonly pause: RenderControl['pause'] = async (...of) => await this.#current().call('pause', ...of);
@@ -148,16 +152,22 @@ export class Rendering implements RenderControl {
         onEvent(event);
       },
       onRegisters: (registers) => registrations?.set(registers),
+      onReleased: (template) => this.#quarantined.delete(template),
     });
     this.#thread = thread;
     this.#host = host;
+    const current = new CurrentTemplate();
     let reason = '';
     thread.on('error', (error) => {
       reason = messageOf(error);
+      if (systemCode(error) !== 'ERR_WORKER_OUT_OF_MEMORY' || current.path === '') return;
+      reason = `${current.path} exceeded its memory limit`;
+      this.#quarantined.add(current.path);
     });
     thread.on('exit', () => this.#exited(host, reason || 'its thread exited'));
     try {
-      const problems = await host.call('start', this.#settings());
+      const quarantine = { current: current.shared, templates: [...this.#quarantined] };
+      const problems = await host.call('start', this.#settings(), quarantine);
       this.#trouble = undefined;
       return [...new Set([...problems.map(formatProblem), ...templateProblems])];
     } catch (error) {
@@ -206,5 +216,8 @@ export class Rendering implements RenderControl {
 
 function workerThread(): Thread {
   // Sockets close the descriptors of pipes (command/pipe.ts) without telling the thread, which would warn about it.
-  return new Worker(new URL('./thread.cjs', import.meta.url), { trackUnmanagedFds: false });
+  return new Worker(new URL('./thread.cjs', import.meta.url), {
+    trackUnmanagedFds: false,
+    resourceLimits: heapLimit(),
+  });
 }

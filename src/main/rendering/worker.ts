@@ -15,6 +15,7 @@ import { openSource } from '../../source/open.js';
 import type { Source } from '../../source/types.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls, WorkerSettings } from './messages.js';
+import { CurrentTemplate, Quarantine } from './quarantine.js';
 
 /** Delay before the configuration is read again after a failure; it doubles up to the limit. */
 const FIRST_RETRY_MS = 1_000;
@@ -27,21 +28,26 @@ export type WorkerPorts = Omit<RenderPorts, 'log'>;
 export function serveRenderer(port: Port, ports: WorkerPorts): void {
   const embedded = new EmbeddedSource({ post: (request) => calls.tell('feed', request) });
   let started: Promise<Running> | undefined;
+  let quarantine: Quarantine | undefined;
   /** Called when it may be this host's turn in a rollout. */
   let turnIsFree: (rollout: string) => void = () => {};
 
   const served: WorkerCalls = {
     feed: (message) => embedded.receive(message),
     turnIsFree: (rollout) => turnIsFree(rollout),
-    start: async (settings) => {
-      started = start(settings);
+    start: async (settings, quarantined = { current: new CurrentTemplate().shared, templates: [] }) => {
+      quarantine = new Quarantine(quarantined, (template) => calls.tell('released', template));
+      started = start(settings, quarantine);
       return (await started).problems;
     },
     status: async () => (await rendererAfterEdits()).status(),
     wait: async (...values) => (await rendererAfterEdits()).wait(...values),
     why: async (...values) => (await running()).renderer.why(...values),
     accept: async (dest) => (await running()).renderer.accept(dest),
-    retry: async (dest) => (await running()).renderer.retry(dest),
+    retry: async (dest) => {
+      quarantine?.releaseAll();
+      return (await running()).renderer.retry(dest);
+    },
     pause: async (...values) => (await running()).renderer.pause(...values),
     resume: async (dest) => (await running()).renderer.resume(dest),
     reload: async () => (await running()).reload(),
@@ -59,7 +65,7 @@ export function serveRenderer(port: Port, ports: WorkerPorts): void {
     return renderer;
   }
 
-  async function start(settings: WorkerSettings): Promise<Running> {
+  async function start(settings: WorkerSettings, quarantine: Quarantine): Promise<Running> {
     const { clock, random, env } = ports;
     const log = logTo((...line) => calls.tell('log', ...line), settings.logLevel);
     const source = await openSource(settings.source, {
@@ -77,7 +83,11 @@ export function serveRenderer(port: Port, ports: WorkerPorts): void {
         turnIsFree = listener;
       },
     };
-    const made = new Running(settings, source, { ...ports, log, turns }, calls);
+    const engine: WorkerPorts['engine'] = async (...of) => {
+      const unguarded = await ports.engine(...of);
+      return unguarded && quarantine.guard(unguarded);
+    };
+    const made = new Running(settings, source, { ...ports, log, turns, engine }, calls);
     await made.start();
     return made;
   }

@@ -112,6 +112,7 @@ async function renderAt(
     deadlineMs: ports.clock.monotonicMs() + target.resource.renderTimeoutMs,
     maxBytes: target.resource.maxOutputBytes,
     monotonicMs: () => ports.clock.monotonicMs(),
+    memory: ports.memory,
     answers: target.answers,
     asked: inputs.asked,
     readTime: (name) => (inputs.time = name),

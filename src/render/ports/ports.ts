@@ -2,6 +2,7 @@ import type { RunCommand } from '../../command/types.js';
 import type { RolloutTurns } from '../../fleet/types.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
+import type { Memory } from '../../io/memory.js';
 import type { Random } from '../../io/random.js';
 import type { isWorldReadable } from '../../sensitive/world-readable.js';
 import type { Services } from '../../service/types.js';
@@ -14,6 +15,8 @@ import type { RenderFiles } from './files.js';
 export interface RenderPorts {
   readonly clock: Clock;
   readonly random: Random;
+  /** Without it, the memory of a render isn't limited. */
+  readonly memory?: Memory;
   readonly log: Log;
   readonly files: RenderFiles;
   readonly isWorldReadable: typeof isWorldReadable;

@@ -12,9 +12,9 @@ import { wholeNumber } from './numbers.js';
 
 /** Functions for maps and lists, and for their text formats. */
 export const dataFunctions = [
-  define('json', ['text'], 'any', ({ language }, text) => parseJson(text, language, 'object') ?? newMap([])),
-  define('jsonArray', ['text'], 'list', ({ language }, text) => parseJson(text, language, 'array') ?? []),
-  define('fromJson', ['text'], 'any', ({ language }, text) => parseJson(text, language)),
+  define('json', ['text'], 'any', (context, text) => parseJson(text, context, 'object') ?? newMap([])),
+  define('jsonArray', ['text'], 'list', (context, text) => parseJson(text, context, 'array') ?? []),
+  define('fromJson', ['text'], 'any', (context, text) => parseJson(text, context)),
   define('toJson', ['any'], 'text', (context, value) => writeJson(context, value)),
   define('toJSON', ['any'], 'text', (context, value) => writeJson(context, value)),
   define('toYAML', ['any'], 'text', (context, value) => writeYaml(context, value)),

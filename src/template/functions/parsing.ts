@@ -30,8 +30,8 @@ export const parsingFunctions = [
     if (!Number.isFinite(number)) throw new FunctionError(`${fault}value out of range`);
     return new Float64(number);
   }),
-  define('parseJSON', ['text'], 'any', ({ language }, text) =>
-    text === '' ? newMap([]) : parseJson(text, language),
+  define('parseJSON', ['text'], 'any', (context, text) =>
+    text === '' ? newMap([]) : parseJson(text, context),
   ),
   define('parseYAML', ['text'], 'any', (context, text) =>
     text === '' ? newMap([]) : parseYaml(context, text),

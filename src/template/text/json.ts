@@ -20,7 +20,8 @@ import { fieldsOf, sortedEntries } from './format/format.js';
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
  * type, although null is always accepted. In Go templates, errors match those of Go.
  */
-export function parseJson(text: string, language: Language, kind?: 'object' | 'array'): Value {
+export function parseJson(text: string, context: Parsing, kind?: 'object' | 'array'): Value {
+  const { language } = context;
   let parsed: unknown;
   try {
     // As in Go, invalid characters are replaced with U+FFFD.
@@ -33,7 +34,7 @@ export function parseJson(text: string, language: Language, kind?: 'object' | 'a
     });
   }
   const found = jsonKind(parsed);
-  const value = shallow(parsed);
+  const value = shallow(parsed, context);
   if (kind === undefined || found === kind || found === 'null') return value;
   if (language === 'go') {
     const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
@@ -49,26 +50,29 @@ function place(text: string, at: number | undefined): string {
   return ` at line ${before.length}, column ${Array.from(before.at(-1) ?? '').length + 1}`;
 }
 
-type Language = FunctionContext['language'];
+type Parsing = Pick<FunctionContext, 'language' | 'tick'>;
 
 /** Rejects nesting that would overflow the call stack, with Go's error. */
-function shallow(parsed: unknown): Value {
+function shallow(parsed: unknown, context: Parsing): Value {
   try {
-    return toValue(parsed);
+    return toValue(parsed, context);
   } catch (error) {
     throw error instanceof RangeError ? new FunctionError('exceeded max depth', { cause: error }) : error;
   }
 }
 
-function toValue(parsed: unknown): Value {
+function toValue(parsed: unknown, context: Parsing): Value {
+  context.tick();
   if (typeof parsed === 'number') {
     if (!Number.isFinite(parsed))
       throw new FunctionError('json: cannot unmarshal number into Go value of type float64');
     return new Float64(parsed);
   }
   if (typeof parsed === 'string' || typeof parsed === 'boolean' || parsed === null) return parsed;
-  if (Array.isArray(parsed)) return parsed.map(toValue);
-  return newMap(Object.entries(parsed as object).map(([key, value]) => [key, toValue(value)] as const));
+  if (Array.isArray(parsed)) return parsed.map((item) => toValue(item, context));
+  return newMap(
+    Object.entries(parsed as object).map(([key, value]) => [key, toValue(value, context)] as const),
+  );
 }
 
 /** Writes JSON like Go's json.Marshal: keys are sorted, and `<`, `>`, `&` and line separators are escaped. */

@@ -17,9 +17,6 @@ import { ExecError, type Run } from './run.js';
 /** Compiles an operand; returns undefined for a literal. */
 export type CompileOperand = (node: OperandNode) => Evaluate | undefined;
 
-/** Size of a result from which the deadline is checked. */
-const LARGE = 16_384;
-
 /** A compiled call with its arguments. `receiver` is set for methods. */
 export type Call = (frame: Frame, final: Value, receiver?: Time) => Value;
 
@@ -50,12 +47,10 @@ export function compileCall(
     const values: Value[] = receiver === undefined ? [] : [receiver];
     for (const arg of args) values.push(arg(frame));
     if (hasFinal) values.push(checked(run, final, finalType));
-    run.tick();
+    run.beforeCall(values);
     try {
       const result = fn.run(run, values);
-      // Strings that double in a loop must not exhaust the memory.
-      if (typeof result === 'string') run.reserve(result.length);
-      if ((typeof result === 'string' || Array.isArray(result)) && result.length > LARGE) run.checkDeadline();
+      run.afterCall(result);
       return result;
     } catch (error) {
       return failed(run, place, name, error);

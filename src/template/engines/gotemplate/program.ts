@@ -36,7 +36,7 @@ export class Program {
     if (called === undefined) throw run.error(`template ${goQuote(name)} not defined`);
     if (run.depth >= MAX_DEPTH) throw run.error(`exceeded maximum template depth (${MAX_DEPTH})`);
     const value = dot();
-    run.checkDeadline();
+    run.checkLimits();
     const { node, running } = run;
     run.running = called.running;
     run.depth++;

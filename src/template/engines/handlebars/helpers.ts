@@ -110,8 +110,9 @@ function caller(known: TemplateFunction, current: () => Run, sites: Sites): Help
       const run = current();
       args.pop();
       for (let index = 0; index < args.length; index++) args[index] = convert(known, index, args[index]);
+      run.beforeCall(args);
       const result = known.run(run, args);
-      if (typeof result === 'string') run.reserve(result.length);
+      run.afterCall(result);
       return result;
     } catch (error) {
       throw located(error, sites.at(site), known.name);

@@ -21,7 +21,7 @@ export class Run extends RenderRun {
   }
 
   enterPartial(): void {
-    this.checkDeadline();
+    this.checkLimits();
     if (this.#partials >= MAX_PARTIALS)
       this.refuse(`more than ${MAX_PARTIALS} nested partials: do they include themselves?`);
     this.#partials++;

@@ -1,0 +1,15 @@
+import { totalmem } from 'node:os';
+import type { ResourceLimits } from 'node:worker_threads';
+
+const MIN_HEAP_MB = 512;
+const MAX_HEAP_MB = 4096;
+
+/**
+ * The limits of a thread that renders: half of the memory of the host, or of the container. The thread holds a copy of
+ * all keys that templates read, so no fixed size fits. Node's --max-old-space-size overrides this.
+ */
+export function heapLimit(): ResourceLimits {
+  const bytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const half = Math.floor(bytes / 2 / 1024 / 1024);
+  return { maxOldGenerationSizeMb: Math.min(MAX_HEAP_MB, Math.max(MIN_HEAP_MB, half)) };
+}
