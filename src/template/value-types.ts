@@ -9,7 +9,7 @@ export type ValueCheck = (value: string) => string | undefined;
 interface TextType {
   /** Completes "must be". */
   readonly expected: string;
-  accepts(text: string): boolean;
+  readonly accepts: (text: string) => boolean;
 }
 
 export const NAME: TextType = {
@@ -49,7 +49,10 @@ export function parseValueType(source: string): ValueCheck {
   };
 }
 
-function parseField(source: string): { readonly fault: string; accepts(object: Value): boolean } {
+function parseField(source: string): {
+  readonly fault: string;
+  readonly accepts: (object: Value) => boolean;
+} {
   const [, path, optional, typeName] = /^([^=?]+)(\??)=(.+)$/.exec(source) ?? [];
   if (path === undefined || typeName === undefined)
     throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
