@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runConfetd, scratch, writeFiles } from './daemon.js';
+import { onTestFinished } from 'vitest';
+import { fileThat, runConfetd, scratch, spawnConfetd, writeFiles } from './daemon.js';
 
 /** What someone who has replaced the word `confd` meets. */
 export function confdir(resource = '', extra: Readonly<Record<string, string>> = {}): string {
@@ -19,3 +20,24 @@ export const confetd = (
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
 ) => runConfetd([...args, '-confdir', directory], { cwd: directory, env });
+
+/** Starts a daemon for a {@link confdir}, with a state directory. It is killed when the test ends. */
+export function daemonIn(
+  directory: string,
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+) {
+  const child = spawnConfetd([...args, '-confdir', directory, '-state-dir', 'state'], {
+    cwd: directory,
+    env,
+  });
+  onTestFinished(async () => {
+    if (child.running) await child.end('SIGKILL');
+  });
+  const renders = (text: string) =>
+    fileThat(join(directory, 'app.out'), (now) => now === text, { what: () => child.output });
+  return Object.assign(child, { renders });
+}
+
+/** What a daemon logs when it holds a file because its source may have lost the keys. */
+export const KEYS_LOST = /weren't seen being deleted.*app\.out is kept .*--accept-source/;

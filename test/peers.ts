@@ -70,7 +70,7 @@ function find(name: PeerName): string | undefined {
 }
 
 /** Not one that `npm run peers` has built, even if CI has added that directory to PATH. */
-function installed(name: PeerName | 'confd'): string | undefined {
+function installed(name: PeerName | 'confd' | 'consul' | 'vault'): string | undefined {
   const postgresql = existsSync(POSTGRESQL_VERSIONS) ? readdirSync(POSTGRESQL_VERSIONS) : [];
   const directories = [
     ...(process.env.PATH ?? '').split(delimiter).filter((directory) => directory !== builtDirectory()),
@@ -133,11 +133,20 @@ export function etcdWithV2(): string | undefined {
   return undefined;
 }
 
-/** A confd to compare with, named by CONFD or installed; undefined, with a printed reason, where there is none. */
-export function confd(): string | undefined {
-  const path = process.env.CONFD ?? findIn([join(peersDirectory(), 'confd')], 'confd') ?? installed('confd');
+/** Consul or Vault, from test/peers/hashicorp.sh or installed; undefined, with a printed reason, where there is none. */
+export function hashicorp(name: 'consul' | 'vault'): string | undefined {
+  const path = findIn([join(peersDirectory(), 'hashicorp')], name) ?? installed(name);
   if (path === undefined)
-    process.stderr.write('skipped: confd is not installed (github.com/kelseyhightower/confd)\n');
+    process.stderr.write(`skipped: ${name} is not installed (test/peers/hashicorp.sh)\n`);
+  return path;
+}
+
+/** confd's release 0.16.0, named by CONFD or installed; undefined, with a printed reason, where there is none. */
+export function confd(): string | undefined {
+  const path =
+    process.env.CONFD ?? findIn([join(peersDirectory(), 'confd-0.16')], 'confd') ?? installed('confd');
+  if (path === undefined)
+    process.stderr.write('skipped: confd 0.16.0 is not installed (github.com/kelseyhightower/confd)\n');
   return path;
 }
 

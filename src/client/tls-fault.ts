@@ -12,20 +12,21 @@ const PATIENCE_MS = 1_000;
 
 /**
  * Finds out by a handshake why a TLS connection can't be made, because gRPC and HTTP clients only tell that it failed.
- * Undefined if neither side objects, or if the reason isn't TLS.
+ * Undefined if neither side objects, or if the reason isn't TLS. `protocol` is the one that the client offers by ALPN.
  */
 export function tlsFault(
   { host, port }: { readonly host: string; readonly port: number },
   tls: TlsOptions,
   clock: Clock,
+  protocol: 'h2' | 'http/1.1' = 'h2',
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const { ca, cert, key } = tls;
+    const { ca, cert, key, serverName: name = host } = tls;
     const socket = connect({
       host,
       port,
-      servername: serverName(host),
-      ALPNProtocols: ['h2'],
+      servername: serverName(name),
+      ALPNProtocols: [protocol],
       // The certificate is examined below. No data is sent.
       rejectUnauthorized: false,
       ...(ca && { ca }),
@@ -43,7 +44,7 @@ export function tlsFault(
       connected = true;
     });
     socket.once('secureConnect', () => {
-      const fault = tls.skipVerify === true ? undefined : serverFault(socket, host, tls);
+      const fault = tls.skipVerify === true ? undefined : serverFault(socket, name, tls);
       if (fault !== undefined) finish(fault);
     });
     // Errors may follow the first one.

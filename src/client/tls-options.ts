@@ -9,6 +9,8 @@ export interface TlsOptions {
   readonly key?: Buffer;
   /** Accepts any certificate; for tests only. */
   readonly skipVerify?: boolean;
+  /** The name that the server's certificate must have, if it isn't the host that is connected to. */
+  readonly serverName?: string;
   /** The flags for certificate and CA, with their files if there are any, for messages. */
   readonly names?: { readonly cert: string; readonly ca: string };
 }

@@ -58,7 +58,7 @@ export interface OnceResult {
  */
 export async function renderOnce(
   resources: readonly Resource[],
-  source: Pick<Source, 'load'>,
+  source: Pick<Source, 'load' | 'history'>,
   ports: RenderPorts,
   options: OnceOptions,
 ): Promise<OnceResult> {
@@ -66,7 +66,8 @@ export async function renderOnce(
   const reporter = new Reporter(options);
   const mirror = new Mirror();
   const { report } = reporter;
-  const context = createContext(ports, { pass, stateDirectory, mirror, stopping: signal, report });
+  const { history } = source;
+  const context = createContext(ports, { pass, stateDirectory, mirror, history, stopping: signal, report });
   const files: OnceFile[] = [];
   // Nothing is retried after a one-shot run.
   const agenda = new Agenda(ports.clock, ports.random, () => {});

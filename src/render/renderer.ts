@@ -84,6 +84,7 @@ export class Renderer {
       stateDirectory,
       redactions: this.#redactions,
       mirror,
+      history: source.history,
       stopping: this.#stopping.signal,
       ended: this.#ended.signal,
       report: reporter.report,

@@ -29,6 +29,7 @@ export class Mirror {
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
   #since = 0;
+  #epoch = 0;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
 
@@ -50,12 +51,21 @@ export class Mirror {
     return this.#since;
   }
 
+  /**
+   * Counts the snapshots. A key that disappears within one epoch was deleted. A key that is missing at the beginning of
+   * the next one may have been lost with the store's data.
+   */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
     this.#origin = snapshot.origin;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
+    this.#epoch++;
     this.newest = undefined;
   }
 
@@ -140,6 +150,7 @@ export class Mirror {
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
+    copy.#epoch = this.#epoch;
     copy.newest = this.newest;
     return copy;
   }

@@ -18,12 +18,8 @@ export interface SourcePorts {
 
 /** Opens a source. Each kind is loaded on demand. */
 export async function openSource(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
-  const { pollMs, timing } = spec;
-  let source = await openKind(spec, ports);
-  if (pollMs !== undefined) {
-    const { polled } = await import('./polled.js');
-    source = polled(source, pollMs, ports, timing);
-  }
+  const { timing } = spec;
+  const source = await openKind(spec, ports);
   if (timing?.loadAttempts === undefined) return source;
   const { withRetries } = await import('./retrying.js');
   return withRetries(source, timing, ports);
@@ -31,6 +27,7 @@ export async function openSource(spec: SourceSpec, ports: SourcePorts): Promise<
 
 async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
   const { clock, random, env, watch, embedded } = ports;
+  const { pollMs } = spec;
   const files = 'tls' in spec ? spec.tls : undefined;
   const tls = files && (await (await import('./tls.js')).openTls(files, ports));
   switch (spec.type) {
@@ -41,13 +38,13 @@ async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
       return new EnvSource(env);
     }
     case 'file': {
-      const { FileSource } = await import('./files/source.js');
-      return new FileSource(spec.paths, watch, spec.filter);
+      const { FileSource, pollPaths } = await import('./files/source.js');
+      return new FileSource(spec.paths, pollMs === undefined ? watch : pollPaths(clock, pollMs), spec.filter);
     }
     case 'etcdv3': {
       const { EtcdV3Source } = await import('./etcdv3/source.js');
       const { readTimeoutMs, ...timing } = spec.timing ?? {};
-      return new EtcdV3Source({
+      let v3: Source = new EtcdV3Source({
         endpoints: spec.endpoints,
         clock,
         random,
@@ -56,6 +53,10 @@ async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
         ...(spec.login === undefined ? {} : { login: spec.login }),
         ...(tls === undefined ? {} : { tls }),
       });
+      if (pollMs !== undefined) v3 = (await import('./polled.js')).polled(v3, pollMs, ports, spec.timing);
+      if (spec.v2 === undefined) return v3;
+      const { EtcdSource } = await import('./etcdv2/source.js');
+      return new EtcdSource({ ...spec, v2: spec.v2 }, v3, ports, tls);
     }
     case 'consul':
     case 'redis':

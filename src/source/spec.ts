@@ -1,5 +1,5 @@
 import type { Login } from '../client/authenticate.js';
-import type { RemoteSpec } from './remote/spec.js';
+import type { RemoteSpec, Rereading } from './remote/spec.js';
 import type { TlsFiles } from './tls.js';
 import type { SourceTiming } from './types.js';
 
@@ -16,11 +16,16 @@ export type SourceSpec = { readonly pollMs?: number; readonly timing?: SourceTim
       /** Pattern (path.Match) for the names of files in directories; all files by default. */
       readonly filter?: string;
     }
-  | {
-      readonly type: 'etcdv3';
-      readonly endpoints: readonly string[];
-      readonly login?: Login;
-      readonly tls?: TlsFiles;
-    }
+  | EtcdSpec
   | RemoteSpec
 );
+
+export interface EtcdSpec {
+  readonly type: 'etcdv3';
+  readonly endpoints: readonly string[];
+  readonly login?: Login;
+  readonly tls?: TlsFiles;
+  readonly timing?: SourceTiming;
+  /** Set if the v2 API is read instead where it has keys of its own, and how. */
+  readonly v2?: Rereading;
+}

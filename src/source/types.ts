@@ -47,7 +47,8 @@ export interface ChangeBatch {
 
 /**
  * Receives the events of a followed source in order: first a snapshot, and another one whenever the source had to start
- * over.
+ * over. A deletion is delivered as a change only if the source knows that the key was deleted. If it may have been lost
+ * instead, for example because the store has restarted, the source delivers a snapshot without it.
  */
 export interface SourceListener {
   snapshot(snapshot: Snapshot): void;

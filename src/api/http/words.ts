@@ -1,3 +1,4 @@
+import { SHARED_KEYS_HEADER } from '../../base/shared-keys.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { Checked } from '../methods/health.js';
 import type { PathAnswers } from '../methods/paths.js';
@@ -21,8 +22,10 @@ export const PATH_WORDS: Words<PathAnswers> = {
   '/readyz/non_learner': checksText,
   '/readyz/serializable_read': checksText,
   '/readyz/render': readinessText,
-  '/version': ({ server, cluster, storage }) =>
-    json(200, { etcdserver: server, etcdcluster: cluster, storage }),
+  '/version': ({ server, cluster, storage }) => ({
+    ...json(200, { etcdserver: server, etcdcluster: cluster, storage }),
+    headers: { [SHARED_KEYS_HEADER]: 'true' },
+  }),
   '/members': ({ header, members }) => ({
     status: 200,
     contentType: 'application/json',

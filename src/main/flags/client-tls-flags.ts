@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../base/errors.js';
 import type { Origin } from '../../cli/settings.js';
-import type { DaemonFlags } from './flags.js';
+import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
 import { tlsProtocol } from './tls-protocol.js';
 
 /**
@@ -10,7 +10,7 @@ import { tlsProtocol } from './tls-protocol.js';
  */
 export function checkClientTls(
   flags: DaemonFlags,
-  origins: Readonly<Record<keyof DaemonFlags, Origin>>,
+  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
 ): readonly string[] {
   for (const [removed, current] of [
     ['ca-file', 'trusted-ca-file'],

@@ -22,7 +22,6 @@ export const BACKENDS = [
 export const FOREIGN_BACKENDS: readonly string[] = [
   'acm',
   'dynamodb',
-  'etcdv2',
   'imds',
   'metad',
   'rancher',
@@ -81,7 +80,7 @@ export const CONFD_FLAGS = {
   }),
   prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
   'prefix-mode': flag.string(
-    'replace: --prefix replaces the prefix of every resource; join: it is put before it',
+    'replace: --prefix replaces the prefix of every resource; join: it is put before it, the default if the backend is the first argument',
     { default: 'replace', oneOf: PREFIX_MODES },
   ),
   interval: flag.seconds('interval between two passes over all resources', 600),

@@ -55,11 +55,12 @@ export function readConfig(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): Config | undefined {
-  const given = parseFlags(DAEMON_FLAGS, withBackendAsFlag(DAEMON_FLAGS, argv));
+  const line = withBackendAsFlag(DAEMON_FLAGS, argv);
+  const given = parseFlags(DAEMON_FLAGS, line);
   if (given.help) return undefined;
   const command = commandOf(given);
-  const settings = readSettings(given, env);
-  const { origins, file, backend } = settings;
+  const settings = readSettings(given, env, line !== argv);
+  const { origins, file, implied } = settings;
   const asked = { ...settings.values, ...certificatesBeside(settings) };
   const path = asked['config-file'];
   const warnings = [...settings.warnings];
@@ -69,7 +70,7 @@ export function readConfig(
   const ownTimeout = asked.preflight && origins['preflight-timeout'] !== 'default';
   const timeout = ownTimeout ? asked['preflight-timeout'] : asked.timeout;
   const confdir = asked.demo && origins.confdir === 'default' ? SAMPLES : asked.confdir;
-  const flags = { ...asked, ...withSchemes(asked), backend, confdir, timeout };
+  const flags = { ...asked, ...withSchemes(asked), ...implied, confdir, timeout };
   const levelName = flags['log-level'].toLowerCase();
   const logLevel = flags.debug ? 'debug' : LOG_LEVELS.find(([, names]) => names.includes(levelName))?.[0];
   if (logLevel === undefined) {
@@ -184,10 +185,12 @@ export function passOptions(flags: DaemonFlags) {
 
 /** Messages about settings that have no effect. Under --strict they fail with `config`. */
 function withoutEffect(
-  origins: Readonly<Record<keyof DaemonFlags, Origin>>,
+  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
   { strict, 'template-cache': cached, 'feature-gates': gates }: DaemonFlags,
 ): readonly string[] {
-  const given = (Object.keys(origins) as (keyof DaemonFlags)[]).filter((flag) => origins[flag] !== 'default');
+  const given = (Object.keys(origins) as (keyof typeof DAEMON_FLAGS)[]).filter(
+    (flag) => origins[flag] !== 'default',
+  );
   const reasons = { ...WITHOUT_EFFECT, ...ETCD_WITHOUT_EFFECT };
   const idle = given.filter((flag) => flag in reasons);
   const sentences = idle.map((flag) => `--${flag} has no effect: ${reasons[flag]}`);
@@ -200,7 +203,7 @@ function withoutEffect(
 
 function refuseNegative(flags: DaemonFlags): void {
   for (const [name, { kind }] of Object.entries(DAEMON_FLAGS)) {
-    const value = flags[name as keyof DaemonFlags];
+    const value = flags[name as keyof typeof DAEMON_FLAGS];
     if (kind === 'duration' && typeof value === 'number' && value < 0)
       throw new ConfetdError('usage', `--${name} is negative: expected a duration such as 10s`);
   }

@@ -116,6 +116,9 @@ export const DAEMON_FLAGS = {
   version: flag.boolean('print the version'),
 } satisfies FlagSet;
 
-export type DaemonFlags = FlagValues<typeof DAEMON_FLAGS>;
+export type DaemonFlags = FlagValues<typeof DAEMON_FLAGS> & {
+  /** Set if the backend was the first argument, as in confd's fork, whose backend `etcd` is the v3 API. */
+  readonly forkSyntax?: true;
+};
 
 export const DEFAULT_QUOTA_BYTES = 2 * GiB;

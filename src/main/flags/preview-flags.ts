@@ -90,9 +90,9 @@ export function readPreviewLine<Own extends FlagSet>(
   // A file with the same name as a backend must be written as `./env`.
   const word = 'backend' in known ? backendWord(given) : undefined;
   const line = word === undefined ? given : { ...given, given: new Map([...given.given, ['backend', word]]) };
-  const { values, backend: chosen, warnings } = readSettings(line, env);
+  const { values, implied, warnings } = readSettings(line, env, word !== undefined);
   return {
-    flags: { ...values, backend: chosen },
+    flags: { ...values, ...implied },
     own: settle(known, given).values,
     words: word === undefined ? rest : rest.slice(1),
     warnings,

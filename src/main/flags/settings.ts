@@ -4,21 +4,23 @@ import { type GivenFlags, parseFlags } from '../../cli/flags.js';
 import { type Settings, settle } from '../../cli/settings.js';
 import { BACKENDS, FOREIGN_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
-import { DAEMON_FLAGS } from './flags.js';
+import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 
 interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
-  readonly backend: Backend;
+  /** The flags whose values follow from other settings. */
+  readonly implied: Pick<DaemonFlags, 'backend' | 'prefix-mode' | 'forkSyntax'>;
   /** Undefined if there is none. */
   readonly file: ConfigFile | undefined;
 }
 
 /**
  * The daemon's flags from the command line, the environment and the configuration file. Fails with `usage` or `config`,
- * naming the flag, the variable or the file.
+ * naming the flag, the variable or the file. `forkSyntax`: the backend was given as the first argument.
  */
 export function readSettings(
   given: GivenFlags,
   env: Readonly<Record<string, string | undefined>>,
+  forkSyntax: boolean,
 ): DaemonSettings {
   const sources = {
     env,
@@ -35,7 +37,11 @@ export function readSettings(
   const elsewhere = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
   return {
     ...settings,
-    backend: origins.backend === 'default' && elsewhere ? 'etcd' : backendOf(values.backend),
+    implied: {
+      backend: origins.backend === 'default' && elsewhere ? 'etcd' : backendOf(values.backend),
+      'prefix-mode': forkSyntax && origins['prefix-mode'] === 'default' ? 'join' : values['prefix-mode'],
+      ...(forkSyntax && { forkSyntax }),
+    },
     file,
     warnings: [...warnings, ...(file?.warnings ?? [])],
   };
@@ -56,7 +62,10 @@ function backendOf(name: string): Backend {
   );
 }
 
-/** Rewrites `confetd env --onetime`, which the active fork of confd accepts, as `confetd --backend=env --onetime`. */
+/**
+ * Rewrites `confetd env --onetime`, which the active fork of confd accepts, as `confetd --backend=env --onetime`. Returns
+ * `argv` itself if it doesn't have that form.
+ */
 export function withBackendAsFlag(flags: FlagSet, argv: readonly string[]): readonly string[] {
   const given = parseFlags(flags, argv);
   const word = given.restBeforeDashes === undefined ? backendWord(given) : undefined;

@@ -79,11 +79,11 @@ function asked(
   { resources }: Generation,
   signal: AbortSignal,
   loaded: () => void,
-): Pick<Source, 'load'> {
+): Pick<Source, 'load' | 'history'> {
   const snapshot = source.load(subtreesOf(resources), signal);
   // `load` reports the error. Until then it must not count as an unhandled rejection.
   snapshot.then(loaded, () => undefined);
-  return { load: () => snapshot };
+  return { load: () => snapshot, history: source.history };
 }
 
 /** For `--failure-mode fail-fast`: stops after the first resource that fails. */

@@ -2,11 +2,12 @@ import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
 import type { Login } from '../../client/authenticate.js';
 import type { Log } from '../../io/log.js';
-import type { VaultLogin } from '../../source/remote/spec.js';
+import type { Rereading, VaultLogin } from '../../source/remote/spec.js';
 import type { SourceSpec } from '../../source/spec.js';
 import type { TlsFiles } from '../../source/tls.js';
 import type { SourceTiming } from '../../source/types.js';
-import type { DaemonFlags } from '../flags/flags.js';
+import { DAEMON_FLAGS, type DaemonFlags } from '../flags/flags.js';
+import { consulVariables, vaultVariables } from './hashicorp-variables.js';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -26,30 +27,39 @@ export function sourceSpec(flags: DaemonFlags, env: Environment = process.env): 
   const spec = kindSpec(flags, env);
   const polled = !flags.watch && (spec.type === 'etcdv3' || spec.type === 'file');
   const local = spec.type === 'embedded' || spec.type === 'env' || spec.type === 'file';
-  const timed = local ? spec : { ...spec, timing: timingOf(flags) };
+  const timed = local ? spec : { ...spec, timing: timingOf(flags, spec.timing) };
   return polled ? { ...timed, pollMs: flags.interval } : timed;
 }
 
 /** Whether a daemon without a member has credentials for its store, whose keys therefore aren't for everyone. */
 export function logsIn(flags: DaemonFlags, env: Environment = process.env): boolean {
   const { backend, username, password } = flags;
-  if (backend === 'vault' || (backend === 'consul' && consulToken(flags, env) !== '')) return true;
+  if (backend === 'vault') return true;
+  if (backend === 'consul') {
+    const { token, tokenFile, basicAuth, tls } = consulSpec(flags, env);
+    return token !== '' || [tokenFile, basicAuth, tls?.certFile].some((secret) => secret !== undefined);
+  }
   return username !== '' || password !== '' || flags['client-cert'] !== '';
 }
 
-function consulToken(flags: DaemonFlags, env: Environment): string {
-  return flags['auth-token'] || (env.CONSUL_HTTP_TOKEN ?? '');
-}
-
-/** `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. */
-function timingOf(flags: DaemonFlags): SourceTiming {
-  const { 'dial-timeout': dialTimeoutMs, 'read-timeout': readTimeoutMs } = flags;
+/**
+ * `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. `defaults` replace those
+ * of the flags.
+ */
+function timingOf(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTiming {
+  const {
+    'dial-timeout': dialTimeoutMs,
+    'read-timeout': readTimeoutMs,
+    'retry-max-attempts': attempts,
+  } = flags;
+  const isDefault = attempts === DAEMON_FLAGS['retry-max-attempts'].default;
   return {
+    ...defaults,
     ...(dialTimeoutMs === 0 ? {} : { dialTimeoutMs }),
     ...(readTimeoutMs === 0 ? {} : { readTimeoutMs }),
     firstRetryMs: flags['retry-base-delay'],
     maxRetryMs: flags['retry-max-delay'],
-    loadAttempts: flags['retry-max-attempts'],
+    loadAttempts: isDefault ? (defaults.loadAttempts ?? attempts) : attempts,
   };
 }
 
@@ -57,12 +67,13 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
   const { backend, username, password } = flags;
   const tls = tlsOf(flags);
   const nodes = nodesOf(flags, env);
-  const remote = { nodes, intervalMs: flags.interval, watch: flags.watch };
+  const remote = { nodes, ...rereadingOf(flags) };
   switch (backend) {
     case 'etcd':
     case 'etcdv3': {
       const login = loginOf(flags);
-      return { type: 'etcdv3', endpoints: nodes, ...(login && { login }), ...tls };
+      const v2 = backend === 'etcd' && flags.forkSyntax !== true && { v2: rereadingOf(flags) };
+      return { type: 'etcdv3', endpoints: nodes, ...(login && { login }), ...tls, ...v2 };
     }
     case 'env':
       return { type: 'env' };
@@ -74,18 +85,8 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
         );
       }
       return { type: 'file', paths: flags.file.map((path) => resolve(path)), filter: flags.filter };
-    case 'consul': {
-      const token = consulToken(flags, env);
-      const basicAuth = loginOf(flags);
-      return {
-        type: 'consul',
-        scheme: flags.scheme,
-        token,
-        ...(basicAuth && { basicAuth }),
-        ...tls,
-        ...remote,
-      };
-    }
+    case 'consul':
+      return consulSpec(flags, env);
     case 'redis':
       return {
         type: 'redis',
@@ -99,10 +100,50 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
     case 'zookeeper':
       return { type: 'zookeeper', ...remote };
     case 'vault':
-      return { type: 'vault', login: vaultLogin(flags, env), ...tls, ...remote };
+      return vaultSpec(flags, env);
     default:
       return { type: 'embedded' };
   }
+}
+
+function rereadingOf({ interval, watch }: DaemonFlags): Rereading {
+  return { intervalMs: interval, watch };
+}
+
+function consulSpec(flags: DaemonFlags, env: Environment): Extract<SourceSpec, { readonly type: 'consul' }> {
+  const variables = consulVariables(env, tlsOf(flags).tls);
+  const basicAuth = loginOf(flags) ?? variables.basicAuth;
+  const nodes = nodesOf(flags, env, variables.address);
+  return {
+    type: 'consul',
+    // As in Consul's client, CONSUL_HTTP_SSL also overrides the scheme of a URL.
+    nodes: variables.usesTls ? nodes.map((node) => node.replace(/^http:\/\//, 'https://')) : nodes,
+    scheme: variables.usesTls ? 'https' : flags.scheme,
+    ...(flags['auth-token'] === '' ? variables.token : { token: flags['auth-token'] }),
+    ...(basicAuth && { basicAuth }),
+    ...variables.scope,
+    ...variables.tls,
+    ...rereadingOf(flags),
+  };
+}
+
+function vaultSpec(flags: DaemonFlags, env: Environment): SourceSpec {
+  const { address, hasAgent, token, headers, timing, tls } = vaultVariables(env, tlsOf(flags).tls);
+  const settings = {
+    ...flags,
+    'auth-token': flags['auth-token'] || token,
+    'client-cert': tls.tls?.certFile ?? '',
+  };
+  const agentLogsIn = hasAgent && settings['auth-token'] === '' && flags['auth-type'] === '';
+  return {
+    type: 'vault',
+    nodes: nodesOf(flags, env, address),
+    login: agentLogsIn ? { type: 'token', token: '' } : vaultLogin(settings),
+    ...(Object.keys(headers).length > 0 && { headers }),
+    timing,
+    ...tls,
+    ...rereadingOf(flags),
+  };
 }
 
 /**
@@ -121,8 +162,9 @@ export function onetimeSourceSpec(flags: DaemonFlags, env: Environment = process
 
 const ONETIME_DIAL_MS = 1_000;
 
-function nodesOf({ backend, node }: DaemonFlags, env: Environment): readonly string[] {
+function nodesOf({ backend, node }: DaemonFlags, env: Environment, address?: string): readonly string[] {
   if (node.length > 0) return node;
+  if (address !== undefined) return [address];
   const peers = backend === 'etcd' ? (env.ETCDCTL_PEERS ?? '') : '';
   if (peers !== '') return peers.split(',');
   return backend in DEFAULT_NODES ? DEFAULT_NODES[backend as keyof typeof DEFAULT_NODES] : [];
@@ -155,10 +197,10 @@ function missing(given: string, wanted: string): ConfetdError {
 const JWT_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 
 /** The authentication method for vault that the flags describe. Fails with `usage` if a required flag is missing. */
-function vaultLogin(flags: DaemonFlags, env: Environment): VaultLogin {
-  const token = flags['auth-token'] || (env.VAULT_TOKEN ?? '');
+function vaultLogin(flags: DaemonFlags): VaultLogin {
+  const token = flags['auth-token'];
   const need = (flag: keyof DaemonFlags): string => {
-    const value = flag === 'auth-token' ? token : String(flags[flag]);
+    const value = String(flags[flag]);
     if (value !== '') return value;
     throw new ConfetdError('usage', `the vault backend with --auth-type ${type} needs --${flag}`);
   };

@@ -127,6 +127,8 @@ export class Expansion {
   /** The files of a resource's former items. */
   #orphansOf(parent: Resource, count: number, complain: (what: string) => void): readonly Resource[] {
     const items = this.#items.get(parent.name);
+    // Whether a file is removed depends on the other items: see refuseAfterLoss.
+    const subtrees = [parent.forEach?.root ?? ''];
     const found: Resource[] = [];
     for (const [dest, item] of this.#made) {
       if (item.of !== parent.name) continue;
@@ -135,7 +137,7 @@ export class Expansion {
       if (one === undefined) continue;
       // The item still exists and has this file.
       if (items?.has(item.key) === true && one.dest === dest) continue;
-      found.push({ ...one, dest, absent: true });
+      found.push({ ...one, dest, subtrees, absent: true });
     }
     if (found.length === 0 || parent.forEach?.prune !== true) return [];
     if (count >= parent.minEntries) return found;

@@ -1,6 +1,7 @@
 import type { Redactions } from '../../sensitive/redactions.js';
 import { Sensitivity } from '../../sensitive/sensitivity.js';
 import type { Mirror } from '../../source/mirror.js';
+import type { History } from '../../source/types.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { Slots } from '../ports/slots.js';
 import { Pauses } from '../schedule/pauses.js';
@@ -68,6 +69,8 @@ export interface PassContext {
   readonly sensitivity: Sensitivity;
   /** The current keys. They may change between two turns of the event loop. */
   readonly mirror: Mirror;
+  /** Earlier revisions of the keys, if the source can be asked for them. */
+  readonly history?: History | undefined;
   /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
   readonly ownKeys: Set<string>;
   /** When aborted, lookups, checks and verify commands end, and nothing is swapped any more. */
@@ -89,7 +92,7 @@ export function warnOnce(target: Target, subject: Subject, warning: string, cont
 /** Maximum number of commands that run at the same time. */
 const MAX_COMMANDS = 64;
 
-interface ContextParts extends Pick<PassContext, 'mirror' | 'stopping' | 'report'> {
+interface ContextParts extends Pick<PassContext, 'mirror' | 'history' | 'stopping' | 'report'> {
   /** The same as `stopping` by default. */
   readonly ended?: AbortSignal;
   readonly pass: Partial<PassOptions>;

@@ -1,6 +1,6 @@
 import { clusterOf } from '../../base/store-history.js';
 import type { Resource } from '../../confdir/types.js';
-import type { Mirror } from '../../source/mirror.js';
+import { Mirror } from '../../source/mirror.js';
 import { beginningOf, inSubtrees, outermost } from '../../source/subtree.js';
 import type { FileNow } from '../ports/files.js';
 import { namesReadBy, overlaps, subtreesReadBy } from '../target/read-names.js';
@@ -101,9 +101,87 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
   state.lostKeys = true;
   // Callers that wait for a key that the template may read are then notified of the hold.
   target.heldByKeys = 'none';
+  const release = hasHistory(context.mirror.origin)
+    ? `, or until confetctl render accept ${resource.dest}`
+    : `. To write it without keys, ${acceptAdvice(resource.dest)}`;
   throw new Hold(
-    `${lack.what}, and this daemon has no record of writing the file: it is kept until there is ${lack.until}, or until confetctl render accept ${resource.dest}`,
+    `${lack.what}, and this daemon has no record of writing the file: it is kept until there is ${lack.until}${release}`,
   );
+}
+
+/** The entries of a resource's `keys` that have keys. Taken before a render, because the mirror may change during it. */
+export interface Population {
+  readonly epoch: number;
+  readonly subtrees: readonly string[];
+}
+
+export function populationOf(mirror: Mirror, { subtrees }: Resource): Population {
+  return { epoch: mirror.epoch, subtrees: subtrees.filter((subtree) => hasEntries(mirror, subtree)) };
+}
+
+/** Records where the last render found keys, for {@link refuseAfterLoss}. */
+export function recordPopulation(target: Target, { epoch, subtrees }: Population): void {
+  const read = target.dependencies?.found === true ? subtreesReadBy(target) : [];
+  target.epoch = epoch;
+  target.state.populated = read.filter((subtree) => subtrees.includes(subtree));
+}
+
+/**
+ * Holds an existing file if all of its keys, or all of one entry of `keys`, are gone, and the source hasn't seen them
+ * being deleted: it was disconnected or confetd wasn't running, so the store may have lost its data.
+ */
+export async function refuseAfterLoss(
+  target: Target,
+  now: FileNow | undefined,
+  population: Population,
+  context: PassContext,
+): Promise<void> {
+  const { state, resource } = target;
+  const { origin } = context.mirror;
+  const isAccepted = state.origin === '' || (context.pass.acceptSource && target.succeededAtMs === 0);
+  if (now === undefined || target.epoch === population.epoch || isAccepted || origin === 'env') return;
+  const expected = resource.subtrees.filter(
+    (subtree) => resource.absent || state.populated.includes(subtree),
+  );
+  const lost = expected.filter(
+    (subtree) => !population.subtrees.includes(subtree) || (!resource.absent && foundNone(target)),
+  );
+  if (lost.length === 0 || (await wereDeleted(target, lost, context))) return;
+  target.heldByKeys = 'none';
+  const names = lost.map((subtree) => (beginningOf(subtree) ?? subtree) || '/').join(', ');
+  throw new Hold(
+    `its keys under ${names} are gone, but weren't seen being deleted, so ${storeOf(origin)} may have lost its data: ${resource.dest} is kept until they are back. If they were deleted on purpose, ${acceptAdvice(resource.dest)}`,
+  );
+}
+
+/** Whether the store's history shows that it had keys in the subtrees when the file was made. */
+async function wereDeleted(
+  { state, appliedRevision }: Target,
+  subtrees: readonly string[],
+  { mirror, history, stopping }: PassContext,
+): Promise<boolean> {
+  if (!hasHistory(mirror.origin)) return false;
+  // The member of this process shares its data directory with the state, so refuseBackwards notices a loss.
+  if (history === undefined) return true;
+  try {
+    const revision = appliedRevision || (state.applied?.revision ?? mirror.revision);
+    const past = new Mirror(await history.loadAt(subtrees, revision, stopping));
+    return subtrees.every((subtree) => hasEntries(past, subtree));
+  } catch {
+    // The revision is compacted, or the store can't be reached.
+    return false;
+  }
+}
+
+/** The name of a source in messages. */
+function storeOf(origin: string): string {
+  const [backend = ''] = origin.split(':');
+  return hasHistory(origin) ? 'the store' : `the ${backend} backend`;
+}
+
+/** A one-shot run has no API, and a daemon without a member has one only on request. */
+function acceptAdvice(dest: string): string {
+  return `start confetd once with --accept-source, or run confetctl render accept ${dest} if it has --listen-client-urls`;
 }
 
 /** What suggests that the store isn't the one from which an unknown file was made. */
@@ -193,7 +271,10 @@ function hasEntries(mirror: Mirror, subtree: string): boolean {
 /** Warns once if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
 export function warnWithoutKeys(target: Target, now: FileNow | undefined, context: PassContext): void {
   const { dest, subtrees } = target.resource;
-  const advice = `If they were deleted by mistake, confetctl rollback restores them; confetctl render why ${dest} shows the revision that deleted them`;
+  const { origin } = context.mirror;
+  const advice = hasHistory(origin)
+    ? `If they were deleted by mistake, confetctl rollback restores them; confetctl render why ${dest} shows the revision that deleted them`
+    : `If that is a mistake, put them into ${storeOf(origin)}; min_entries = 1 keeps a file whose keys are gone`;
   if (!foundNone(target)) {
     const emptied = subtrees.find(
       (each) => target.usedSubtrees.has(each) && !hasEntries(context.mirror, each),

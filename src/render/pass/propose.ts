@@ -16,6 +16,10 @@ import {
   failedWithoutKeys,
   Hold,
   noteUsedSubtrees,
+  type Population,
+  populationOf,
+  recordPopulation,
+  refuseAfterLoss,
   refuseWithoutKeys,
   scopeOf,
   warnWithoutKeys,
@@ -68,6 +72,7 @@ export async function propose(
   try {
     const paused = context.pauses.reason(dest);
     if (paused !== undefined) throw new Hold(paused);
+    const population = populationOf(context.mirror, resource);
     const { draft, look, obstacle } = await examine(target, context, { touched: due.cause !== undefined });
     revision = draft?.revision ?? 0;
     warnOfSkippedKeys(target, draft, context);
@@ -87,12 +92,14 @@ export async function propose(
     if (differing.length === 0) {
       log.debug({ dest }, `Target config ${dest} in sync`);
       forgetOtherWriter(target, context);
-      await settleInSync(target, draft, isNewItem, context);
+      await settleInSync(target, draft, population, isNewItem, context);
       target.fileVersion = found.version;
       return resultOf(target, due, 'in sync', { revision });
     }
     await refuseOldCopy(target, found, context);
     refuseWithoutKeys(target, found.now, context);
+    await refuseAfterLoss(target, found.now, population, context);
+    recordPopulation(target, population);
     target.state.lostKeys = false;
     const drift = isDrift(target, draft);
     if (drift) countDrift(target, found, context);
@@ -143,12 +150,15 @@ async function saveHold(
 async function settleInSync(
   target: Target,
   draft: Draft,
+  population: Population,
   isNewItem: boolean,
   { pass, states }: PassContext,
 ): Promise<void> {
   if (pass.noop) return;
   const { state, resource } = target;
   target.isRenewed = false;
+  const { populated } = state;
+  recordPopulation(target, population);
   if (state.swap !== undefined) {
     state.lostKeys = false;
     // The swap was recorded before a crash. It is verified like any other, but as a swap to the present content.
@@ -166,6 +176,7 @@ async function settleInSync(
     state.asked === asked &&
     state.scope === scope &&
     state.read.join() === read.join() &&
+    state.populated.join() === populated.join() &&
     state.item?.key === resource.item?.key &&
     state.item?.of === resource.item?.of
   ) {

@@ -108,6 +108,8 @@ const STATE = {
   scope: text,
   /** The entries of `keys` that the template read for `applied`. */
   read: list(text),
+  /** Those that had keys at the last render that wasn't held; none if the template found no key. */
+  populated: list(text),
   applied: object(STAMP),
   /** The mode and owner that the resource requested when the file was written. */
   asked: text,

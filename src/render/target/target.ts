@@ -38,6 +38,8 @@ export class Target {
   heldByKeys: 'behind' | 'too few' | 'none' | undefined;
   /** The entries of `keys` that have had keys in this process. */
   readonly usedSubtrees = new Set<string>();
+  /** The `Mirror.epoch` to which `state.populated` belongs; undefined if it is from an earlier process. */
+  epoch: number | undefined;
   /** The existing file is the last valid one, even if it isn't in sync, so a service may start with it. */
   present = false;
   /** The resource or its template has changed since the file was last in sync. */

@@ -13,8 +13,13 @@ const MAX_FILES = 10_000;
 const ANY_NAME = compileGlob('*');
 
 export type KeysRead =
-  | { readonly keys: ReadonlyMap<string, string>; readonly trouble?: never }
-  | { readonly keys?: never; readonly trouble: string };
+  | {
+      readonly keys: ReadonlyMap<string, string>;
+      /** The files that contain a document. A file that was truncated has none. */
+      readonly documents: ReadonlySet<string>;
+      readonly trouble?: never;
+    }
+  | { readonly keys?: never; readonly documents?: never; readonly trouble: string };
 
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
@@ -22,6 +27,7 @@ export type KeysRead =
  */
 export async function readKeys(paths: readonly string[], names = ANY_NAME): Promise<KeysRead> {
   const keys = new Map<string, string>();
+  const documents = new Set<string>();
   let at = '';
   let named = '';
   // A directory may hold other files, such as a README.
@@ -40,9 +46,10 @@ export async function readKeys(paths: readonly string[], names = ANY_NAME): Prom
           return { trouble: `${file}${line === 0 ? '' : `:${line}:${column}`}: ${message}${hint()}` };
         }
         flatten(parsed.value, keys);
+        if (typeof parsed.value === 'object' && parsed.value !== null) documents.add(file);
       }
     }
-    return { keys };
+    return { keys, documents };
   } catch (error) {
     return { trouble: `${at}: ${inWords(error)}${hint()}` };
   }

@@ -1,6 +1,6 @@
 import { ConfetdError, messageOf } from '../../base/errors.js';
 import { compileGlob, type Glob } from '../../base/path-match.js';
-import { unlessAborted } from '../../io/clock.js';
+import { type Clock, unlessAborted } from '../../io/clock.js';
 import { CountedKeys } from '../counted-keys.js';
 import { inSubtrees, keyOf } from '../subtree.js';
 import type { Change, Following, Snapshot, Source, SourceListener, Subtree } from '../types.js';
@@ -40,6 +40,8 @@ export class FileSource implements Source {
   #refreshing: Promise<unknown> = Promise.resolve();
   /** A refresh that is queued but hasn't started; further requests share it. */
   #queued: Promise<string | undefined> | undefined;
+  /** The files that contained a document at the last successful read. */
+  #documents: ReadonlySet<string> = new Set();
   #closed = false;
 
   /**
@@ -110,27 +112,30 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const { keys, trouble } = await readKeys(this.#paths, this.#filter);
+    const { keys, documents, trouble } = await readKeys(this.#paths, this.#filter);
     if (this.#closed) return 'the source is closed';
     if (keys === undefined) {
       for (const follower of this.#followers) lose(follower, trouble);
       return trouble;
     }
     const changes = this.#state.adopt(keys);
-    for (const follower of this.#followers) this.#tell(follower, changes);
+    const isFileLost = [...this.#documents].some((file) => !documents.has(file));
+    this.#documents = documents;
+    for (const follower of this.#followers) this.#tell(follower, changes, isFileLost);
     return undefined;
   }
 
-  #tell(follower: Follower, changes: readonly Change[]): void {
-    const { subtrees, listener } = follower;
-    if (follower.lost || !follower.started) listener.found(this.#paths.join(', '));
+  /** `isFileLost`: a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose. */
+  #tell(follower: Follower, changes: readonly Change[], isFileLost: boolean): void {
+    const { subtrees, listener, started, lost } = follower;
+    if (lost || !started) listener.found(this.#paths.join(', '));
     follower.lost = false;
-    if (!follower.started) {
-      follower.started = true;
+    follower.started = true;
+    const own = changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
+    if (!started || ((lost || isFileLost) && own.some(({ type }) => type === 'delete'))) {
       listener.snapshot(this.#state.snapshot(subtrees));
       return;
     }
-    const own = changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
     if (changes.length > 0) {
       listener.changes({ revision: this.#state.revision, changes: own, committedAtMs: undefined });
     }
@@ -149,4 +154,16 @@ function fileFilter(pattern: string): Glob {
   } catch (error) {
     throw new ConfetdError('usage', `--filter ${JSON.stringify(pattern)}: ${messageOf(error)}`);
   }
+}
+
+/** Reports a possible change at every interval, without watching anything. */
+export function pollPaths(clock: Clock, intervalMs: number): WatchPaths {
+  return (_paths, { onChange }) => {
+    const poll = (): void => {
+      timer = clock.schedule(intervalMs, poll);
+      onChange();
+    };
+    let timer = clock.schedule(intervalMs, poll);
+    return Promise.resolve({ close: () => Promise.resolve(timer.cancel()) });
+  };
 }

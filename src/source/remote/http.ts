@@ -1,6 +1,10 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { Socket } from 'node:net';
 import { messageOf, systemCode } from '../../base/errors.js';
+import type { Login } from '../../client/authenticate.js';
+import { tlsFault } from '../../client/tls-fault.js';
+import type { Clock } from '../../io/clock.js';
 import type { HttpResponse } from '../../io/http.js';
 import { exchange } from '../../io/node/http.js';
 import { type LatestTls, nodeTlsOptions } from '../tls.js';
@@ -12,11 +16,22 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Says what is wrong with a response after which the next node is tried; undefined for any other. */
+  readonly reject?: (answer: HttpAnswer) => string | undefined;
 }
 
 export interface HttpAnswer extends HttpResponse {
   /** The node that responded. */
   readonly node: string;
+}
+
+export interface HttpOptions {
+  /** For nodes that aren't URLs. */
+  readonly scheme: string;
+  readonly clock: Clock;
+  readonly tls: LatestTls | undefined;
+  /** Limits each connection attempt; 5 s by default. */
+  readonly dialTimeoutMs?: number | undefined;
 }
 
 const MAX_ANSWER_BYTES = 256 << 20;
@@ -30,43 +45,49 @@ export class HttpNodes {
   readonly #nodes: readonly URL[];
   readonly #http: HttpAgent;
   readonly #https: HttpsAgent;
-  readonly #tls: LatestTls | undefined;
+  readonly #options: HttpOptions;
+  readonly #sockets = new WeakSet<Socket>();
   #current = 0;
+  #disconnects = 0;
 
-  /**
-   * `nodes` are `host:port` or URLs; `scheme` is used for those without one. `dialTimeoutMs` limits each connection
-   * attempt; 5 s by default. Fails with a TypeError if a URL is invalid.
-   */
-  constructor(
-    nodes: readonly string[],
-    scheme: string,
-    tls: LatestTls | undefined,
-    dialTimeoutMs = DIAL_TIMEOUT_MS,
-  ) {
+  /** `nodes` are `host:port` or URLs. Fails with a TypeError if a URL is invalid. */
+  constructor(nodes: readonly string[], options: HttpOptions) {
+    const { scheme, dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
     this.#nodes = nodes.map((node) => new URL(/^[a-z]+:\/\//i.test(node) ? node : `${scheme}://${node}`));
     const kept = { keepAlive: true, timeout: dialTimeoutMs };
     this.#http = new HttpAgent(kept);
     this.#https = new HttpsAgent(kept);
-    this.#tls = tls;
+    this.#options = options;
+  }
+
+  /** Increases whenever a node fails, or closes an idle connection, as it does when it restarts. */
+  get disconnects(): number {
+    return this.#disconnects;
   }
 
   /** Rejects with the error of each node if none responds, or with the signal's reason. */
   async send(request: HttpRequest, signal: AbortSignal): Promise<HttpAnswer> {
     const failures: string[] = [];
     let last: unknown;
-    for (let tried = 0; tried < this.#nodes.length; tried++) {
-      const node = this.#nodes[this.#current];
-      if (node === undefined) break;
+    // Concurrent requests move `#current`, and each of them has to try every node.
+    const first = this.#current;
+    for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
       try {
-        return await this.#ask(node, request, signal);
+        const answer = await this.#ask(node, request, signal);
+        const rejection = request.reject?.(answer);
+        if (rejection === undefined) return answer;
+        failures.push(`${node.host}: ${rejection}`);
       } catch (error) {
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
-        last = error;
-        failures.push(`${node.host}: ${inWords(error)}`);
-        this.#current = (this.#current + 1) % this.#nodes.length;
+        const fault = await this.#tlsFault(node, error);
+        if (fault === undefined) last = error;
+        failures.push(`${node.host}: ${fault ?? inWords(error)}`);
       }
+      this.#disconnects++;
+      this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
     }
-    throw new Error(`${failures.join('; ')}: start it, or name another with --node`, { cause: last });
+    const advice = last === undefined ? '' : ': start it, or name another with --node';
+    throw new Error(failures.join('; ') + advice, { cause: last });
   }
 
   close(): void {
@@ -78,7 +99,7 @@ export class HttpNodes {
     const secure = node.protocol === 'https:';
     const payload = body === undefined ? undefined : JSON.stringify(body);
     // The agent doesn't share connections between certificates, so a renewed certificate leads to a new connection.
-    const tls = secure && this.#tls !== undefined ? nodeTlsOptions(await this.#tls()) : {};
+    const tls = secure ? nodeTlsOptions((await this.#options.tls?.()) ?? {}) : {};
     const json = payload === undefined ? {} : { 'content-type': 'application/json' };
     const url = new URL(`${node.pathname.replace(/\/$/, '')}${path}`, node);
     const request = (secure ? httpsRequest : httpRequest)(url, {
@@ -94,8 +115,32 @@ export class HttpNodes {
       if (request.socket?.connecting === true)
         request.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' }));
     });
+    request.on('socket', (socket) => this.#observe(socket, secure ? this.#https : this.#http));
     return { ...(await exchange(request, payload, MAX_ANSWER_BYTES)), node: node.host };
   }
+
+  #observe(socket: Socket, agent: HttpAgent): void {
+    if (this.#sockets.has(socket)) return;
+    this.#sockets.add(socket);
+    const closedByNode = (): void => {
+      if (Object.values(agent.freeSockets).some((idle) => idle?.includes(socket))) this.#disconnects++;
+    };
+    socket.prependListener('end', closedByNode).prependListener('error', closedByNode);
+  }
+
+  /** What is wrong with a certificate, if that is why a request has failed. */
+  async #tlsFault({ protocol, hostname, port }: URL, error: unknown): Promise<string | undefined> {
+    if (protocol !== 'https:' || systemCode(error) === 'ETIMEDOUT') return undefined;
+    const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) };
+    const tls = (await this.#options.tls?.()) ?? { names: { cert: '--client-cert', ca: '--client-ca-keys' } };
+    return await tlsFault(address, tls, this.#options.clock, 'http/1.1');
+  }
+}
+
+/** The header for HTTP's basic authentication; none without a login. */
+export function basicAuthorization(login: Login | undefined): Readonly<Record<string, string>> {
+  if (login === undefined) return {};
+  return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` };
 }
 
 /** Encodes each path segment but keeps the slashes. */

@@ -1,20 +1,30 @@
 import { ConfetdError, systemCode } from '../../base/errors.js';
+import { type Log, silentLog } from '../../io/log.js';
 import type { PollPorts } from '../polled.js';
 import type { LatestTls } from '../tls.js';
 import { type KeyStore, RereadSource } from './reread.js';
 import type { RemoteSpec, RemoteStore } from './spec.js';
 
+export type RemotePorts = PollPorts & { readonly log?: Log };
+
 /** Opens a source for another store. Each store's client is loaded on demand. */
-export async function openRemote(spec: RemoteSpec, ports: PollPorts, tls?: LatestTls): Promise<RereadSource> {
+export async function openRemote(
+  spec: RemoteSpec,
+  ports: RemotePorts,
+  tls?: LatestTls,
+): Promise<RereadSource> {
   const { clock, random } = ports;
   const { intervalMs, watch, timing } = spec;
   return new RereadSource(await storeOf(spec, ports, tls), { clock, random, intervalMs, watch, timing });
 }
 
-async function storeOf(spec: RemoteStore, { clock }: PollPorts, tls?: LatestTls): Promise<KeyStore> {
+async function storeOf(spec: RemoteStore, ports: RemotePorts, tls?: LatestTls): Promise<KeyStore> {
+  const { clock, log = silentLog } = ports;
   switch (spec.type) {
     case 'consul': {
-      const { ConsulStore } = await import('./consul.js');
+      const { ConsulStore, tokenOf } = await import('./consul.js');
+      // A token file that can't be read is reported at the start.
+      await tokenOf(spec);
       return new ConsulStore(spec, clock, tls);
     }
     case 'redis': {
@@ -27,7 +37,7 @@ async function storeOf(spec: RemoteStore, { clock }: PollPorts, tls?: LatestTls)
     }
     case 'vault': {
       const { VaultStore } = await import('./vault.js');
-      return new VaultStore(spec, tls);
+      return new VaultStore(spec, { ...ports, log }, tls);
     }
   }
 }

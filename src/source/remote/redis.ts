@@ -29,6 +29,10 @@ export class RedisStore implements KeyStore {
     this.nodes = spec.nodes.join(', ');
   }
 
+  get disconnects(): number {
+    return this.#link.disconnects;
+  }
+
   async read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
     const connect = (): Promise<RedisLink> => this.#connect(signal);
     try {

@@ -5,7 +5,7 @@ import { withDeadline } from '../../io/deadline.js';
 import { CountedKeys } from '../counted-keys.js';
 import { Followings } from '../followings.js';
 import { type PollPorts, READ_TIMEOUT_MS, retryMs } from '../polled.js';
-import { outermost } from '../subtree.js';
+import { inSubtree, outermost } from '../subtree.js';
 import type { Following, Snapshot, Source, SourceListener, SourceTiming, Subtree } from '../types.js';
 import type { Rereading } from './spec.js';
 
@@ -20,6 +20,16 @@ export interface Reading {
    * the store doesn't report changes. The caller aborts the signal when it no longer waits.
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
+  /** The version of each subtree that was read, as far as the store tells it. */
+  readonly versions?: ReadonlyMap<Subtree, Version>;
+}
+
+/** Tells a store in which keys were deleted from one that was replaced or restored. */
+export interface Version {
+  /** Identifies the data, such as the ID of a cluster or of a mount. */
+  readonly id?: string | undefined;
+  /** A number that every deletion increases. */
+  readonly index?: number;
 }
 
 /** A store without revisions, which is reread as a whole. */
@@ -27,11 +37,15 @@ export interface KeyStore {
   readonly name: string;
   /** The nodes, for messages. */
   readonly nodes: string;
+  /** Increases whenever a connection is lost, also if no read fails because of it. */
+  readonly disconnects: number;
   /**
    * Reads all keys of the subtrees. Ends with the signal, and rejects with a readable message. `watch` requests
    * `changed` in the result.
    */
   read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading>;
+  /** Keeps the login valid until the signal aborts. Runs while the store is followed, and never rejects. */
+  keepAlive?(signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -49,6 +63,7 @@ export class RereadSource implements Source {
   readonly #store: KeyStore;
   readonly #options: RereadOptions;
   readonly #followings = new Followings();
+  #keepAlive: Following | undefined;
 
   constructor(store: KeyStore, options: RereadOptions) {
     this.name = store.name;
@@ -64,6 +79,7 @@ export class RereadSource implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+    this.#keepAlive ??= this.#followings.start(async (signal) => await this.#store.keepAlive?.(signal));
     return this.#followings.start((signal) => this.#follow(subtrees, listener, signal));
   }
 
@@ -76,15 +92,23 @@ export class RereadSource implements Source {
     const { clock, random, intervalMs, watch, timing } = this.#options;
     const state = new CountedKeys(originOf(this.#store));
     let told: 'nothing' | 'found' | 'lost' = 'nothing';
+    /** The last read, and the store's disconnects when it began; undefined after a failure. */
+    let last: { readonly versions: Reading['versions']; readonly disconnects: number } | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
+        const { disconnects } = this.#store;
         const reading = await this.#read(subtrees, watch, signal);
         if (signal.aborted) return;
         if (told !== 'found') listener.found(reading.where);
         told = 'found';
         const first = state.revision === 0;
         const changes = state.adopt(reading.keys);
-        if (first) listener.snapshot(state.snapshot());
+        const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
+        const isContinuous =
+          last?.disconnects === this.#store.disconnects &&
+          hasAdvanced(last.versions, reading.versions, deleted);
+        last = { versions: reading.versions, disconnects };
+        if (first || (deleted.length > 0 && !isContinuous)) listener.snapshot(state.snapshot());
         else if (changes.length > 0) {
           listener.changes({ revision: state.revision, changes, committedAtMs: undefined });
         }
@@ -98,6 +122,7 @@ export class RereadSource implements Source {
         if (signal.aborted) return;
         if (told !== 'lost') listener.lost(messageOf(error));
         told = 'lost';
+        last = undefined;
         await sleep(clock, retryMs(random, failures++, timing), signal);
       }
     }
@@ -118,6 +143,19 @@ export class RereadSource implements Source {
     const { name, nodes } = this.#store;
     return new ConfetdError('source', `${name} (${nodes}): ${messageOf(error)}`, { cause: error });
   }
+}
+
+/** Whether each subtree with a deleted key has a later version of the same data. */
+function hasAdvanced(
+  before: Reading['versions'],
+  now: Reading['versions'],
+  deleted: readonly string[],
+): boolean {
+  return [...(now ?? [])].every(([subtree, { id, index = Number.POSITIVE_INFINITY }]) => {
+    const previous = before?.get(subtree);
+    const isLater = id === previous?.id && index > (previous?.index ?? -1);
+    return isLater || !deleted.some((key) => inSubtree(subtree, key));
+  });
 }
 
 /** Resolves when something may have changed, or when the polling interval has passed. */

@@ -3,6 +3,12 @@ import { orAborted } from './signals.js';
 /** A connection that reads share until one fails. The next read then opens another. */
 export class SharedLink<Link extends { destroy(): void }> {
   #opening: Promise<Link> | undefined;
+  #disconnects = 0;
+
+  /** Increases whenever a connection has failed. */
+  get disconnects(): number {
+    return this.#disconnects;
+  }
 
   /** Reads through the connection, which `open` makes if there is none. */
   async read<Result>(
@@ -15,6 +21,7 @@ export class SharedLink<Link extends { destroy(): void }> {
     try {
       return await orAborted(read(await opening), signal);
     } catch (error) {
+      this.#disconnects++;
       if (this.#opening === opening) this.#opening = undefined;
       opening.then(
         (link) => link.destroy(),

@@ -4,6 +4,7 @@ import type { SourceTiming } from '../types.js';
 
 /** Login methods of Vault (developer.hashicorp.com/vault/docs/auth). */
 export type VaultLogin =
+  /** The token is empty if an agent adds its own. */
   | { readonly type: 'token'; readonly token: string }
   | { readonly type: 'app-role'; readonly path: string; readonly roleId: string; readonly secretId: string }
   | { readonly type: 'app-id'; readonly path: string; readonly appId: string; readonly userId: string }
@@ -30,6 +31,11 @@ export type RemoteStore = { readonly timing?: SourceTiming } & (
       readonly nodes: readonly string[];
       readonly scheme: string;
       readonly token: string;
+      /** A file whose content, unless it is empty, replaces `token`. */
+      readonly tokenFile?: string;
+      /** Of Consul Enterprise. */
+      readonly namespace?: string;
+      readonly partition?: string;
       readonly basicAuth?: Login;
       readonly tls?: TlsFiles;
     }
@@ -48,6 +54,8 @@ export type RemoteStore = { readonly timing?: SourceTiming } & (
       /** URLs. */
       readonly nodes: readonly string[];
       readonly login: VaultLogin;
+      /** Sent with every request. */
+      readonly headers?: Readonly<Record<string, string>>;
       readonly tls?: TlsFiles;
     }
 );

@@ -22,6 +22,9 @@ export function zookeeperStore({ nodes, timing }: ZookeeperSpec, clock: Clock): 
   return {
     name: 'zookeeper',
     nodes: nodes.join(', '),
+    get disconnects() {
+      return shared.disconnects;
+    },
     read(subtrees, watch, signal) {
       const open = () => ZookeeperLink.open(servers, clock, signal, timing?.dialTimeoutMs);
       return shared.read(open, (link) => readFrom(link, subtrees, watch), signal);
