@@ -24,7 +24,7 @@ afterAll(() => server?.stop());
 const paired = (cases: readonly Case[], results: readonly Made[]) =>
   cases.map((one, at) => ({ ...one, made: results[at] }));
 
-describe('makes the same files, modes and errors as confd 0.17', () => {
+describe('makes the same files, modes and errors as confd 0.16.0', () => {
   const recorded = JSON.parse(readFileSync(RECORDED, 'utf8')) as Record<
     Backend,
     readonly (Case & { made: Made })[]

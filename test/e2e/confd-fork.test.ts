@@ -241,3 +241,15 @@ describe('the daemon of confd’s active fork', () => {
     await member.end('SIGTERM');
   }, 40_000);
 });
+
+test.each([
+  ['file -onetime', 'a=joined \n'],
+  ['file -onetime -prefix-mode replace', 'a=replaced \n'],
+  ['-backend file -onetime', 'a=replaced \n'],
+])('with a global prefix and the resource’s own, confetd %s writes %j', async (line, text) => {
+  const directory = confdir('prefix = "/own"', {
+    'k.yaml': 'prod: {own: {app: {a: joined}}, app: {a: replaced}}',
+  });
+  await confetd(directory, [...line.split(' '), '-file', 'k.yaml', '-prefix', '/prod']);
+  expect(rendered(directory)).toBe(text);
+});

@@ -73,7 +73,13 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
     case 'etcdv3': {
       const login = loginOf(flags);
       const v2 = backend === 'etcd' && flags.forkSyntax !== true && { v2: rereadingOf(flags) };
-      return { type: 'etcdv3', endpoints: nodes, ...(login && { login }), ...tls, ...v2 };
+      return {
+        type: 'etcdv3',
+        endpoints: v2 ? nodes.map(withPort) : nodes,
+        ...(login && { login }),
+        ...tls,
+        ...v2,
+      };
     }
     case 'env':
       return { type: 'env' };
@@ -104,6 +110,12 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
     default:
       return { type: 'embedded' };
   }
+}
+
+/** confd accepts a URL without a port for etcd, but a gRPC client needs one. */
+function withPort(node: string): string {
+  const [, url, secure] = /^(http(s?):\/\/[^:/]+)\/?$/.exec(node) ?? [];
+  return url === undefined ? node : `${url}:${secure ? 443 : 80}`;
 }
 
 function rereadingOf({ interval, watch }: DaemonFlags): Rereading {

@@ -29,6 +29,8 @@ export async function detectKeyspaces(
   login: Login | undefined,
   signal: AbortSignal,
 ): Promise<Keyspaces> {
+  const socket = nodes.find((node) => /^unixs?:/i.test(node));
+  if (socket !== undefined) throw new Error(`the v2 API isn't read through ${socket}: use --backend etcdv3`);
   const clients = nodes.map((node) => ({ node, http: new HttpNodes([node], options) }));
   const done = new AbortController();
   const probes = clients.map(({ node, http }) =>

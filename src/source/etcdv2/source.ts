@@ -38,7 +38,13 @@ export class EtcdSource implements Source {
     const scheme = tls === undefined ? 'http' : 'https';
     this.#spec = spec;
     this.#ports = ports;
-    this.#http = { scheme, clock: ports.clock, tls, dialTimeoutMs: spec.timing?.dialTimeoutMs };
+    this.#http = {
+      scheme,
+      clock: ports.clock,
+      tls,
+      dialTimeoutMs: spec.timing?.dialTimeoutMs,
+      keepsIdle: true,
+    };
     this.#v3 = v3;
     this.history = {
       loadAt: async (subtrees, revision, signal) =>

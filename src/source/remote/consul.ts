@@ -50,7 +50,13 @@ export class ConsulStore implements KeyStore {
     this.#spec = spec;
     this.#clock = clock;
     this.nodes = nodes.join(', ');
-    this.#http = new HttpNodes(nodes, { scheme, clock, tls, dialTimeoutMs: timing?.dialTimeoutMs });
+    this.#http = new HttpNodes(nodes, {
+      scheme,
+      clock,
+      tls,
+      dialTimeoutMs: timing?.dialTimeoutMs,
+      keepsIdle: true,
+    });
   }
 
   get disconnects(): number {
@@ -133,7 +139,7 @@ export class ConsulStore implements KeyStore {
     if (names.length === 0 && missing.length === 0)
       probes = prefix === '' ? ['confetd'] : [`${prefix}/`, prefix];
     const answers = await Promise.all(probes.map((name) => this.#get(name, {}, signal)));
-    const failed = answers.find(({ status }) => status === 500 || status === 503 || status === 429);
+    const failed = answers.find(({ status }) => [401, 429, 500, 502, 503, 504].includes(status));
     if (failed !== undefined) throw unexpected(failed);
     const isDenied = answers.map((answer) =>
       [200, 404].includes(answer.status) ? isFiltered(answer) : answer.status === 403 || listing.isFiltered,

@@ -32,6 +32,11 @@ export interface HttpOptions {
   readonly tls: LatestTls | undefined;
   /** Limits each connection attempt; 5 s by default. */
   readonly dialTimeoutMs?: number | undefined;
+  /**
+   * For servers that never close idle connections by themselves: keeping them shows a restart between two requests. By
+   * default, an idle connection is closed after `dialTimeoutMs`.
+   */
+  readonly keepsIdle?: boolean;
 }
 
 const MAX_ANSWER_BYTES = 256 << 20;
@@ -52,9 +57,9 @@ export class HttpNodes {
 
   /** `nodes` are `host:port` or URLs. Fails with a TypeError if a URL is invalid. */
   constructor(nodes: readonly string[], options: HttpOptions) {
-    const { scheme, dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
+    const { scheme, dialTimeoutMs = DIAL_TIMEOUT_MS, keepsIdle = false } = options;
     this.#nodes = nodes.map((node) => new URL(/^[a-z]+:\/\//i.test(node) ? node : `${scheme}://${node}`));
-    const kept = { keepAlive: true, timeout: dialTimeoutMs };
+    const kept = { keepAlive: true, timeout: keepsIdle ? 0 : dialTimeoutMs };
     this.#http = new HttpAgent(kept);
     this.#https = new HttpsAgent(kept);
     this.#options = options;
@@ -107,6 +112,7 @@ export class HttpNodes {
       method,
       headers: { ...headers, ...json },
       agent: secure ? this.#https : this.#http,
+      timeout: this.#options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
       signal,
     });
     // The timeout only applies to connecting: an established connection may be idle for long, because Consul responds

@@ -1,8 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/io/node/clock.js';
 import { NodeRandom } from '../../../src/io/node/random.js';
 import { openRemote } from '../../../src/source/remote/open.js';
-import { type Exchange, recorded } from './recorded.js';
+import { type Exchange, type Recorded, recorded } from './recorded.js';
 import { Recorder } from './recorder.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
@@ -151,5 +151,58 @@ test('what isn’t consul is told so', async () => {
   const server = await recorded([{ request: 'GET /v1/kv/app?recurse=true', body: { page: 'hello' } }]);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow('is it consul?');
+  await source.close();
+});
+
+const missing = (request: string, status: number, index: number): Exchange => ({
+  request: `GET /v1/kv/${request}`,
+  status,
+  headers: { 'x-consul-index': String(index) },
+});
+
+/** Follows `/app` and `/web`, which have one key each at index 12, until the server has answered with `then`. */
+async function followed(then: readonly Exchange[], between = (_server: Recorded): void => undefined) {
+  const web = list('web', 12, pair('web/a', '1'));
+  const server = await recorded([list('app', 12, pair('app/a', '1')), web]);
+  const spec = { type: 'consul', nodes: [server.node], scheme: 'http', token: '', watch: false } as const;
+  const source = await openRemote({ ...spec, intervalMs: 50 }, ports);
+  onTestFinished(() => source.close());
+  const recorder = new Recorder();
+  source.follow(['/app', '/web'], recorder);
+  await recorder.until(() => recorder.state.size === 2);
+  server.play([...then, web]);
+  between(server);
+  await recorder.until(() => !recorder.state.has('/app/a'));
+  return recorder;
+}
+
+test.each<[string, 'a change' | 'a snapshot', readonly Exchange[]]>([
+  ['the index has advanced', 'a change', [missing('app?recurse=true', 404, 13)]],
+  [
+    'only that of the store has',
+    'a change',
+    [missing('app?recurse=true', 404, 9), missing('app/a', 404, 13)],
+  ],
+  ['it went back', 'a snapshot', [missing('app?recurse=true', 404, 1), missing('app/a', 404, 1)]],
+  ['it has stayed', 'a snapshot', [missing('app?recurse=true', 404, 12)]],
+  [
+    'another subtree was still read from the old server',
+    'a snapshot',
+    [missing('app?recurse=true', 404, 1), list('web', 20, pair('web/a', '2'))],
+  ],
+])('missing keys, where %s, are delivered as %s', async (_when, how, then) => {
+  expect((await followed(then)).snapshots).toHaveLength(how === 'a change' ? 1 : 2);
+});
+
+test('a restart that no request has noticed is no deletion, whatever the index', async () => {
+  const recorder = await followed([missing('app?recurse=true', 404, 99)], (server) => server.disconnect());
+  expect(recorder.snapshots).toHaveLength(2);
+});
+
+test('a 404 that says that it was filtered is no empty prefix', async () => {
+  const headers = { 'x-consul-results-filtered-by-acls': 'true' };
+  const server = await recorded([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
+  const source = await open([server.node]);
+  await expect(source.load(['/app'], signal)).rejects.toThrow('may not read the keys under "/app"');
   await source.close();
 });

@@ -24,10 +24,12 @@ export interface Recorded {
   readonly asked: readonly string[];
   /** What is answered from now on, each of them any number of times. */
   play(exchanges: readonly Exchange[]): void;
+  /** Closes its connections, as a restart does. */
+  disconnect(): void;
 }
 
-/** A server that answers as another one was recorded to; what wasn't recorded is a 501 that fails the test's sentence. */
-export async function recorded(exchanges: readonly Exchange[]): Promise<Recorded> {
+/** A server that answers as another one was recorded to; what wasn't recorded gets the status `otherwise`. */
+export async function recorded(exchanges: readonly Exchange[], otherwise = 501): Promise<Recorded> {
   let playing = exchanges;
   const asked: string[] = [];
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -40,7 +42,7 @@ export async function recorded(exchanges: readonly Exchange[]): Promise<Recorded
       (one.carries === undefined || text === JSON.stringify(one.carries));
     const found = playing.find(fits);
     if (found === undefined) {
-      response.writeHead(501).end(`not recorded: ${line} ${text}`);
+      response.writeHead(otherwise).end(`not recorded: ${line} ${text}`);
       return;
     }
     await found.after;
@@ -59,6 +61,7 @@ export async function recorded(exchanges: readonly Exchange[]): Promise<Recorded
   return {
     node: `127.0.0.1:${address.port}`,
     asked,
+    disconnect: () => server.closeAllConnections(),
     play: (next) => {
       playing = next;
     },

@@ -188,3 +188,28 @@ test('vault tells nobody of changes: it is read every interval', async () => {
   await following.close();
   await source.close();
 });
+
+const denied = (request: string): Exchange => ({
+  request,
+  status: 403,
+  body: { errors: ['permission denied'] },
+});
+
+test.each([
+  ['kv/app', 'kv/app', secret({ user: 'ann' })],
+  ['secret/app', 'secret/data/app', version({ user: 'ann' })],
+  ['team/kv/app', 'team/kv/data/app', version({ user: 'ann' })],
+])('%s is found although nothing but %s may be requested', async (name, path, body) => {
+  const server = await recorded([{ request: `GET /v1/${path}`, body }], 403);
+  expect(await keys(server.node, [`/${name}`])).toHaveProperty([`/${name}/user`], 'ann');
+});
+
+test('a directory that may no longer be listed is an error, although the secret of its name is read', async () => {
+  const own = { request: 'GET /v1/secret/data/app', body: version({ a: 'b' }) };
+  const server = await recorded([own, ...KV2]);
+  const source = await open(server.node);
+  await source.load(['/secret/app'], signal);
+  server.play([denied('GET /v1/secret/metadata/app/?list=true'), own, ...KV2]);
+  await expect(source.load(['/secret/app'], signal)).rejects.toThrow('allow "list" on secret/metadata/app/');
+  await source.close();
+});

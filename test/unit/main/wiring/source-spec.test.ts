@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { logsIn } from '../../../../src/main/wiring/source-spec.js';
+import { logsIn, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
 
 test.each([
   [false, '--backend etcdv3', {}],
@@ -14,4 +14,11 @@ test.each([
 ])('a daemon has credentials for its keys: %s with %s %j', (expected, line, env) => {
   const flags = readConfig(line.split(' '), {})?.flags;
   expect(flags && logsIn(flags, env)).toBe(expected);
+});
+
+test('a URL of etcd needs no port, as in confd', () => {
+  const flags = readConfig(['-node', 'https://a/,http://b,http://c:1'], {})?.flags;
+  expect(flags && sourceSpec(flags, {})).toMatchObject({
+    endpoints: ['https://a:443', 'http://b:80', 'http://c:1'],
+  });
 });
