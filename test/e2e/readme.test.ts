@@ -30,7 +30,7 @@ function programs(directory: string, scripts: Readonly<Record<string, string>>):
 const node = (program: string): string => `exec ${process.execPath} ${ROOT}/bin/${program}.cjs "$@"`;
 
 test('the page is short, and its links lead somewhere', () => {
-  expect(page.split('\n').length).toBeLessThanOrEqual(100);
+  expect(page.split('\n').length).toBeLessThanOrEqual(120);
   for (const [, path = ''] of page.matchAll(/(?:\]\(|src(?:set)?=")(?!http)([^)#"]+)/g))
     expect([path, existsSync(join(ROOT, path))]).toEqual([path, true]);
 });
@@ -75,6 +75,8 @@ test('every block is used by a test of this file', () => {
     '[template]',
     'events {}',
     '--data-dir',
+    '--onetime',
+    '[[hook]]',
     'certs init',
   ].map(block);
   expect(new Set(used)).toEqual(new Set(fences.map(({ text }) => text)));
@@ -228,6 +230,33 @@ test('the two ways to run confetd start it', async () => {
   expect(code).toBe(0);
   expect(readFileSync(join(other, 'a.out'), 'utf8')).toBe('from the store\n');
   await store.stop();
+});
+
+test('the one-shot renders the example of "Your own files" from the environment', async () => {
+  const directory = scratch();
+  writeFiles(directory, {
+    'conf.d/nginx.toml': block('[template]').replace('/etc/nginx/', '').replace('service = "nginx"', ''),
+    'templates/nginx.conf.tmpl': block('events {}'),
+  });
+  const env = { PATH: programs(directory, { confetd: node('confetd') }), CONFD_CONFDIR: directory };
+  expect(await run('/bin/sh', ['-ec', block('--onetime')], { cwd: directory, env })).toMatchObject({
+    code: 0,
+  });
+  expect(readFileSync(join(directory, 'nginx.conf'), 'utf8')).toMatch(/upstream web {\s+server 10.0.0.7:80;/);
+});
+
+test('the hook runs its command for a changed key', async () => {
+  const directory = scratch();
+  writeFiles(directory, { 'conf.d/notify.toml': block('[[hook]]') });
+  const env = { PATH: programs(directory, { logger: `echo "$1" >> ${directory}/syslog` }) };
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', '.'], env });
+  // A key that is there before the hook has started doesn't trigger it.
+  let port = 80;
+  await eventually(async () => {
+    await daemon.confetctl('put', '/services/web/a', `10.0.0.7:${port++}`);
+    expect(readFileSync(join(directory, 'syslog'), 'utf8')).toContain('changed: /services/web/a\n');
+  });
+  await daemon.stop();
 });
 
 test('three hosts with certificates form a cluster, which etcdctl and curl can use, too', async () => {
