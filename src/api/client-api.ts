@@ -1,5 +1,6 @@
 import type { Log } from '../io/log.js';
 import { AccountGate } from './accounts/account-gate.js';
+import type { AdminGroup } from './accounts/admin-group.js';
 import { gatewayRoutes } from './gateway/routes.js';
 import type { StreamContext } from './grpc/context.js';
 import { grpcServer } from './grpc/server.js';
@@ -32,6 +33,8 @@ export interface ClientApiOptions extends MethodParts, Partial<Http2Limits> {
   readonly servesV2?: boolean;
   /** Reads the files of the web page; without it, there is none. */
   readonly page?: () => Promise<PageFiles>;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
   readonly browsers?: BrowserPolicy | undefined;
   /** See {@link RequestBudget}. */
   readonly requestBudgetBytes?: number;

@@ -164,6 +164,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
   test('health, metrics and the files of the page stay open, and quote no value', async () => {
     for (const path of ['/health', '/livez', '/readyz?verbose', '/metrics', '/ui', '/ui/page.js'])
       expect(await curl(EVE, MEMBER + path), path).toMatch(/ 200$/);
+    expect(await grpcCall(EVE, MEMBER, '/grpc.health.v1.Health/Check')).toContain('grpc-status: 0');
     await eventually(async () =>
       expect(await curl(ROOT, `${MEMBER}/v3/render/status`, '-d', '{}')).toContain(SECRET),
     );
@@ -216,14 +217,14 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await curl(EVE, `${proxy}/v2/keys/secret`)).toContain(REFUSAL);
     expect(await curl(EVE, `${proxy}/health`)).toMatch(/ 200$/);
     expect(await etcdctl(PRIMARY, '--endpoints', proxy, 'get', '/secret')).toContain(SECRET);
-    await whileUsersAreEnabled(proxy, async () => expect(await renderStatus(EVE, proxy)).toContain(REFUSAL));
+    await whileUsersAreEnabled(proxy, async () => expect(await grpcCall(EVE, proxy)).toContain(REFUSAL));
   });
 
   test('a daemon without a member shows its files only to the group', async () => {
     const url = 'http://127.0.0.1:4379';
     await startOther(url, '--backend', 'etcdv3', '--node', MEMBER, '--watch');
-    expect(await renderStatus(EVE, url)).toContain(REFUSAL);
-    await eventually(async () => expect(await renderStatus(PRIMARY, url)).toContain(SECRET));
+    expect(await grpcCall(EVE, url)).toContain(REFUSAL);
+    await eventually(async () => expect(await grpcCall(PRIMARY, url)).toContain(SECRET));
     expect(await curl(EVE, `${url}/readyz/render`)).not.toContain(SECRET);
   });
 
@@ -260,12 +261,12 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
   });
 });
 
-/** The response to the gRPC call Render.Status. An ordinary account may not be able to read confetctl in this repository. */
-async function renderStatus(uid: number, url: string): Promise<string> {
+/** The response to a gRPC call with an empty request. An ordinary account may not be able to read confetctl in this repository. */
+async function grpcCall(uid: number, url: string, path: string = RenderService.status.path): Promise<string> {
   const emptyMessage = join(writable(), 'request');
   writeFileSync(emptyMessage, Buffer.alloc(5));
   const grpc = ['--http2-prior-knowledge', '-i', '-H', 'content-type: application/grpc'];
-  return await curl(uid, ...grpc, '--data-binary', `@${emptyMessage}`, url + RenderService.status.path);
+  return await curl(uid, ...grpc, '--data-binary', `@${emptyMessage}`, url + path);
 }
 
 function writable(): string {

@@ -17,7 +17,7 @@ export interface Authentication {
   track?(socket: Socket): Promise<void>;
 }
 
-const HEALTH_SERVICE = '/grpc.health.v1.Health/';
+const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
 
 /**
  * Enforces an {@link AdminGroup} on a client port, in front of all protocols. While authentication is disabled, the
@@ -57,7 +57,7 @@ export class AccountGate {
     if (this.#group === undefined) return serve;
     return (stream) => {
       const details = this.#refusal(stream.socket);
-      if (details === undefined || stream.headers.path.startsWith(HEALTH_SERVICE)) serve(stream);
+      if (details === undefined || HEALTH_METHOD.test(stream.headers.path)) serve(stream);
       else fail(stream, { code: Status.PERMISSION_DENIED, details });
     };
   }

@@ -19,7 +19,6 @@ import {
   type WatchService,
 } from '../../proto/generated/etcd_rpc.js';
 import type { HistoryService } from '../../proto/generated/history.js';
-import type { AdminGroup } from '../accounts/admin-group.js';
 import { electionMethods } from '../concurrency/election.js';
 import { lockMethods } from '../concurrency/lock.js';
 import { type AuthMethods, authMethods } from './auth.js';
@@ -87,8 +86,6 @@ export interface MethodParts {
   readonly snapshots?: Pick<Snapshots, 'open'>;
   /** Served at /metrics; without it, that path doesn't exist. */
   readonly registry?: Registry;
-  /** Without it, every account of this host is served. */
-  readonly adminGroup?: AdminGroup | undefined;
 }
 
 export function methodsOf(parts: MethodParts): Methods {

@@ -35,7 +35,7 @@ test('a name service that hangs is asked once, and its clients are refused', asy
   const { clock, refusal } = setUp({ findAccount });
   const refusals = [1_000, 1_000, 1_001].map(refusal);
   await setImmediate();
-  await clock.advance(3_000);
+  clock.advance(3_000);
   for (const each of refusals) expect(await each).toContain('did not respond');
   expect(findAccount).toHaveBeenCalledTimes(1);
 });
