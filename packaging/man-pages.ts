@@ -54,7 +54,7 @@ page('confetd', 8, 'key-value store and renderer of configuration files', [
   `.SH SYNOPSIS\n${terms(usages)}`,
   `.SH DESCRIPTION\n${[about, ...notes].map(escaped).join('\n.PP\n')}\n`,
   `.SH OPTIONS\n${flags(DAEMON_FLAGS)}`,
-  '.SH SEE ALSO\n\\fBconfetctl\\fR(1)\n',
+  '.SH SEE ALSO\n\\fBconfetctl\\fR(1), \\fBconfetd\\-setup\\fR(8)\n',
 ]);
 
 const commands: string[] = [];

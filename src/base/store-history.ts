@@ -37,3 +37,8 @@ export function storeOrigin(clusterId: bigint, raftTerm: number): string {
 export function clusterOf(origin: string): string {
   return origin.replace(/-\d+$/, '');
 }
+
+/** Whether confetd has restored the cluster from a snapshot. */
+export function isRestoredTerm(raftTerm: number): boolean {
+  return historyOf(raftTerm) > 0;
+}

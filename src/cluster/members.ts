@@ -57,3 +57,8 @@ export function putRemovedMember(rows: RowAccess, id: bigint): void {
 export function isRemoved(rows: Pick<RowAccess, 'get'>, id: bigint): boolean {
   return rows.get(rowKey(id)) !== undefined;
 }
+
+/** The number of rows in table `removedMembers`, up to a limit. */
+export function countRemoved(rows: Pick<RowAccess, 'range'>): number {
+  return rows.range({ start: '', end: undefined, limit: MAX_MEMBERS, keysOnly: true }).length;
+}

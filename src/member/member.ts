@@ -5,7 +5,8 @@ import type { ByteString } from '../base/bytes.js';
 import { etcdError } from '../base/etcd-errors.js';
 import type { Eventual } from '../base/eventual.js';
 import { inSlices, Pace } from '../base/sliced.js';
-import { memberName } from '../cluster/members.js';
+import { isRestoredTerm } from '../base/store-history.js';
+import { countRemoved, memberName } from '../cluster/members.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import { AlarmRequest_AlarmAction } from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
@@ -25,7 +26,14 @@ import { DOWNGRADE_LOG_VERSION, requireLogVersion } from './log/log-version.js';
 import { type Membership, toRpcMember } from './membership/membership.js';
 import { readInParts } from './range-stream.js';
 import type { Serving } from './serving.js';
-import type { Identity, MemberService, MemberStatistics, MemberStatus, UserService } from './types.js';
+import type {
+  Identity,
+  MemberService,
+  MemberStatistics,
+  MemberStatus,
+  StoredCluster,
+  UserService,
+} from './types.js';
 import { hashKv } from './upkeep/hash-check.js';
 
 /** Rows converted into a response in one turn. */
@@ -258,6 +266,17 @@ export class Member implements MemberService {
   /** The member's ID if there is no such member, or if it has never been started. */
   nameOf(id: bigint): string {
     return memberName(this.#parts.store.table('members'), id);
+  }
+
+  /** The membership as far as this member has applied the log. */
+  storedCluster(): StoredCluster {
+    const { hello, members, store } = this.#parts;
+    return {
+      identity: { memberId: hello.memberId, tokenDigest: hello.tokenDigest },
+      members: members(),
+      removed: countRemoved(store.table('removedMembers')),
+      isRestored: isRestoredTerm(this.term),
+    };
   }
 
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {

@@ -4,6 +4,7 @@ import type { ByteString } from '../base/bytes.js';
 import type { Eventual } from '../base/eventual.js';
 import type * as rpc from '../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../proto/generated/history.js';
+import type { StoredMember } from '../proto/generated/store.js';
 import type { Role } from '../raft/types.js';
 import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
@@ -162,4 +163,14 @@ export interface MemberService {
    * index).
    */
   linearizable(): Promise<void>;
+}
+
+/** What a member's data says about its cluster. */
+export interface StoredCluster {
+  readonly identity: { readonly memberId: bigint; readonly tokenDigest: Buffer };
+  readonly members: readonly StoredMember[];
+  /** Number of members that have ever been removed. */
+  readonly removed: number;
+  /** Whether the cluster was created from a snapshot. */
+  readonly isRestored: boolean;
 }

@@ -7,7 +7,7 @@ import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/format.js';
 import { Progress } from '../progress.js';
-import { type Globals, tlsOf } from './globals.js';
+import { type Globals, tlsOf, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
 import type { Ports } from './ports.js';
 
@@ -46,7 +46,7 @@ export class Invocation {
 
   /** Creates a separate client. */
   async clientOf(endpoints: readonly string[], requestTimeoutMs?: number): Promise<Client> {
-    const tls = await tlsOf(this.globals, this.ports);
+    const tls = await tlsOf(await withHostCertificate(this.globals, endpoints, this.ports), this.ports);
     // A command may have several clients, but asks for the password only once.
     if (this.globals.user !== '') {
       this.#login ??= import('./access/password.js').then(({ loginOf }) => loginOf(this.globals, this));

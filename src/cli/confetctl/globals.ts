@@ -61,6 +61,33 @@ export async function endpointsOf(globals: Globals, dns: Dns): Promise<readonly 
 
 export type TlsFlags = Pick<Globals, 'cacert' | 'cert' | 'key'> & Partial<Globals>;
 
+/** Where confetd-setup installs the directory that `certs init` has made for a host. */
+const HOST_CERTIFICATES = '/etc/confetd/certs';
+
+/**
+ * Adds this host's client certificate, if the user may read it, for `endpoints` that the daemon on this host has named:
+ * `--cluster` finds the https:// URLs of all members. Endpoints and certificates that the user has chosen stay as they are.
+ */
+export async function withHostCertificate(
+  globals: Globals,
+  endpoints: readonly string[],
+  ports: Pick<Ports, 'readFile'>,
+): Promise<TlsFlags> {
+  const { cacert, cert, key } = globals;
+  const isDefault =
+    globals.endpoints.join() === GLOBAL_FLAGS.endpoints.default.join() && cacert + cert + key === '';
+  if (!isDefault || !endpoints.some((endpoint) => endpoint.startsWith('https://'))) return globals;
+  const own = {
+    cacert: `${HOST_CERTIFICATES}/ca.crt`,
+    cert: `${HOST_CERTIFICATES}/client.crt`,
+    key: `${HOST_CERTIFICATES}/client.key`,
+  };
+  return await ports.readFile(own.key).then(
+    () => ({ ...globals, ...own }),
+    () => globals,
+  );
+}
+
 const TLS_FLAGS = { cacert: 'cacert', cert: 'cert', key: 'key' };
 
 /** Reads and checks the TLS files. `flags` are the names of their flags. */

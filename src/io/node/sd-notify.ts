@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
-import { messageOf } from '../../base/errors.js';
-import type { Clock, Timer } from '../clock.js';
+import { constants } from 'node:os';
+import { messageOf, systemCode } from '../../base/errors.js';
+import { type Clock, sleep, type Timer } from '../clock.js';
 import type { Log } from '../log.js';
-import { withChildStartLock } from './child-start.js';
 
 export interface SdNotifyOptions {
   /**
@@ -13,23 +12,28 @@ export interface SdNotifyOptions {
   readonly pid: number;
   /** The longest time between keep-alives, if it is positive. Never extends systemd's own timeout. */
   readonly intervalMs?: number;
+  /** Sends a datagram to a Unix socket. Rejects with a system error: `EAGAIN` if the receiver's queue is full. */
+  readonly send: (path: string, text: string) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-const TIMEOUT_MS = 5_000;
+/** A message is retried for 5 s while systemd's queue is full, which happens during a boot. */
+const MAX_ATTEMPTS = 50;
+const RETRY_MS = 100;
+/** systemd drops messages of more than 4096 bytes, and a character has up to three. */
+const MAX_STATUS_LENGTH = 1_300;
 /** Keep-alives are sent after this fraction of the watchdog timeout, as sd_watchdog_enabled(3) recommends. */
 const WATCHDOG_PART = 0.5;
 
-/**
- * Reports the state of this process to systemd. Node can't open datagram sockets, so each message is sent by the
- * program systemd-notify: the unit needs NotifyAccess=all. Does nothing outside of systemd.
- */
+/** Reports the state of this process to systemd, as sd_notify(3) does. Does nothing outside of systemd. */
 export class SdNotify {
   readonly #options: SdNotifyOptions;
   #timer: Timer | undefined;
   #closed = false;
   #failed = false;
+  /** Resolves when the previous message has been sent, so that a retry can't change the order. */
+  #previous: Promise<void> = Promise.resolve();
 
   constructor(options: SdNotifyOptions) {
     this.#options = options;
@@ -49,6 +53,11 @@ export class SdNotify {
       return undefined;
     const timeoutMs = microseconds / 1000;
     return intervalMs > 0 ? Math.min(timeoutMs, intervalMs / WATCHDOG_PART) : timeoutMs;
+  }
+
+  /** Sets the line that `systemctl status` shows. `isMisconfigured` also sets the unit's StatusErrno, to EINVAL. */
+  status(status: string, isMisconfigured: boolean): Promise<void> {
+    return this.#send(`STATUS=${oneLine(status)}`, `ERRNO=${isMisconfigured ? constants.errno.EINVAL : 0}`);
   }
 
   /** The first full pass is done: units that are ordered after this one can start. */
@@ -80,22 +89,34 @@ export class SdNotify {
     if (isWell && !this.#closed) await this.#send('WATCHDOG=1');
   }
 
-  async #send(...fields: readonly string[]): Promise<void> {
-    const { env, log } = this.#options;
-    if (!this.enabled) return;
-    const failure = await new Promise<Error | null>((resolve) => {
-      const settings = { env: { ...env }, timeout: TIMEOUT_MS };
-      withChildStartLock(() => execFile('systemd-notify', [...fields], settings, (error) => resolve(error)));
-    });
-    if (failure === null || this.#failed) return;
-    this.#failed = true;
-    log.warn(
-      { error: messageOf(failure) },
-      'systemd-notify failed: the state of this process was not reported to systemd',
-    );
+  #send(...fields: readonly string[]): Promise<void> {
+    if (!this.enabled) return Promise.resolve();
+    this.#previous = this.#previous
+      .then(() => this.#sendWithRetries(fields.join('\n')))
+      .catch((error: unknown) => {
+        if (this.#failed) return;
+        this.#failed = true;
+        this.#options.log.warn(
+          { error: messageOf(error) },
+          'the state of this process was not reported to systemd',
+        );
+      });
+    return this.#previous;
+  }
+
+  async #sendWithRetries(text: string): Promise<void> {
+    const { env, send, clock } = this.#options;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await send(env.NOTIFY_SOCKET ?? '', text);
+      } catch (error) {
+        if (systemCode(error) !== 'EAGAIN' || attempt === MAX_ATTEMPTS) throw error;
+      }
+      await sleep(clock, RETRY_MS);
+    }
   }
 }
 
 function oneLine(text: string): string {
-  return text.replace(/\s*\n\s*/g, '; ');
+  return text.replace(/\s*\n\s*/g, '; ').slice(0, MAX_STATUS_LENGTH);
 }

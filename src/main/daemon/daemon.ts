@@ -13,18 +13,20 @@ import { httpClient } from '../../io/node/http.js';
 import { createLog, logConsoleErrors } from '../../io/node/log.js';
 import { terminal } from '../../render/report/terminal.js';
 import type { Config } from '../flags/config.js';
-import type { DaemonFlags } from '../flags/flags.js';
+import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 import { FleetReports } from '../registering/fleet-reports.js';
 import { FleetTurns, nameOfHost } from '../registering/fleet-turns.js';
 import { OwnStore } from '../registering/own-store.js';
 import { Registrations } from '../registering/registrations.js';
 import { Rendering } from '../rendering/rendering.js';
+import { lmdbStates } from '../wiring/lmdb-states.js';
 import { announceSource, logsIn, sourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
 import { daemonTextLog } from '../wiring/text-log.js';
 import { browserPolicies, readHostNames } from './browser-policy.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
+import { abandonedMember, contradictions, replaceUnusedMember } from './existing-member.js';
 import { Exposure } from './exposure.js';
 import { adminGroupOf, warnIfOpenToRoot } from './local-accounts.js';
 import { dataDirectory, memberConfig } from './member-config.js';
@@ -70,6 +72,14 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
   takesSignals();
   // Writing to a closed terminal fails. SIGHUP reports that it was closed.
   for (const stream of [process.stdout, process.stderr]) if (stream.isTTY) stream.on('error', () => {});
+  const quotaBytes = flags['quota-backend-bytes'] || DEFAULT_QUOTA_BYTES;
+  const dataPorts = { ...lmdbStates(new NodeDisk(), quotaBytes), clock, log };
+  await replaceUnusedMember(flags, dataPorts);
+  const abandoned = await abandonedMember(flags, dataPorts);
+  // Evaluated each time, because `member add` or `member update` may resolve one.
+  const conflicts = (): string[] =>
+    host === undefined || member?.isNew ? abandoned : contradictions(config, host.member.storedCluster());
+  const withConflicts = (status: string): string => [...conflicts(), status].join('; ');
   const asProxy = proxyConfig(config);
   const member = flags.backend === 'embedded' && asProxy === undefined ? memberConfig(config) : undefined;
   let host: MemberHost | undefined;
@@ -144,7 +154,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         log,
         logLevel: logsToPerson && level !== 'debug' ? 'silent' : level,
         diffs: person,
-        warnings: exposure.warnings,
+        warnings: () => [...conflicts(), ...exposure.warnings()],
         registrations,
         turns,
         onEvent: (event) => {
@@ -154,7 +164,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
           reports?.take(event);
           if (event.type !== 'ready') return;
           progress.rendered();
-          void notify.ready(readyStatus(event));
+          void notify.ready(withConflicts(readyStatus(event)));
           if (person && flags.demo && host !== undefined) {
             const url = localUrl(flags);
             progress.write(demoHint(url, { argv: process.argv, env: process.env, cwd: process.cwd() }));
@@ -180,15 +190,17 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
     } else if (rendering !== undefined) {
       renderApi = await serveRenderState(rendering, config, network, tls);
     }
-    for (const warning of exposure.warnings()) log.warn({}, warning);
+    for (const warning of [...exposure.warnings(), ...conflicts()]) log.warn({}, warning);
     progress.serving(host?.member, rendering && sourceSpec(renderFlags));
     const subjects = { render: rendering, registry: server?.registry, member: host?.member, clock, log };
     metrics = await openMetrics(flags, subjects, tls);
     notify.watch(() => isWell(rendering));
-    if (rendering === undefined) void notify.ready('serving clients');
+    void notify.status(withConflicts('started'), conflicts().length > 0);
+    if (rendering === undefined) void notify.ready(withConflicts('serving clients'));
     const trouble = await rendering?.start();
     // The member already serves clients. A service manager that waited for the first render would kill it.
-    if (trouble !== undefined) void notify.ready(`serving clients; the renderer can't start: ${trouble}`);
+    if (trouble !== undefined)
+      void notify.ready(withConflicts(`serving clients; the renderer can't start: ${trouble}`));
     return await ending.reached;
   } finally {
     progress.done();

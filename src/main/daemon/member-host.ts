@@ -23,12 +23,12 @@ import { NodeRandom } from '../../io/node/random.js';
 import { prepareDirectory } from '../../member/directory/data-directory.js';
 import type { Member } from '../../member/member.js';
 import { startMember } from '../../member/start.js';
-import { LmdbBackend } from '../../store/backend/lmdb.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { BcryptWorker } from '../passwords/bcrypt-worker.js';
 import { nameOfHost } from '../registering/fleet-turns.js';
 import { otherHosts } from '../registering/other-hosts.js';
 import { exportInWorker } from '../snapshots/export.js';
+import { lmdbStates } from '../wiring/lmdb-states.js';
 import type { BrowserPolicies } from './browser-policy.js';
 import type { Exposure } from './exposure.js';
 import type { MemberConfig } from './member-config.js';
@@ -130,13 +130,10 @@ export async function startMemberHost(
         hashCheckMs: flags['corrupt-check-time'],
       },
       {
-        disk,
+        ...lmdbStates(disk, quotaBytes),
         clock,
         random,
         log,
-        openBackend: (directory) => LmdbBackend.open({ directory, quotaBytes, disk }),
-        importBackend: (directory, chunks) => LmdbBackend.import(chunks, { directory, quotaBytes, disk }),
-        removeBackend: (directory) => LmdbBackend.remove(directory, disk),
         network,
         logins: {
           tokens,

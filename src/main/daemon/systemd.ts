@@ -25,6 +25,7 @@ export function takeNotify(
     env: { ...env },
     pid: process.pid,
     intervalMs: watchdogIntervalMs,
+    send: async (path, text) => (await import('../../io/node/unix-datagram.js')).sendDatagram(path, text),
     clock,
     log,
   });

@@ -1,4 +1,5 @@
 import { type FlagSet, flag } from '../../cli/flag.js';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY } from '../../confdir/default-directory.js';
 import { MAX_OUTPUT_BYTES, PREFIX_MODES } from '../../confdir/resource.js';
 import { COLOR_CHOICES } from '../../render/report/diff-colors.js';
 
@@ -74,10 +75,16 @@ export const CONFD_FLAGS = {
   ),
   ...BACKEND_FLAGS,
   table: flag.string('no effect', { hidden: true }),
-  confdir: flag.string('directory that contains conf.d/ and templates/', { default: '/etc/confd' }),
-  'config-file': flag.string('configuration file (TOML); flags and environment variables override it', {
-    default: '/etc/confd/confd.toml',
-  }),
+  confdir: flag.string(
+    `directory that contains conf.d/ and templates/; ${CONFD_DIRECTORY} if only that has resources`,
+    {
+      default: CONFETD_DIRECTORY,
+    },
+  ),
+  'config-file': flag.string(
+    `configuration file (TOML or YAML), which flags and environment variables override; also looked for in ${CONFD_DIRECTORY}`,
+    { default: `${CONFETD_DIRECTORY}/confd.toml` },
+  ),
   prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
   'prefix-mode': flag.string(
     'replace: --prefix replaces the prefix of every resource; join: it is put before it, the default if the backend is the first argument',

@@ -9,7 +9,6 @@ import { defaultWait } from '../../confdir/reloading.js';
 import { PREFIX_MODES, type Selection } from '../../confdir/resource.js';
 import type { ExecSettings } from '../../exec/types.js';
 import type { LogLevel } from '../../io/log.js';
-import { SAMPLES } from '../samples.js';
 import { checkClientTls } from './client-tls-flags.js';
 import { BACKENDS } from './confd-flags.js';
 import { WITHOUT_EFFECT } from './confd-fork-flags.js';
@@ -69,8 +68,7 @@ export function readConfig(
   }
   const ownTimeout = asked.preflight && origins['preflight-timeout'] !== 'default';
   const timeout = ownTimeout ? asked['preflight-timeout'] : asked.timeout;
-  const confdir = asked.demo && origins.confdir === 'default' ? SAMPLES : asked.confdir;
-  const flags = { ...asked, ...withSchemes(asked), ...implied, confdir, timeout };
+  const flags = { ...asked, ...withSchemes(asked), ...implied, timeout };
   const levelName = flags['log-level'].toLowerCase();
   const logLevel = flags.debug ? 'debug' : LOG_LEVELS.find(([, names]) => names.includes(levelName))?.[0];
   if (logLevel === undefined) {

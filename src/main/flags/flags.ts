@@ -109,7 +109,7 @@ export const DAEMON_FLAGS = {
   report: flag.boolean('tell the other hosts what is rendered here, for `confetctl fleet`', {
     default: true,
   }),
-  'state-dir': flag.string('directory for the renderer’s state if there is no data directory'),
+  'state-dir': flag.string('directory for the renderer’s state; default DATA-DIR/render for a member'),
   'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload', 10),
   'log-level': flag.string('debug, info, warn or error; panic and fatal mean error', { default: 'info' }),
   debug: flag.boolean('same as --log-level debug'),

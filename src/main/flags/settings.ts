@@ -1,7 +1,11 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
 import type { FlagSet } from '../../cli/flag.js';
 import { type GivenFlags, parseFlags } from '../../cli/flags.js';
 import { type Settings, settle } from '../../cli/settings.js';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../confdir/default-directory.js';
+import { SAMPLES } from '../samples.js';
 import { BACKENDS, FOREIGN_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
@@ -29,22 +33,51 @@ export function readSettings(
     knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
   };
   // First pass without the file, only to find out which file to read.
-  const { values: first } = settle({ 'config-file': DAEMON_FLAGS['config-file'] }, given, sources);
-  const file = readConfigFile(first['config-file'], DAEMON_FLAGS);
+  const first = settle({ 'config-file': DAEMON_FLAGS['config-file'] }, given, sources);
+  const path = first.origins['config-file'] === 'default' ? defaultConfigFile() : first.values['config-file'];
+  const file = readConfigFile(path, DAEMON_FLAGS);
   const settings = settle(DAEMON_FLAGS, given, file === undefined ? sources : { ...sources, file });
   const { values, origins, warnings } = settings;
+  const confdir =
+    origins.confdir === 'default'
+      ? defaultConfdir(values, path)
+      : { directory: values.confdir, warnings: [] };
   // confd's default backend is etcd: if nodes are given, they are etcd nodes, and no member is started.
   const elsewhere = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
   return {
     ...settings,
+    values: { ...values, 'config-file': path, confdir: confdir.directory },
     implied: {
       backend: origins.backend === 'default' && elsewhere ? 'etcd' : backendOf(values.backend),
       'prefix-mode': forkSyntax && origins['prefix-mode'] === 'default' ? 'join' : values['prefix-mode'],
       ...(forkSyntax && { forkSyntax }),
     },
     file,
-    warnings: [...warnings, ...(file?.warnings ?? [])],
+    warnings: [...warnings, ...(file?.warnings ?? []), ...confdir.warnings],
   };
+}
+
+const CONFIG_FILE = 'confd.toml';
+
+/** That of the default configuration directory. It may be the only file in /etc/confd, if it sets `confdir`. */
+function defaultConfigFile(): string {
+  const preferred = join(defaultDirectory().directory, CONFIG_FILE);
+  const others = [CONFETD_DIRECTORY, CONFD_DIRECTORY].map((directory) => join(directory, CONFIG_FILE));
+  return [preferred, ...others].find((path) => existsSync(path)) ?? preferred;
+}
+
+function defaultConfdir(
+  { demo, 'no-render': noRender }: DaemonFlags,
+  configFile: string,
+): ReturnType<typeof defaultDirectory> {
+  if (demo) return { directory: SAMPLES, warnings: [] };
+  const { directory, warnings } = defaultDirectory();
+  if (noRender) return { directory, warnings: [] };
+  // The package's service has its own configuration file, also on a host that has run confd.
+  const unread = join(directory, CONFIG_FILE);
+  if (unread === configFile || !existsSync(unread)) return { directory, warnings };
+  const warning = `${unread} is ignored, because the configuration file is ${configFile}: move its settings there, or select it with --config-file`;
+  return { directory, warnings: [...warnings, warning] };
 }
 
 type Backend = (typeof BACKENDS)[number];

@@ -1,7 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
 import type { MemberIdentity } from '../../cli/confetctl/ports.js';
 import { readConfig } from '../flags/config.js';
+
+/** The package's units read this configuration file, unless their EnvironmentFile names another. */
+const PACKAGE_CONFIG = '/etc/confetd/confetd.yaml';
+const PACKAGE_ENVIRONMENT = '/etc/default/confetd';
 
 const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
 
@@ -16,6 +21,8 @@ export function daemonSettings(path: string): MemberIdentity {
   if (!existsSync(path)) fail('', 'no such file');
   const isYaml = /\.ya?ml$/.test(path);
   const env: Record<string, string> = isYaml ? { CONFETD_CONFIG_FILE: path } : {};
+  if (resolve(path) === PACKAGE_ENVIRONMENT && existsSync(PACKAGE_CONFIG))
+    env.CONFETD_CONFIG_FILE = PACKAGE_CONFIG;
   const lines = isYaml ? [] : readFileSync(path, 'utf8').split('\n');
   for (const [at, line] of lines.entries()) {
     if (/^\s*(?:[#;]|$)/.test(line)) continue;

@@ -4,13 +4,15 @@ import { inFile, openSnapshot, saveSnapshot } from '../../backup/snapshot-file.j
 import { snapshotStatus } from '../../backup/status.js';
 import type { SnapshotFiles } from '../../cli/confetctl/ports.js';
 import { parseInitialCluster } from '../../cluster/bootstrap.js';
+import { silentLog } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { acquire } from '../../io/node/directory-lock.js';
 import { NodeDisk } from '../../io/node/disk.js';
 import { NodeRandom } from '../../io/node/random.js';
 import { prepareDirectory } from '../../member/directory/data-directory.js';
-import { LmdbBackend } from '../../store/backend/lmdb.js';
+import { findUnusedMember, moveAside } from '../../member/directory/unused-member.js';
 import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
+import { lmdbStates } from '../wiring/lmdb-states.js';
 import { daemonSettings } from './daemon-settings.js';
 
 const disk = new NodeDisk();
@@ -44,15 +46,12 @@ export const snapshotFiles: SnapshotFiles = {
       const lock = await acquire(directory);
       try {
         const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
+        const ports = { ...lmdbStates(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
+        if ((await findUnusedMember(directory, ports)) !== undefined) await moveAside(directory, ports);
         const revision = await restoreMember(
           file.database,
           { directory, cluster, clusterToken, bumpRevision, dropAuth },
-          {
-            disk,
-            clock: new NodeClock(),
-            random: new NodeRandom(),
-            openBackend: (at) => LmdbBackend.open({ directory: at, quotaBytes, disk }),
-          },
+          { ...ports, random: new NodeRandom() },
         );
         return { directory, revision };
       } finally {

@@ -39,6 +39,8 @@ export class Introduction implements Duty {
     const { memberId: member, name } = identity;
     const known = getMember(store.table('members'), member);
     if (known !== undefined && (known.name !== name || known.clientUrls.join() !== clientUrls.join())) {
+      if (known.name !== '' && known.name !== name)
+        this.#parts.log.warn({}, `--name ${name} renames this member, whose name was ${known.name}`);
       const value = { member, name, clientUrls: [...clientUrls] };
       this.#propose('make itself known', { $case: 'memberAttributes', value });
     }

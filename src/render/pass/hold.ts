@@ -25,7 +25,10 @@ export function refuseBackwards(target: Target, { mirror, pass }: PassContext): 
   const revision = Math.max(state.swap?.revision ?? 0, state.applied?.revision ?? 0);
   const isOlder = hasHistory(origin) && origin === mirror.origin && mirror.revision < revision;
   if (isOlder && mirror.newest !== undefined && mirror.newest < revision) state.lostRevision = true;
-  const isBehind = isOlder || (hasHistory(origin) && (origin !== mirror.origin || state.lostRevision));
+  // Nothing is lost with a store that was never written to, like the one that installing the package starts.
+  const wasEmpty = revision === 1 && !isMadeFromKeys(target);
+  const isReplaced = origin !== mirror.origin && !wasEmpty;
+  const isBehind = isOlder || (hasHistory(origin) && (isReplaced || state.lostRevision));
   target.heldByKeys = isBehind ? 'behind' : undefined;
   if (!isBehind) return;
   // Only until the file is in sync for the first time: this flag doesn't accept later changes of the source.

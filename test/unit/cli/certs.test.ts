@@ -38,7 +38,7 @@ test('each host gets certificates for its addresses, which only their owner can 
   const { exitCode, stdout } = await init('a=10.0.0.1', 'b=b.example.com,10.0.0.2', 'c=fd00::3');
   expect(exitCode).toBe(0);
   expect(stdout).toContain(
-    'On each host, start confetd with the confetd.yml that you copied there:\n  confetd --config-file /etc/confetd/certs/confetd.yml --confdir /etc/confetd\n',
+    'with the Debian package installed:\n  confetd-setup ./a\n  confetd-setup ./b\n  confetd-setup ./c\n',
   );
   const ca = certificate('ca/ca.crt');
   for (const [path, names, usages] of [

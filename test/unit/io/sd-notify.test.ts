@@ -1,38 +1,28 @@
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { Log } from '../../../src/io/log.js';
 import { SdNotify } from '../../../src/io/node/sd-notify.js';
 import { ManualClock } from '../render/rig.js';
 
-let directory: string;
-beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'confetd-sd-'));
-});
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
-
-/** A systemd-notify that writes down what it is told. */
-function notifier(
-  env: Readonly<Record<string, string>>,
-  script = `echo "$NOTIFY_SOCKET $*" >> "${directory}/said"`,
-) {
-  writeFileSync(join(directory, 'systemd-notify'), `#!/bin/sh\n${script}\n`);
-  chmodSync(join(directory, 'systemd-notify'), 0o755);
+/** `failures` are the error codes of the first attempts to send. */
+function notifier(env: Readonly<Record<string, string>>, failures: string[] = []) {
   const warnings: string[] = [];
   const take = (_fields: object, message: string): void => void warnings.push(message);
   const log: Log = { debug: take, info: take, warn: take, error: take };
   const clock = new ManualClock();
-  const path = `${directory}:${process.env.PATH}`;
-  const notify = new SdNotify({ env: { PATH: path, ...env }, pid: 42, clock, log });
-  return { notify, clock, warnings, said: () => readFileSync(join(directory, 'said'), 'utf8') };
+  let said = '';
+  const send = async (path: string, text: string): Promise<void> => {
+    const code = failures.shift();
+    if (code !== undefined) throw Object.assign(new Error(code), { code });
+    said += `${path} ${text}\n`;
+  };
+  return { notify: new SdNotify({ env, pid: 42, send, clock, log }), clock, warnings, said: () => said };
 }
 
 it('tells systemd when it is ready, how it is, and when it stops', async () => {
   const { notify, said } = notifier({ NOTIFY_SOCKET: '/run/s' });
   await notify.ready('3 files\nin sync');
   await notify.stopping();
-  expect(said()).toBe('/run/s READY=1 STATUS=3 files; in sync\n/run/s STOPPING=1\n');
+  expect(said()).toBe('/run/s READY=1\nSTATUS=3 files; in sync\n/run/s STOPPING=1\n');
 });
 
 it('does nothing outside of systemd', async () => {
@@ -40,7 +30,7 @@ it('does nothing outside of systemd', async () => {
   await notify.ready('x');
   notify.watch(() => Promise.resolve(true));
   expect([notify.enabled, notify.watchdogMs, clock.timers]).toEqual([false, undefined, 0]);
-  expect(said).toThrow('ENOENT');
+  expect(said()).toBe('');
 });
 
 it.each([
@@ -77,8 +67,17 @@ it('feeds the watchdog twice in its time, and not while it is not well', async (
 });
 
 it('says once that systemd can’t be told, and goes on', async () => {
-  const { notify, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, 'exit 1');
+  const { notify, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['ENOENT', 'ENOENT']);
   await notify.ready('x');
   await notify.stopping();
-  expect(warnings).toEqual(['systemd-notify failed: the state of this process was not reported to systemd']);
+  expect(warnings).toEqual(['the state of this process was not reported to systemd']);
+});
+
+it('retries while the queue of systemd is full, and keeps the order', async () => {
+  const { notify, clock, said, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['EAGAIN']);
+  const sent = Promise.all([notify.status('a', true), notify.stopping()]);
+  await expect.poll(() => clock.timers).toBe(1);
+  clock.advance(100);
+  await sent;
+  expect([said(), warnings]).toEqual(['/run/s STATUS=a\nERRNO=22\n/run/s STOPPING=1\n', []]);
 });

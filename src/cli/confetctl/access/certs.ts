@@ -10,9 +10,6 @@ const DIRECTORY = {
 /** Other directories beside those of the hosts, and the common names of the administrator and of members. */
 const RESERVED = ['.', '..', 'ca', 'admin', 'root', 'confetd-peer'];
 
-/** Where the documentation puts the directory of a host. */
-const ON_HOST = '/etc/confetd/certs';
-
 export const certsInit = command({
   synopsis: 'NAME=ADDRESS[,ADDRESS…]… [--dir DIRECTORY]',
   description:
@@ -36,7 +33,7 @@ export const certsInit = command({
     const names = added.map(({ name }) => `${dir}/${name}`).join(', ');
     await invocation.print(
       [
-        `Created ${names}, valid until ${day(validToMs)}. Copy each directory to its host, as ${ON_HOST}.\n\n`,
+        `Created ${names}, valid until ${day(validToMs)}. Copy each directory to its host.\n\n`,
         ...(joins
           ? [
               'Add each host to the cluster from here, and start it before you add the next one:\n',
@@ -47,8 +44,10 @@ export const certsInit = command({
               '\n',
             ]
           : []),
-        'On each host, start confetd with the confetd.yml that you copied there:\n',
-        `  confetd --config-file ${ON_HOST}/confetd.yml --confdir /etc/confetd\n`,
+        'As root on each host, with the Debian package installed:\n',
+        ...added.map(({ name }) => `  confetd-setup ./${name}\n`),
+        joins ? 'For a proxy, skip `member add`, and add --proxy to this command.\n' : '',
+        'Without the package, run confetd --config-file DIRECTORY/confetd.yml.\n',
         ...(joins
           ? []
           : [

@@ -9,10 +9,11 @@ export const defrag = command({
   description: 'Members serve requests meanwhile. Large ones need a longer --command-timeout.',
   flags: CLUSTER,
   async run(invocation, flags) {
-    const client = await invocation.client();
+    const endpoints = await endpointsOf(invocation, flags.cluster);
+    const client = await invocation.clientOf(endpoints);
     const { clock } = invocation.ports;
     let failed = false;
-    for (const endpoint of await endpointsOf(invocation, flags.cluster)) {
+    for (const endpoint of endpoints) {
       const startMs = clock.monotonicMs();
       const took = () => formatDuration(clock.monotonicMs() - startMs);
       try {

@@ -23,10 +23,11 @@ export const endpointStatus = command({
   flags: CLUSTER,
   async run(invocation, flags) {
     const printer = await invocation.printer();
-    const client = await invocation.client();
+    const endpoints = await endpointsOf(invocation, flags.cluster);
+    const client = await invocation.clientOf(endpoints);
     const found: EndpointStatus[] = [];
     let failed = false;
-    for (const endpoint of await endpointsOf(invocation, flags.cluster)) {
+    for (const endpoint of endpoints) {
       try {
         found.push({ endpoint, status: await client.status(endpoint) });
       } catch (error) {
@@ -46,9 +47,10 @@ export const endpointHashKv = command({
   flags: { ...CLUSTER, rev: flag.integer('revision to use; 0 means the newest') },
   async run(invocation, flags) {
     const printer = await invocation.printer();
-    const client = await invocation.client();
+    const endpoints = await endpointsOf(invocation, flags.cluster);
+    const client = await invocation.clientOf(endpoints);
     const hashes: EndpointHash[] = [];
-    for (const endpoint of await endpointsOf(invocation, flags.cluster)) {
+    for (const endpoint of endpoints) {
       try {
         hashes.push({ endpoint, hash: await client.hashKv(endpoint, flags.rev) });
       } catch (error) {

@@ -44,7 +44,7 @@ async function findLeader(invocation: Invocation): Promise<Leader> {
   for (const { ID, clientURLs } of members) {
     if (!led.has(ID)) continue;
     for (const endpoint of clientURLs) {
-      const status = await statusOf(client, endpoint);
+      const status = await statusOf(await invocation.clientOf([endpoint]), endpoint);
       if (status !== undefined && leads(status)) return { endpoint, id: ID };
     }
   }

@@ -1,3 +1,4 @@
+import { defaultDirectory } from '../../../confdir/default-directory.js';
 import { formatProblem } from '../../../confdir/load.js';
 import { readOwnRecipes } from '../../../confdir/recipes/own-recipes.js';
 import type { Recipes } from '../../../confdir/recipes/recipes.js';
@@ -8,7 +9,9 @@ import { badArguments, command, type Invocation } from '../command.js';
 import { textOrJson } from '../render/words.js';
 
 export const CONFDIR = {
-  confdir: flag.string('directory that contains conf.d/ and services/', { default: '/etc/confd' }),
+  confdir: flag.string(
+    'directory that contains conf.d/ and services/; default /etc/confetd, or /etc/confd if only that has resources',
+  ),
 };
 
 export const serviceList = command({
@@ -52,8 +55,10 @@ export function nameIn({ args }: Invocation): string {
 
 /** Warns of the recipes that have an error. */
 export async function recipesIn(confdir: string, { ports }: Invocation): Promise<Recipes> {
-  const { recipes, problems } = await readOwnRecipes(confdir, []);
-  for (const problem of problems) await ports.stderr(`warning: ${formatProblem(problem)}\n`);
+  const { directory, warnings } = confdir === '' ? defaultDirectory() : { directory: confdir, warnings: [] };
+  const { recipes, problems } = await readOwnRecipes(directory, []);
+  for (const warning of [...warnings, ...problems.map(formatProblem)])
+    await ports.stderr(`warning: ${warning}\n`);
   return recipes;
 }
 

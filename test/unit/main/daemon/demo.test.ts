@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
 import { demoHint } from '../../../../src/main/daemon/progress.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 
@@ -25,5 +26,5 @@ test('the hint is a command that works as it is', () => {
 test('--demo renders the samples of this package, unless --confdir says otherwise', () => {
   expect(readConfig(['--demo'], {})?.flags.confdir).toBe(process.cwd());
   expect(readConfig(['--demo', '--confdir', '/etc/x'], {})?.flags.confdir).toBe('/etc/x');
-  expect(readConfig([], {})?.flags.confdir).toBe('/etc/confd');
+  expect(readConfig([], {})?.flags.confdir).toBe(defaultDirectory().directory);
 });

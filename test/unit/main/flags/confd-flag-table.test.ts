@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { flagLines } from '../../../../src/cli/usage.js';
+import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
 import { WITHOUT_EFFECT } from '../../../../src/main/flags/confd-fork-flags.js';
 import { confdirOptions, readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../../src/main/flags/flags.js';
@@ -34,7 +35,7 @@ const TABLE: readonly [
   ['client-cert', 'client_cert', '', 'c.pem', 'c.pem'],
   ['client-key', 'client_key', '', 'k.pem', 'k.pem'],
   ['client-insecure', 'client_insecure', false, 'true', true],
-  ['confdir', 'confdir', '/etc/confd', '/c', '/c'],
+  ['confdir', 'confdir', defaultDirectory().directory, '/c', '/c', 'own'],
   ['file', 'file', [], 'a.yaml', ['a.yaml']],
   ['filter', 'filter', '*', '*.yaml', '*.yaml'],
   ['interval', 'interval', 600_000, '60', 60_000],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
 import { memberConfig } from '../../../../src/main/daemon/member-config.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
@@ -16,7 +17,7 @@ test('the defaults are etcd’s and confd’s', () => {
   expect(flags['heartbeat-interval']).toBe(100);
   expect(flags['election-timeout']).toBe(1000);
   expect(flags.interval).toBe(600_000);
-  expect(flags.confdir).toBe('/etc/confd');
+  expect(flags.confdir).toBe(defaultDirectory().directory);
   expect([logLevel, listens]).toEqual(['info', false]);
   const { directory, cluster, peerUrlsGiven, quotaBytes } = memberConfig(config);
   expect(directory).toBe(`${process.cwd()}/default.etcd`);

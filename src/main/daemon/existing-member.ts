@@ -1,0 +1,134 @@
+// Cluster settings apply only to a member's first start. If the data directory already holds a member that they don't
+// describe, an unused one is moved aside, and the contradictions with any other are reported.
+import { join } from 'node:path';
+import { codeOf, messageOf } from '../../base/errors.js';
+import { parseMembers } from '../../cluster/bootstrap.js';
+import { formatId, memberId, tokenDigest } from '../../cluster/identity.js';
+import { samePeerUrls } from '../../cluster/peer-urls.js';
+import { acquire } from '../../io/node/directory-lock.js';
+import type { DirectoryIdentity } from '../../member/directory/identity.js';
+import { findUnusedMember, moveAside, type UnusedMemberPorts } from '../../member/directory/unused-member.js';
+import type { StoredCluster } from '../../member/types.js';
+import type { Config } from '../flags/config.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { dataDirectory } from './member-config.js';
+
+/**
+ * Moves an unused member aside if the settings ask for a proxy or for another cluster. Fails with `folder_in_use`, and
+ * with `usage` if --initial-cluster is malformed.
+ */
+export async function replaceUnusedMember(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<void> {
+  const { proxy, discovery, 'discovery-srv': domain, 'initial-cluster': initial } = flags;
+  const hasClusterSettings = proxy !== 'off' || discovery !== '' || domain !== '' || initial !== '';
+  if (flags.backend !== 'embedded' || !hasClusterSettings || flags['force-new-cluster']) return;
+  const directory = dataDirectory(flags);
+  if (!(await ports.disk.exists(join(directory, 'member')))) return;
+  const lock = await acquire(directory);
+  try {
+    const identity = await findUnusedMember(directory, ports);
+    if (identity === undefined || describesLoneMember(flags, identity)) return;
+    const path = await moveAside(directory, ports);
+    ports.log.info({ path }, 'moved the previous member aside, which never had keys or users');
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Whether the cluster settings are those that created this lone member. */
+function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): boolean {
+  if (flags.proxy !== 'off' || flags['discovery-srv'] !== '') return false;
+  if (flags.discovery !== '') return identity.tokenDigest.equals(tokenDigest(flags.discovery));
+  const listed = [...parseMembers(flags['initial-cluster']).values()];
+  return listed.every((urls) => memberId(urls, flags['initial-cluster-token']) === identity.memberId);
+}
+
+/** For a daemon with another backend: a message if --data-dir holds a member with data, which nothing serves now. */
+export async function abandonedMember(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<string[]> {
+  const path = join(dataDirectory(flags), 'member');
+  if (flags.backend === 'embedded' || flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
+  try {
+    const lock = await acquire(dataDirectory(flags));
+    const unused = await findUnusedMember(dataDirectory(flags), ports).finally(() => lock.release());
+    if (unused !== undefined) return [];
+  } catch (error) {
+    // Another daemon serves it.
+    if (codeOf(error) === 'folder_in_use') return [];
+  }
+  return [
+    `${path} holds a member with data, which is neither served nor rendered, because the backend is ${flags.backend}: to use it, remove --backend and --node; if it is no longer needed, remove it from its cluster and move this directory away`,
+  ];
+}
+
+/**
+ * Messages about the settings that have no effect because of the member's data, each with what to do. A cluster may have
+ * changed its members since --initial-cluster, or have been restored with others.
+ */
+export function contradictions(
+  config: Pick<Config, 'flags' | 'peerUrlsGiven'>,
+  stored: StoredCluster,
+): string[] {
+  const { flags, peerUrlsGiven } = config;
+  const { identity, members } = stored;
+  const self = members.find(({ id }) => id === identity.memberId);
+  const path = join(dataDirectory(flags), 'member');
+  const discard = `stop confetd and move ${path} away`;
+  if (flags.proxy !== 'off') {
+    const leave = members.length > 1 ? 'remove this member with `confetctl member remove`, ' : '';
+    return [
+      `--proxy has no effect, because this host is a member with data: to make it a proxy, ${leave}${discard}; to keep the member, remove --proxy`,
+    ];
+  }
+  // A member that has just joined doesn't know its cluster yet.
+  if (self === undefined) return [];
+  const otherCluster = describesOtherCluster(flags, stored);
+  if (otherCluster !== undefined) {
+    const actual = members.map(({ id, name, peerUrls }) => `${name || formatId(id)}=${peerUrls.join()}`);
+    return [
+      `${otherCluster}. This host has the data of a cluster whose members are ${actual.join(', ')}, and continues with it. To keep these keys, add the other hosts with \`confetctl member add\`, or restore a snapshot on all of them; to give them up, ${discard}`,
+    ];
+  }
+  const found: string[] = [];
+  const namesake = members.find(({ id, name }) => id !== self.id && name === flags.name);
+  if (namesake !== undefined) {
+    found.push(
+      `--name ${flags.name} is also the name of member ${formatId(namesake.id)} at ${namesake.peerUrls.join()}: give each member its own`,
+    );
+  }
+  const initial = flags['initial-cluster'].split(',').map((part) => part.split('=')[0]?.trim());
+  if (flags['initial-cluster'] !== '' && !initial.includes(flags.name))
+    found.push(`--name ${flags.name} is not in --initial-cluster: correct the one that is wrong`);
+  const advertised = flags['initial-advertise-peer-urls'];
+  // SRV records may name this host in another way than the flag does.
+  if (peerUrlsGiven && flags['discovery-srv'] === '' && !samePeerUrls(advertised, self.peerUrls)) {
+    found.push(
+      `--initial-advertise-peer-urls ${advertised.join()} has no effect, because this member already has the peer URL ${self.peerUrls.join()}: correct the setting, or run \`confetctl member update ${formatId(self.id)} --peer-urls=${advertised.join()}\``,
+    );
+  }
+  return found;
+}
+
+/** Which setting asks for another cluster than the stored one; undefined if none does. */
+function describesOtherCluster(flags: DaemonFlags, stored: StoredCluster): string | undefined {
+  const { identity, members, removed, isRestored } = stored;
+  if (members.length === 1 && removed === 0) {
+    if (flags['discovery-srv'] !== '') return '--discovery-srv has no effect';
+    if (flags.discovery !== '' && !identity.tokenDigest.equals(tokenDigest(flags.discovery)))
+      return '--discovery has no effect';
+  }
+  if (flags['initial-cluster'] === '') return undefined;
+  const isMember = ([name, urls]: readonly [string, readonly string[]]): boolean => {
+    const id = memberId(urls, flags['initial-cluster-token']);
+    return members.some((each) => each.id === id || each.name === name || samePeerUrls(each.peerUrls, urls));
+  };
+  try {
+    const listed = parseMembers(flags['initial-cluster']);
+    const unknown = [...listed].filter((each) => !isMember(each));
+    // A restore may choose other members. If this one has none, though, each host may have a store of its own.
+    if (isRestored && members.length > 1) return undefined;
+    // Only the IDs of removed members are stored, so each removal explains any one name.
+    if (unknown.length <= removed) return undefined;
+    return `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`;
+  } catch (error) {
+    return messageOf(error);
+  }
+}

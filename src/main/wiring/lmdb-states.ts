@@ -1,0 +1,13 @@
+import type { Disk } from '../../io/disk.js';
+import type { StateDirectoryPorts } from '../../member/directory/state-directory.js';
+import { LmdbBackend } from '../../store/backend/lmdb.js';
+
+/** Keeps a member's state in LMDB. */
+export function lmdbStates(disk: Disk, quotaBytes: number): Omit<StateDirectoryPorts, 'log'> {
+  return {
+    disk,
+    openBackend: (directory) => LmdbBackend.open({ directory, quotaBytes, disk }),
+    importBackend: (directory, chunks) => LmdbBackend.import(chunks, { directory, quotaBytes, disk }),
+    removeBackend: (directory) => LmdbBackend.remove(directory, disk),
+  };
+}

@@ -1,0 +1,152 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, Network, SUITES } from '../../booted-host.js';
+import { eventually } from '../../daemon.js';
+import { Page } from '../operations/lan.js';
+import { addReadmeExample, expectServed } from './readme-example.js';
+
+const clusters = new Page('clusters.md');
+const operations = new Page('operations.md');
+const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
+const TIMEOUT = { timeout: 300_000 };
+
+// The tests share the hosts, and each continues where the previous one has ended.
+describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %s', TIMEOUT, (suite) => {
+  let network: Network;
+  const booted: Promise<BootedHost>[] = [];
+  let a: BootedHost;
+  let b: BootedHost;
+  let c: BootedHost;
+  let d: BootedHost;
+
+  /** A host as in the documentation, with the package and the README's example. */
+  async function install(name: string): Promise<BootedHost> {
+    const address = `10.0.0.${'abcd'.indexOf(name) + 1}`;
+    const booting = BootedHost.boot({ name, suite, link: { network, address } });
+    booted.push(booting);
+    const host = await booting;
+    await host.install();
+    await addReadmeExample(host);
+    return host;
+  }
+
+  /** Copies a file or directory into /root, like `scp -r`. */
+  async function copy(from: BootedHost, path: string, to: BootedHost): Promise<void> {
+    await to.sh(
+      'base64 -d | tar x',
+      await from.sh(`tar c -C $(dirname ${path}) $(basename ${path}) | base64`),
+    );
+  }
+
+  async function expectMembers(host: BootedHost, names: readonly string[]): Promise<void> {
+    const started = async () =>
+      (await host.sh('confetctl member list')).match(/(?<=, started, )\w+/g)?.sort();
+    await expect.poll(started, { timeout: 60_000 }).toEqual(names);
+  }
+
+  beforeAll(async () => {
+    network = await Network.create();
+    [a, b, c, d] = await Promise.all([install('a'), install('b'), install('c'), install('d')]);
+  }, FIRST_BOOT_TIMEOUT_MS);
+  afterAll(async () => {
+    await Promise.allSettled(booted.map(async (host) => (await host).stop()));
+    await network?.close();
+  });
+
+  test('three hosts form one cluster with one command each, and a put reaches nginx on all of them', async () => {
+    // This file is made from the store that the installation has started.
+    await b.write('/etc/confetd/templates/a.tmpl', '{{getv "/services/web/a" "none"}}');
+    await b.write(
+      '/etc/confetd/conf.d/a.toml',
+      '[template]\nsrc = "a.tmpl"\ndest = "/etc/a"\nkeys = ["/"]\n',
+    );
+    expect(await b.sh('systemctl restart confetd; cat /etc/a')).toBe('none');
+
+    expect(await a.sh(clusters.block('certificates'))).toContain(clusters.block('set up a'));
+    await Promise.all([copy(a, 'certs/a', a), copy(a, 'certs/b', b), copy(a, 'certs/c', c)]);
+    await a.sh(clusters.block('set up a'));
+    await b.sh(clusters.block('set up a').replace('./a', './b'));
+    await c.sh(operations.block('set up a without privileges').replace('./a', './c'));
+    await expectMembers(a, ['a', 'b', 'c']);
+    expect((await b.sh(clusters.block('check the new cluster'))).match(/https:\/\/10\./g)).toHaveLength(3);
+
+    await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
+    for (const host of [a, b, c]) await expectServed(host, 'web');
+    await expect.poll(() => b.sh('cat /etc/a')).toBe('127.0.0.1:8001');
+    expect(await a.sh('ls /var/lib/confetd')).toBe('member\nmember.unused\n');
+  });
+
+  test('in a cluster, other accounts can read neither keys nor private keys, and other hosts need a certificate', async () => {
+    for (const host of [a, c]) {
+      const readable = (user: string) =>
+        host.sh(`cd /etc/confetd/certs; runuser -u ${user} -- find . -name '*.key' -readable`);
+      await host.sh(`useradd alice; ${operations.block('add an administrator')}`);
+      expect([await readable('nobody'), await readable('alice')]).toEqual(['', './client.key\n']);
+      expect((await host.run('runuser -u nobody -- confetctl get /services/web/a')).stderr).toContain(
+        'confetd-admin',
+      );
+      const health = await host.sh('runuser -u alice -- confetctl endpoint health --cluster 2>&1');
+      expect(health.match(/is healthy/g)).toHaveLength(3);
+    }
+    const version = 'curl -sS --insecure https://10.0.0.1:2379/version';
+    await d.sh(`! ${version}`);
+    await d.sh(`! ${version.replace('2379', '2380')}`);
+    await b.sh(`${version} --cert b/client.crt --key b/client.key`);
+  });
+
+  test('with --unprivileged, root listens only on the loopback address, also after a reboot', async () => {
+    await c.reboot();
+    expect(await c.sh('systemctl is-system-running --wait')).toBe('running\n');
+    const listeners = async (unit: string) =>
+      await c.sh(`pid=$(systemctl show --value --property MainPID ${unit})
+        ps -o user= -p $pid; ss -Hltnp | awk "/pid=$pid,/ { print \\$4 }" | sort`);
+    expect(await listeners('confetd-render')).toBe('root\n127.0.0.1:2389\n');
+    expect(await listeners('confetd-store')).toBe('confetd\n10.0.0.3:2379\n10.0.0.3:2380\n127.0.0.1:2379\n');
+    expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
+
+    await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^ok +c /m);
+    const answers = await c.sh(operations.block('ask the renderer').replace('/web/', '/second/'));
+    expect(answers).toMatch(/^c +applied/m);
+    expect(answers).toMatch(/^ok +\/etc\/nginx\/nginx\.conf/m);
+    await expectServed(c, 'second');
+  });
+
+  test('a fourth host becomes a proxy', async () => {
+    await a.sh(clusters.block('certificates of a proxy'));
+    await copy(a, 'certs/d', d);
+    await d.sh(clusters.block('set up a proxy'));
+    await eventually(() => d.sh('confetctl put /services/third/a 127.0.0.1:8001'));
+    for (const host of [a, d]) await expectServed(host, 'third');
+    await expectMembers(d, ['a', 'b', 'c']);
+  });
+
+  test('a snapshot is restored on a new host and on hosts with data', async () => {
+    await a.sh('confetctl snapshot save saved.db; confetctl del --prefix /services/third');
+    await Promise.all([b.stop(), d.stop()]);
+    b = await install('b');
+    await copy(a, 'certs/b', b);
+    const stop = operations.block('stop on each host');
+    await Promise.all([a.sh(stop), c.sh(stop.replace('stop confetd', 'stop confetd-store'))]);
+    for (const host of [a, b, c]) {
+      await copy(a, 'saved.db', host);
+      await host.sh(`install -D saved.db ${SNAPSHOT}`);
+      await host.sh(`${operations.block('set up each host').trim()} ${host === b ? './b' : ''}`);
+    }
+    await expectMembers(c, ['a', 'b', 'c']);
+    expect(await c.sh(operations.block('check the cluster'))).toContain('/services/third/a');
+    await expectServed(b, 'third');
+  });
+
+  test('a lone member with keys grows into a cluster', async () => {
+    await Promise.all([a.stop(), b.stop(), c.stop()]);
+    [a, b] = await Promise.all([install('a'), install('b')]);
+    await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
+    await a.sh(clusters.block('open a to other members'));
+    await a.sh(clusters.block('add b'));
+    await copy(a, 'certs/b', b);
+    await b.sh('confetd-setup ./b');
+    await expectMembers(b, ['a', 'b']);
+    await expectServed(b, 'web');
+    // Its --initial-cluster names only itself.
+    await a.sh('confetd-setup');
+  });
+});

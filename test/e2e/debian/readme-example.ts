@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import { expect } from 'vitest';
+import type { BootedHost } from '../../booted-host.js';
+import { Page } from '../operations/lan.js';
+
+const readme = new Page('README.md', readFileSync('README.md', 'utf8'));
+
+/** Gives a host the README's files for nginx, and a web server on port 8001 that answers with `hello`. */
+export async function addReadmeExample(host: BootedHost): Promise<void> {
+  for (const name of ['templates/nginx.conf.tmpl', 'conf.d/nginx.toml'])
+    await host.write(`/etc/confetd/${name}`, readme.block(name));
+  await host.write(
+    '/etc/systemd/system/hello.service',
+    `[Service]
+ExecStart=/usr/lib/confetd/bin/node -e "http.createServer((_, response) => response.end('hello')).listen(8001)"
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+  await host.sh('systemctl enable --now hello');
+}
+
+/** Waits until the host's nginx passes the path of a service on to that web server. */
+export async function expectServed(host: BootedHost, service: string): Promise<void> {
+  await expect
+    .poll(() => host.sh(`curl -sS http://127.0.0.1/${service}/`), { timeout: 60_000 })
+    .toBe('hello');
+}

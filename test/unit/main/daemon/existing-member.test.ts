@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest';
+import { memberId, tokenDigest } from '../../../../src/cluster/identity.js';
+import { contradictions } from '../../../../src/main/daemon/existing-member.js';
+import { readConfig } from '../../../../src/main/flags/config.js';
+import type { StoredCluster } from '../../../../src/member/types.js';
+
+const url = (name: string): string => `http://${name}:2380`;
+const initial = (...names: string[]): string =>
+  `--initial-cluster=${names.map((name) => `${name}=${url(name)}`).join()}`;
+const member = (name: string, peerUrl = url(name)) => ({
+  id: memberId([url(name)], 'etcd-cluster'),
+  name,
+  peerUrls: [peerUrl],
+  clientUrls: [],
+  isLearner: false,
+});
+const [a, b, c, d] = [member('a'), member('b'), member('c'), member('d')];
+const DISCOVERY = 'http://discovery:2379/v2/keys/token';
+
+function report(args: readonly string[], stored: Partial<StoredCluster>): string[] {
+  const config = readConfig(['--name=a', '--data-dir=/data', ...args], {});
+  if (config === undefined) throw new Error('no configuration');
+  const identity = { memberId: a.id, tokenDigest: tokenDigest('etcd-cluster') };
+  return contradictions(config, { identity, members: [a], removed: 0, isRestored: false, ...stored });
+}
+
+test.each<[string, string[], Partial<StoredCluster>]>([
+  ['no cluster settings', [], { members: [a, b, c] }],
+  ['the first members', [initial('a', 'b', 'c')], { members: [a, b, c] }],
+  ['an added member', [initial('a')], { members: [a, b] }],
+  ['a replaced member', [initial('a', 'b', 'c')], { members: [a, b, d], removed: 1 }],
+  ['the survivor of a cluster', [initial('a', 'b', 'c')], { removed: 2 }],
+  ['a member that has moved', [initial('a', 'b')], { members: [a, { ...member('b', url('x')), name: 'x' }] }],
+  ['a member that has not started', [initial('a', 'b')], { members: [a, { ...b, id: 1n, name: '' }] }],
+  ['another token', [initial('a', 'b'), '--initial-cluster-token=x'], { members: [a, b] }],
+  ['a restore with other members', [initial('a', 'b', 'c')], { members: [a, b, d], isRestored: true }],
+  ['a member that is still joining', [initial('a', 'b')], { members: [] }],
+  ['a discovered cluster', [`--discovery=${DISCOVERY}`], { members: [a, b] }],
+  [
+    'a discovered cluster of one',
+    [`--discovery=${DISCOVERY}`],
+    { identity: { memberId: a.id, tokenDigest: tokenDigest(DISCOVERY) } },
+  ],
+])('%s is no contradiction', (_what, args, stored) => {
+  expect(report(args, stored)).toEqual([]);
+});
+
+test.each<[string[], Partial<StoredCluster>, RegExp]>([
+  [
+    [initial('a', 'b', 'c')],
+    {},
+    /^--initial-cluster has no effect: b, c never joined.*member add.*\/data\/member/,
+  ],
+  [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
+  [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],
+  [['--initial-cluster=a'], {}, /is not of the form/],
+  [[`--discovery=${DISCOVERY}`], {}, /^--discovery has no effect/],
+  [['--discovery-srv=example.com'], {}, /^--discovery-srv has no effect/],
+  [['--proxy=on'], {}, /^--proxy has no effect.*proxy, stop confetd and move \/data\/member away/],
+  [['--proxy=readonly'], { members: [a, b] }, /^--proxy has no effect.*member remove/],
+  [['--name=b'], { members: [a, b] }, /^--name b is also the name of member/],
+  [['--name=x', initial('a', 'b')], { members: [a, b] }, /^--name x is not in --initial-cluster/],
+  [
+    [`--initial-advertise-peer-urls=${url('x')}`],
+    {},
+    /confetctl member update \w+ --peer-urls=http:\/\/x:2380/,
+  ],
+])('%j is reported', (args, stored, message) => {
+  expect(report(args, stored)).toEqual([expect.stringMatching(message)]);
+});
