@@ -74,7 +74,8 @@ async function debianPackage(): Promise<string> {
   const files = [...sources.split('\n'), ...built].filter((path) => existsSync(path));
   const directory = await cached(
     resolve('out/test-deb', digest(files.flatMap((path) => [path, readFileSync(path)]))),
-    'packaging/deb --quick "$1"',
+    // Each package takes 150 MB, so those of earlier runs are removed.
+    'find out/test-deb -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +; packaging/deb --quick "$1"',
   );
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
 }

@@ -62,6 +62,7 @@ export function createCore(opened: Opened) {
   return {
     self,
     identity,
+    directoryIdentity: own,
     hello,
     options,
     requestTimeoutMs,

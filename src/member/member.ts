@@ -270,9 +270,9 @@ export class Member implements MemberService {
 
   /** The membership as far as this member has applied the log. */
   storedCluster(): StoredCluster {
-    const { hello, members, store } = this.#parts;
+    const { directoryIdentity, members, store } = this.#parts;
     return {
-      identity: { memberId: hello.memberId, tokenDigest: hello.tokenDigest },
+      identity: directoryIdentity,
       members: members(),
       removed: countRemoved(store.table('removedMembers')),
       isRestored: isRestoredTerm(this.term),

@@ -8,6 +8,7 @@ import type { StoredMember } from '../proto/generated/store.js';
 import type { Role } from '../raft/types.js';
 import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../store/types.js';
 import type { V2Keys } from '../v2/types.js';
+import type { DirectoryIdentity } from './directory/identity.js';
 
 /** Who this member is. */
 export interface Identity {
@@ -167,7 +168,7 @@ export interface MemberService {
 
 /** What a member's data says about its cluster. */
 export interface StoredCluster {
-  readonly identity: { readonly memberId: bigint; readonly tokenDigest: Buffer };
+  readonly identity: Pick<DirectoryIdentity, 'memberId' | 'tokenDigest' | 'joined'>;
   readonly members: readonly StoredMember[];
   /** Number of members that have ever been removed. */
   readonly removed: number;

@@ -123,8 +123,9 @@ function describesOtherCluster(flags: DaemonFlags, stored: StoredCluster): strin
   try {
     const listed = parseMembers(flags['initial-cluster']);
     const unknown = [...listed].filter((each) => !isMember(each));
-    // A restore may choose other members. If this one has none, though, each host may have a store of its own.
-    if (isRestored && members.length > 1) return undefined;
+    // A restore may choose other members, and the list with which a member has joined may include proxies.
+    const knowsPeer = [...listed].some((each) => each[0] !== flags.name && isMember(each));
+    if (members.length > 1 && knowsPeer && (isRestored || identity.joined)) return undefined;
     // Only the IDs of removed members are stored, so each removal explains any one name.
     if (unknown.length <= removed) return undefined;
     return `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`;

@@ -143,10 +143,22 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await a.sh(clusters.block('open a to other members'));
     await a.sh(clusters.block('add b'));
     await copy(a, 'certs/b', b);
-    await b.sh('confetd-setup ./b');
+    await b.sh('confetd-setup --unprivileged ./b');
     await expectMembers(b, ['a', 'b']);
     await expectServed(b, 'web');
     // Its --initial-cluster names only itself.
     await a.sh('confetd-setup');
+  });
+
+  test('with users, the renderer of an unprivileged store is the user with the name of its host', async () => {
+    await eventually(() => a.sh('confetctl role add root'));
+    await a.sh(`confetctl user add root:secret; confetctl user grant-role root root
+      confetctl role add b; confetctl user add b --no-password; confetctl user grant-role b b
+      confetctl role grant-permission b read /services --prefix
+      confetctl role grant-permission b readwrite /_confetd/ --prefix
+      confetctl auth enable`);
+    await b.sh('systemctl restart confetd-render');
+    await a.sh('confetctl --user root:secret put /services/second/a 127.0.0.1:8001');
+    await expectServed(b, 'second');
   });
 });

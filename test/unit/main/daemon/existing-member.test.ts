@@ -16,11 +16,12 @@ const member = (name: string, peerUrl = url(name)) => ({
 });
 const [a, b, c, d] = [member('a'), member('b'), member('c'), member('d')];
 const DISCOVERY = 'http://discovery:2379/v2/keys/token';
+const identity = { memberId: a.id, tokenDigest: tokenDigest('etcd-cluster'), joined: false };
+const joined = { ...identity, joined: true };
 
 function report(args: readonly string[], stored: Partial<StoredCluster>): string[] {
   const config = readConfig(['--name=a', '--data-dir=/data', ...args], {});
   if (config === undefined) throw new Error('no configuration');
-  const identity = { memberId: a.id, tokenDigest: tokenDigest('etcd-cluster') };
   return contradictions(config, { identity, members: [a], removed: 0, isRestored: false, ...stored });
 }
 
@@ -34,12 +35,13 @@ test.each<[string, string[], Partial<StoredCluster>]>([
   ['a member that has not started', [initial('a', 'b')], { members: [a, { ...b, id: 1n, name: '' }] }],
   ['another token', [initial('a', 'b'), '--initial-cluster-token=x'], { members: [a, b] }],
   ['a restore with other members', [initial('a', 'b', 'c')], { members: [a, b, d], isRestored: true }],
+  ['a proxy in the list of a joined member', [initial('a', 'b', 'd')], { members: [a, b], identity: joined }],
   ['a member that is still joining', [initial('a', 'b')], { members: [] }],
   ['a discovered cluster', [`--discovery=${DISCOVERY}`], { members: [a, b] }],
   [
     'a discovered cluster of one',
     [`--discovery=${DISCOVERY}`],
-    { identity: { memberId: a.id, tokenDigest: tokenDigest(DISCOVERY) } },
+    { identity: { ...identity, tokenDigest: tokenDigest(DISCOVERY) } },
   ],
 ])('%s is no contradiction', (_what, args, stored) => {
   expect(report(args, stored)).toEqual([]);
@@ -53,6 +55,7 @@ test.each<[string[], Partial<StoredCluster>, RegExp]>([
   ],
   [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
   [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],
+  [[initial('a', 'x', 'y')], { members: [a, b], identity: joined }, /x, y never joined/],
   [['--initial-cluster=a'], {}, /is not of the form/],
   [[`--discovery=${DISCOVERY}`], {}, /^--discovery has no effect/],
   [['--discovery-srv=example.com'], {}, /^--discovery-srv has no effect/],
