@@ -118,6 +118,15 @@ describe('holding back', () => {
     });
   });
 
+  it('goes to another cluster from a store that was never written to', async () => {
+    const rig = await new Rig({ source: sourceOf({}) }).template('x', 'no keys').start(resource('x'));
+    const other = sourceOf({ '/a': '2' }, 50);
+    other.origin = 'c2';
+    const again = new Rig({ source: other, files: rig.files.reboot('all') });
+    await again.start(resource('x'));
+    expect(again.status('x').state).toBe('in_sync');
+  });
+
   it('never goes to another cluster, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const other = sourceOf({ '/a': '2' }, 50);

@@ -50,7 +50,9 @@ function FirstSteps() {
         <li>
           <h2>Say which file, in conf.d/motd.toml</h2>
           <pre class="out">{'[template]\nsrc = "motd.hbs"\ndest = "/etc/motd"\nkeys = ["/motd"]'}</pre>
-          <p class="soft">conf.d and templates are in /etc/confetd, or in the directory named by --confdir.</p>
+          <p class="soft">
+            conf.d and templates are in /etc/confetd, or in the directory named by --confdir.
+          </p>
         </li>
         <li>
           <h2>Write its template, templates/motd.hbs</h2>
