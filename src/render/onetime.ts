@@ -28,6 +28,8 @@ export interface OnceOptions {
   /** Undefined if nothing is remembered across runs. */
   readonly stateDirectory: string | undefined;
   readonly pass?: Partial<PassOptions>;
+  /** All of conf.d, if the run renders only a part of it: its commands may quote the other files. */
+  readonly declared?: readonly Resource[];
   readonly onEvent?: (event: RenderEvent) => void;
   /** Called when an activity starts. */
   readonly onActivity?: (activity: Activity) => void;
@@ -68,6 +70,7 @@ export async function renderOnce(
   const { report } = reporter;
   const { history } = source;
   const context = createContext(ports, { pass, stateDirectory, mirror, history, stopping: signal, report });
+  for (const resource of options.declared ?? []) context.sensitivity.assess(resource);
   const files: OnceFile[] = [];
   // Nothing is retried after a one-shot run.
   const agenda = new Agenda(ports.clock, ports.random, () => {});

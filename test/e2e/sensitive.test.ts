@@ -401,6 +401,31 @@ describe('a sensitive file on the command line', () => {
     expect(stdout).toBe(`${MARKER}-new\n`);
   });
 
+  test('a command that it shares is redacted even if fail-fast stops before its turn', async () => {
+    const cwd = confdir();
+    const resource = (dest: string) =>
+      `[[template]]\nsrc = "b.tmpl"\ndest = "${dest}"\nreload_cmd = "! cat a"\n`;
+    writeFiles(cwd, { 'templates/b.tmpl': 'b', 'conf.d/a.toml': resource('public') + resource('a') });
+    const result = await runConfetd(['env', '--onetime', '--failure-mode', 'fail-fast', '--confdir', '.'], {
+      cwd,
+    });
+    expect(said(result)).toContain('reload failed: exit 1: [redacted: see --reveal]');
+    expect(said(result)).not.toContain(MARKER);
+  });
+
+  test.each(['*', '|'])(
+    "an error in the backend's YAML doesn't quote a value that begins with %s",
+    async (first) => {
+      const cwd = confdir();
+      writeFiles(cwd, { 'keys.yaml': `password: ${first}${MARKER}\n` });
+      const result = await runConfetd(['file', '--onetime', '--file', 'keys.yaml', '--confdir', '.'], {
+        cwd,
+      });
+      expect([result.code, result.stderr]).toEqual([1, expect.stringContaining('keys.yaml')]);
+      expect(said(result)).not.toContain(MARKER);
+    },
+  );
+
   test('a daemon refuses --reveal', async () => {
     const refused = await runConfetd(['env', '--reveal', '--confdir', confdir()]);
     expect(refused.stderr).toContain('--reveal is not for a daemon');

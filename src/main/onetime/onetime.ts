@@ -55,7 +55,9 @@ export async function onetime(config: Config): Promise<number> {
     };
     const result =
       flags['failure-mode'] === 'fail-fast'
-        ? await oneByOne(generation.resources, (resource) => renderOnce([resource], early, ports, options))
+        ? await oneByOne(generation.resources, (resource) =>
+            renderOnce([resource], early, ports, { ...options, declared: generation.resources }),
+          )
         : await renderOnce(generation.resources, early, ports, options);
     progress.done();
     if (flags.noop) {

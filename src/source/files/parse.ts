@@ -36,7 +36,7 @@ async function parseYaml(text: string): Promise<ParsedText> {
     if (error !== undefined) {
       const place = error.linePos?.[0];
       const message = (error.message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
-      return { fault: { line: place?.line ?? 0, column: place?.col ?? 0, message } };
+      return { fault: { line: place?.line ?? 0, column: place?.col ?? 0, message: withoutQuote(message) } };
     }
     visit(document, {
       Scalar(at, node) {
@@ -46,6 +46,11 @@ async function parseYaml(text: string): Promise<ParsedText> {
     });
     return { value: document.toJS({ mapAsMap: true }) };
   } catch (error) {
-    return { fault: { line: 0, column: 0, message: messageOf(error) } };
+    return { fault: { line: 0, column: 0, message: withoutQuote(messageOf(error)) } };
   }
+}
+
+/** After a colon, the library quotes the text, which may be a password that begins with `*` or `|`. */
+function withoutQuote(message: string): string {
+  return message.replace(/(?<=\S): .*/s, '');
 }

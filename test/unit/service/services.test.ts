@@ -83,6 +83,13 @@ describe('a change of a running service', () => {
     expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'taken' });
   });
 
+  test('has what the proof quotes redacted, in the reason and in the steps', async () => {
+    host.deafPorts.add(81);
+    const result = await apply('listen 80\nlisten 81', { redact: () => '[redacted]' });
+    expect(result.reason).toBe('nothing listens on port [redacted] within 3 s');
+    expect(steps(result)).toContain(`- proof: ${result.reason}`);
+  });
+
   test('is refused if the probe fails', async () => {
     setSpec({
       ...webSpec,
