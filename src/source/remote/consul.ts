@@ -168,8 +168,8 @@ export class ConsulStore implements KeyStore {
       ...query,
       ...(namespace && { ns: namespace }),
       ...(partition && { partition }),
-    });
-    const path = `/v1/kv/${encoded(name)}${search.size === 0 ? '' : `?${search}`}`;
+    }).toString();
+    const path = `/v1/kv/${encoded(name)}${search === '' ? '' : `?${search}`}`;
     const headers = {
       ...(token === '' ? {} : { 'x-consul-token': token }),
       ...basicAuthorization(basicAuth),

@@ -63,7 +63,7 @@ export class RereadSource implements Source {
   readonly #store: KeyStore;
   readonly #options: RereadOptions;
   readonly #followings = new Followings();
-  #keepAlive: Following | undefined;
+  #isKeptAlive = false;
 
   constructor(store: KeyStore, options: RereadOptions) {
     this.name = store.name;
@@ -79,7 +79,9 @@ export class RereadSource implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    this.#keepAlive ??= this.#followings.start(async (signal) => await this.#store.keepAlive?.(signal));
+    // One for all followings, until the source is closed.
+    if (!this.#isKeptAlive) this.#followings.start(async (signal) => await this.#store.keepAlive?.(signal));
+    this.#isKeptAlive = true;
     return this.#followings.start((signal) => this.#follow(subtrees, listener, signal));
   }
 
