@@ -234,7 +234,7 @@ describe('a key whose name is not allowed', () => {
   const warnings = (rig: Rig): readonly string[] => rig.renderer.status().warnings;
 
   it.each([
-    ...[...' \t\n!"#$%&\'()*;<>?[\\]^`{|}~é\x1b\x9b'].map((character) => `a${character}b`),
+    ...Array.from(' \t\n!"#$%&\'()*;<>?[\\]^`{|}~é\x1b\x9b', (character) => `a${character}b`),
     '*',
     '-rf',
     'x'.repeat(224),
