@@ -48,7 +48,8 @@ export async function abandonedMember(flags: DaemonFlags, ports: UnusedMemberPor
   if (flags.backend === 'embedded' || flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
   try {
     const lock = await acquire(dataDirectory(flags));
-    const unused = await findUnusedMember(dataDirectory(flags), ports).finally(() => lock.release());
+    const unused = await findUnusedMember(dataDirectory(flags), ports);
+    await lock.release();
     if (unused !== undefined) return [];
   } catch (error) {
     // Another daemon serves it.

@@ -19,7 +19,7 @@ export interface UnusedMemberPorts extends StateDirectoryPorts {
 /**
  * The identity of the member in a data directory, if it is unused: it has always been alone, and never had users or keys
  * other than confetd's own. Installing the package leaves such a member. Undefined for any other member, for one that
- * can't be read, and if there is none. The caller must hold the directory's lock.
+ * can't be read, and if there is none. Never rejects. The caller must hold the directory's lock.
  */
 export async function findUnusedMember(
   directory: string,
