@@ -1,9 +1,11 @@
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 import { sparingLog } from '../io/sparing-log.js';
 import type { MemberService } from '../member/types.js';
 import type { AdminGroup } from './accounts/admin-group.js';
+import { send, text } from './http/answer.js';
 import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
 import { pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
@@ -14,6 +16,9 @@ import { ClientListener, type Http2Service, type ListenerLimits, type Upgrade } 
 import type { ListenerTls } from './port/tls.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
+
+/** In a lone member's refusal: its client URLs, percent-encoded and separated by commas. */
+export const CLIENT_URLS_HEADER = 'confetd-client-urls';
 
 export interface PeerApiOptions {
   /** The service that members offer each other, from GrpcNetwork. */
@@ -31,7 +36,7 @@ export interface PeerApiOptions {
 
 /**
  * The API for other members: their gRPC service, the member list and the version of this member. It listens before the
- * member exists, because members query each other before they start.
+ * member exists, because members query each other before they start. A lone member refuses all requests.
  */
 export class PeerApi extends ClientListener {
   readonly #attached: { member?: MemberService };
@@ -48,14 +53,16 @@ export class PeerApi extends ClientListener {
   }: PeerApiOptions) {
     const attached: { member?: MemberService } = {};
     const paths = peerPaths(versions, () => attached.member);
+    const router = httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log });
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
-      http: guardBrowsers(
-        httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log }),
-        browsers,
-      ),
       admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
+      http: guardBrowsers((request, response) => {
+        const clientUrls = attached.member?.loneClientUrls;
+        if (clientUrls === undefined) router(request, response);
+        else refuseAsLoneMember(response, clientUrls);
+      }, browsers),
       clock,
       log,
       tls,
@@ -77,4 +84,13 @@ function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<bo
     if (reason !== undefined) log.warn({ reason }, 'refused a connection to the peer port (--admin-group)');
     return reason === undefined;
   };
+}
+
+/** A proxy knows only the peer URL, so the refusal says where clients are served. */
+function refuseAsLoneMember(response: ServerResponse, clientUrls: readonly string[]): void {
+  response.on('error', () => {});
+  send(response, {
+    ...text(403, 'this member has no peers, so its peer port serves nobody: use its client port\n'),
+    headers: { [CLIENT_URLS_HEADER]: clientUrls.map(encodeURIComponent).join(), Connection: 'close' },
+  });
 }

@@ -188,8 +188,8 @@ export class ScheduledSnapshots {
 
   get #prefix(): string {
     const { name, instance } = this.#ports.member.identity;
-    // A name may contain a slash.
-    return `${encodeURIComponent(name)}-${formatId(instance)}-`;
+    // A name may contain a slash. Only other members may learn the whole instance.
+    return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, instance))}-`;
   }
 }
 

@@ -89,7 +89,12 @@ function refuseTwice(urlsByName: ReadonlyMap<string, readonly string[]>, name: s
 export function bootstrapEntries(cluster: InitialCluster): Entry[] {
   return cluster.members.map(({ id, peerUrls }, position) => {
     const member = { id, name: '', peerUrls: [...peerUrls], clientUrls: [], isLearner: false };
-    const context = MemberChange.encode({ id: undefined, kind: MemberChange_Kind.ADD, member }).finish();
+    const context = MemberChange.encode({
+      id: undefined,
+      requester: undefined,
+      kind: MemberChange_Kind.ADD,
+      member,
+    }).finish();
     const data = ConfChange.encode({ id: 0n, type: ConfChangeType.ADD_NODE, nodeId: id, context }).finish();
     return { type: EntryType.CONF_CHANGE, term: 1, index: position + 1, data };
   });

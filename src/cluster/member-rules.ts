@@ -21,7 +21,9 @@ export function memberChangeFault(
   view: MemberView,
   { kind, member: wanted }: MemberChange,
 ): ConfetdError | undefined {
-  if (wanted === undefined || view.isRemoved(wanted.id)) return etcdError('memberNotFound');
+  // To raft, ID 0 means nobody.
+  if (wanted === undefined || wanted.id === 0n || view.isRemoved(wanted.id))
+    return etcdError('memberNotFound');
   const { members } = view;
   const known = members.find(({ id }) => id === wanted.id);
   if (kind === MemberChange_Kind.ADD) {

@@ -17,6 +17,11 @@ function rowKey(id: bigint): ByteString {
   return key.toString('latin1');
 }
 
+/** A member publishes its name when it starts. */
+export function isStarted({ name }: Pick<Member, 'name'>): boolean {
+  return name !== '';
+}
+
 export function putMember(rows: RowAccess, member: Member): void {
   rows.put(rowKey(member.id), StoredMember.encode(member).finish());
 }

@@ -43,6 +43,7 @@ export function createCore(opened: Opened) {
     logVersion: LOG_VERSION,
     boot,
     bootId: drawId(random),
+    references: [],
   };
   const storage = new MemberLog({
     wal,
@@ -59,6 +60,7 @@ export function createCore(opened: Opened) {
   const lessor = new Lessor({ clock, minTtlSeconds: Math.ceil((1.5 * options.electionMs) / 1000) });
   lessor.load(store);
   const requestTimeoutMs = 5_000 + 2 * options.electionMs;
+  const members = () => listMembers(store.table('members'));
   return {
     self,
     identity,
@@ -87,7 +89,12 @@ export function createCore(opened: Opened) {
     statistics: new Statistics(identity, clock),
     v2Counts: new V2Counts(),
     /** The members of the cluster, as far as this one has applied the log. */
-    members: () => listMembers(store.table('members')),
+    members,
+    /** Whether this is a lone member: the only one of its cluster. */
+    isAlone: () => {
+      const [first, second] = members();
+      return first?.id === self && second === undefined;
+    },
     isRemoved: (id: bigint) => isRemoved(store.table('removedMembers'), id),
     /** For the log. While the member is stopping, its state can't be read. */
     nameOf: (id: bigint) => {

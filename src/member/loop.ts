@@ -223,9 +223,9 @@ export class RaftLoop {
    * The proposer gets its response only now. If an entry halts the member, all waiting proposers get the error that it
    * has stopped.
    */
-  #applied({ term }: Entry, { id, response, refused, membersChanged }: Applied): void {
+  #applied({ term }: Entry, { id, response, refused, membersChanged, requester }: Applied): void {
     const { proposals, headers } = this.#parts;
-    if (membersChanged === true) this.#hear({ is: 'members' });
+    if (membersChanged === true) this.#hear({ is: 'members', requester });
     const waiting = proposals.take(id);
     if (refused !== undefined) waiting?.fail(refused);
     else waiting?.succeed(headers.complete(response as Headed));

@@ -235,20 +235,20 @@ export class Member implements MemberService {
     return this.#parts.store.nextLeaseKey(lease, from);
   }
 
-  memberAdd(request: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
-    return this.#parts.membership.add(request);
+  memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse> {
+    return this.#parts.membership.add(request, author);
   }
 
-  memberRemove(request: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
-    return this.#parts.membership.remove(request);
+  memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse> {
+    return this.#parts.membership.remove(request, author);
   }
 
-  memberUpdate(request: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
-    return this.#parts.membership.update(request);
+  memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse> {
+    return this.#parts.membership.update(request, author);
   }
 
-  memberPromote(request: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
-    return this.#parts.membership.promote(request);
+  memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse> {
+    return this.#parts.membership.promote(request, author);
   }
 
   moveLeader(target: bigint): Promise<void> {
@@ -277,6 +277,10 @@ export class Member implements MemberService {
       removed: countRemoved(store.table('removedMembers')),
       isRestored: isRestoredTerm(this.term),
     };
+  }
+
+  get loneClientUrls(): readonly string[] | undefined {
+    return this.#parts.isAlone() ? this.#parts.options.clientUrls : undefined;
   }
 
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {

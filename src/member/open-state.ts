@@ -82,6 +82,6 @@ async function checkMembership(
     return await forceNewCluster({ identity, wal, contents, store, peerUrls });
   }
   if (isRemoved(store.table('removedMembers'), identity.memberId)) throw removedError(identity.memberId);
-  if (!options.listensForPeers) requireLoneMember(identity.memberId, store, contents);
+  if (options.peerListener === 'none') requireLoneMember(identity.memberId, store, contents);
   return contents;
 }

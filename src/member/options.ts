@@ -27,8 +27,11 @@ export interface MemberOptions {
   readonly clusterToken: string;
   /** URLs at which the other members reach this one. */
   readonly peerUrls: readonly string[];
-  /** Whether anything listens for other members. If not, this member must be alone, and stay so. */
-  readonly listensForPeers: boolean;
+  /**
+   * Who can connect to the peer port. `none`: there is no such port, so this member must be alone and stay so.
+   * `authenticated`: only those with a member's certificate.
+   */
+  readonly peerListener: 'none' | 'open' | 'authenticated';
   /** Whether the URLs were set explicitly: a default doesn't replace what the cluster knows. */
   readonly peerUrlsGiven: boolean;
   /**

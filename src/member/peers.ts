@@ -1,6 +1,8 @@
 import { unreachable } from '../base/assert.js';
 import { ConfetdError, codeOf, messageOf } from '../base/errors.js';
 import { etcdError } from '../base/etcd-errors.js';
+import { isStarted } from '../cluster/members.js';
+import { samePeerUrls } from '../cluster/peer-urls.js';
 import {
   type Description,
   type Hello,
@@ -25,14 +27,16 @@ export interface PeersParts extends Serving {
 
 /** Handles what the other members ask of this one. */
 export class Peers implements PeerHost {
-  readonly hello: Hello;
   readonly nameOf: (id: bigint) => string;
   readonly #parts: PeersParts;
 
   constructor(parts: PeersParts) {
-    this.hello = parts.hello;
     this.nameOf = parts.nameOf;
     this.#parts = parts;
+  }
+
+  get hello(): Hello {
+    return this.#parts.knownPeers.hello;
   }
 
   async admit(hello: Hello): Promise<Refusal> {
@@ -91,18 +95,20 @@ export class Peers implements PeerHost {
 
   async answer(request: PeerRequest): Promise<PeerResponse> {
     try {
-      return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#answer(request.kind) };
+      // All other requests come from admitted peers, which a lone member doesn't have.
+      if (request.kind?.$case === 'describe' && this.#parts.isAlone()) return ALONE;
+      return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#answer(request) };
     } catch (error) {
       const failure = { code: codeOf(error) ?? 'internal', message: messageOf(error) };
       return { refusal: Refusal.ADMITTED, error: failure, kind: undefined };
     }
   }
 
-  async #answer(kind: PeerRequest['kind']): Promise<PeerResponse['kind']> {
-    const { membership } = this.#parts;
+  async #answer({ hello, kind }: PeerRequest): Promise<PeerResponse['kind']> {
+    const { membership, members } = this.#parts;
     switch (kind?.$case) {
       case 'describe':
-        return { $case: 'description', value: this.#describe(kind.value.about) };
+        return { $case: 'description', value: this.#describe(kind.value.about, hello) };
       case 'renewLease': {
         this.#refuseUnlessLeading();
         const TTL = await this.#parts.leases.keepAlive(kind.value.ID);
@@ -113,6 +119,7 @@ export class Peers implements PeerHost {
         return { $case: 'leaseTimeToLive', value: await this.#parts.leases.timeToLive(kind.value) };
       case 'changeMembers':
         this.#refuseUnlessLeading();
+        if (!members().some(({ id }) => id === hello?.memberId)) throw etcdError('memberNotFound');
         return { $case: 'membersChanged', value: await membership.change(kind.value) };
       case 'hashKv':
         return { $case: 'hashKv', value: await hashKv(this.#parts.store, kind.value.revision) };
@@ -131,22 +138,38 @@ export class Peers implements PeerHost {
     if (!this.#parts.leadership.isOurs) throw etcdError('noLeader');
   }
 
-  #describe(about: bigint): Description {
-    const { hello, options, store, local, members, isRemoved } = this.#parts;
+  /** The caller may be anyone, so this contains no instance, and the IDs that are still free only for a joining member. */
+  #describe(about: bigint, caller: Hello | undefined): Description {
+    const { hello, options, store, local, isRemoved } = this.#parts;
+    const members = this.#parts.members();
+    const isJoining = members.some(
+      (member) => !isStarted(member) && samePeerUrls(member.peerUrls, caller?.peerUrls ?? []),
+    );
+    const met = local.meetingWith(about);
     return {
       clusterId: hello.clusterId,
       memberId: hello.memberId,
-      members: members(),
-      instance: local.meetingWith(about)?.instance ?? 0n,
+      members: members.map((member) => (isJoining || isStarted(member) ? member : { ...member, id: 0n })),
+      otherInstance: met !== undefined && met.instance !== caller?.instance,
       removed: isRemoved(about),
       version: options.reportedVersion,
-      tokenDigest: hello.tokenDigest,
+      tokenDigest: isJoining ? hello.tokenDigest : Buffer.alloc(0),
       applied: store.applied.index,
     };
   }
 }
 
+/** See `askAll` for the code. */
+const ALONE: PeerResponse = {
+  refusal: Refusal.ALONE,
+  error: { code: 'failed_precondition', message: 'this member has no peers' },
+  kind: undefined,
+};
+
 const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
+  [Refusal.ALONE]: 'a peer is a cluster of its own: compare `confetctl member list` here and there',
+  [Refusal.UNKNOWN_MEMBER]:
+    'a peer does not know this member yet. If it stays so, that peer is too far behind: remove it and add it again',
   [Refusal.OTHER_CLUSTER]:
     'a peer belongs to another cluster: compare --initial-cluster and --initial-cluster-token of both',
   [Refusal.OTHER_TOKEN]:

@@ -23,6 +23,7 @@ import { Elections } from './upkeep/elections.js';
 import { HashCheck } from './upkeep/hash-check.js';
 import { Introduction } from './upkeep/introduction.js';
 import { LeaseExpiry } from './upkeep/lease-expiry.js';
+import { MembershipLog } from './upkeep/membership-log.js';
 import { Removal } from './upkeep/removal.js';
 import { Space } from './upkeep/space.js';
 import { tokenLog, Users } from './users.js';
@@ -67,6 +68,7 @@ async function run(opened: Opened): Promise<Member> {
     new Space(serving),
     new LeaseExpiry(serving),
     new Removal(serving),
+    new MembershipLog(serving),
     serving.statistics,
   ];
 
@@ -99,8 +101,12 @@ async function run(opened: Opened): Promise<Member> {
     log: peerLog,
     standing: {
       isRemoved: serving.isRemoved,
-      isMember: (id) => getMember(store.table('members'), id) !== undefined,
+      isMember: (id) =>
+        getMember(store.table('members'), id) !== undefined || directory.peers.some((peer) => peer.id === id),
     },
+    isAlone: serving.isAlone,
+    knowsNoMembers: () =>
+      directory.identity.joined && directory.peers.length === 0 && serving.members().length === 0,
     // An older member would serve everybody: the state that it receives means nothing to it.
     requiredLogVersion: () => (auth.isEnabled ? AUTH_LOG_VERSION : 0),
     isConnected: (id) => transport.answers(id),

@@ -140,10 +140,10 @@ export interface MemberService {
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined;
 
   // Any member accepts these; the leader decides.
-  memberAdd(request: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse>;
-  memberRemove(request: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse>;
-  memberUpdate(request: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse>;
-  memberPromote(request: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse>;
+  memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse>;
+  memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse>;
+  memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse>;
+  memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse>;
   /**
    * Resolves once `target` leads. Fails with `failed_precondition` unless this member leads and `target` is another
    * voter.
@@ -153,6 +153,8 @@ export interface MemberService {
   hashKv(revision: number): Promise<rpc.HashKVResponse>;
   /** Whether a member with this ID was removed from the cluster. */
   isRemoved(id: bigint): boolean;
+  /** Its client URLs if this is the only member of its cluster; otherwise undefined. */
+  readonly loneClientUrls: readonly string[] | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;
   alarm(request: rpc.AlarmRequest, author?: Author): Promise<rpc.AlarmResponse>;
   /** The version to which the cluster is being downgraded, such as 3.5.0; empty if there is no downgrade. */

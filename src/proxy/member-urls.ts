@@ -1,3 +1,4 @@
+import { CLIENT_URLS_HEADER } from '../api/peer-api.js';
 import { ConfetdError, messageOf } from '../base/errors.js';
 import { fieldsOf, parseJson } from '../base/text/json.js';
 import type { SendHttp } from '../io/http.js';
@@ -13,7 +14,16 @@ export interface MemberUrls {
   readonly clusterId: string | undefined;
 }
 
+export interface Senders {
+  /** For peer URLs. */
+  readonly send: SendHttp;
+  /** For client URLs, if their TLS settings differ from those of `send`. */
+  readonly sendToClientUrl?: SendHttp;
+}
+
 const TIMEOUT_MS = 5_000;
+const CLUSTER_ID_TIMEOUT_MS = 1_000;
+const CLUSTER_ID_HEADER = 'x-etcd-cluster-id';
 
 /**
  * Asks the members for the list of all members, at their peer URLs, as etcd's proxy does. The first valid response
@@ -21,7 +31,7 @@ const TIMEOUT_MS = 5_000;
  */
 export async function askForMembers(
   peerUrls: readonly string[],
-  send: SendHttp,
+  { send, sendToClientUrl = send }: Senders,
   signal: AbortSignal,
   clusterId?: string,
 ): Promise<MemberUrls> {
@@ -32,15 +42,20 @@ export async function askForMembers(
       const url = new URL('/members', peerUrl);
       const response = await send({ method: 'GET', url, timeoutMs: TIMEOUT_MS }, either);
       if (response === undefined) throw new Error(`no response within ${TIMEOUT_MS / 1000} s`);
-      if (response.status !== 200) throw new Error(`status ${response.status} instead of a list of members`);
-      const members = parseMembers(response.text);
-      const reported = response.headers['x-etcd-cluster-id']?.toString();
+      const lone = response.headers[CLIENT_URLS_HEADER]?.toString();
+      if (response.status !== 200 && lone === undefined)
+        throw new Error(`status ${response.status} instead of a list of members`);
+      const members =
+        lone === undefined
+          ? { ...parseMembers(response.text), clusterId: response.headers[CLUSTER_ID_HEADER]?.toString() }
+          : await loneMember(peerUrl, lone, sendToClientUrl, either);
+      const reported = members.clusterId;
       if (clusterId !== undefined && reported !== undefined && reported !== clusterId) {
         throw new Error(
           `this member belongs to the cluster ${reported}, but this proxy uses the cluster ${clusterId}: to change the cluster, stop confetd and delete the directory proxy in its data directory`,
         );
       }
-      return { ...members, clusterId: reported };
+      return members;
     } catch (error) {
       throw connectError(peerUrl, error);
     }
@@ -53,6 +68,25 @@ export async function askForMembers(
   } finally {
     enough.abort();
   }
+}
+
+/**
+ * A lone member's peer port tells only its client URLs, in `header`. The cluster ID comes from its client port, unless the
+ * v2 API is off there.
+ */
+async function loneMember(
+  peerUrl: string,
+  header: string,
+  send: SendHttp,
+  signal: AbortSignal,
+): Promise<MemberUrls> {
+  const clientUrls = urlsOf(header.split(',').map(decodeURIComponent)).map(withClientPort);
+  const url = new URL('/v2/members', clientUrls[0]);
+  const response = await send({ method: 'GET', url, timeoutMs: CLUSTER_ID_TIMEOUT_MS }, signal).catch(
+    () => undefined,
+  );
+  const clusterId = response?.headers[CLUSTER_ID_HEADER]?.toString();
+  return { peerUrls: [peerUrl], clientUrls, isComplete: true, clusterId };
 }
 
 function parseMembers(text: string): Omit<MemberUrls, 'clusterId'> {

@@ -1,9 +1,8 @@
 import { messageOf } from '../base/errors.js';
 import type { Clock, Timer } from '../io/clock.js';
-import type { SendHttp } from '../io/http.js';
 import type { Log } from '../io/log.js';
 import type { Endpoints } from './endpoints.js';
-import { askForMembers } from './member-urls.js';
+import { askForMembers, type Senders } from './member-urls.js';
 import type { SavedCluster, SavedPeers } from './saved-peers.js';
 
 /** How often to ask while no member can be used, and while one of them hasn't published its client URLs. */
@@ -21,10 +20,9 @@ export interface KnownPeers extends Partial<SavedCluster> {
   readonly initial: readonly string[];
 }
 
-export interface MembershipPorts {
+export interface MembershipPorts extends Senders {
   readonly clock: Clock;
   readonly log: Log;
-  readonly send: SendHttp;
   readonly saved: Pick<SavedPeers, 'write'>;
   /** Whether a client URL leads back to this proxy. */
   readonly isSelf: (clientUrl: string, signal: AbortSignal) => Promise<boolean>;
@@ -87,16 +85,16 @@ export class Membership {
   }
 
   async #ask(): Promise<void> {
-    const { log, send, isSelf } = this.#ports;
+    const { log, isSelf } = this.#ports;
     const { signal } = this.#abort;
     try {
       const { peerUrls, clientUrls, isComplete, clusterId } = await askForMembers(
         this.#peerUrls,
-        send,
+        this.#ports,
         signal,
       ).catch((error) => {
         if (this.#initial.every((url) => this.#peerUrls.includes(url))) throw error;
-        return askForMembers(this.#initial, send, signal, this.#clusterId);
+        return askForMembers(this.#initial, this.#ports, signal, this.#clusterId);
       });
       const others: string[] = [];
       await Promise.all(

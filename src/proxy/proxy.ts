@@ -6,7 +6,6 @@ import { registerRenderMetrics } from '../api/metrics/render-metrics.js';
 import { registerSeries } from '../api/metrics/series.js';
 import type { ListenerTls } from '../api/port/tls.js';
 import type { Clock } from '../io/clock.js';
-import type { SendHttp } from '../io/http.js';
 import type { Log } from '../io/log.js';
 import type { Random } from '../io/random.js';
 import { sparingLog } from '../io/sparing-log.js';
@@ -18,6 +17,7 @@ import type { HttpTimeouts } from './exchange.js';
 import { GrpcForwarder } from './grpc-forwarder.js';
 import { Hops } from './headers.js';
 import { HttpForwarder } from './http-forwarder.js';
+import type { Senders } from './member-urls.js';
 import { type KnownPeers, Membership } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
 import type { SavedPeers } from './saved-peers.js';
@@ -38,14 +38,10 @@ export interface ProxyOptions {
   readonly timeouts: HttpTimeouts;
 }
 
-export interface ProxyPorts {
+export interface ProxyPorts extends Senders {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** For peer URLs. */
-  readonly send: SendHttp;
-  /** For client URLs, if their TLS settings differ from those of `send`. */
-  readonly sendToClientUrl?: SendHttp;
   readonly saved: Pick<SavedPeers, 'write'>;
   /** For https:// client URLs of members. */
   readonly tls: (() => Promise<PeerTls>) | undefined;

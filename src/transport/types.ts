@@ -87,7 +87,7 @@ export interface OutgoingSnapshot {
 export interface PeerHost {
   /** A member's name for the log, or its ID. */
   nameOf(id: bigint): string;
-  /** Sent at the start of each connection; only its peer URLs may change. */
+  /** Sent at the start of each connection; only its peer URLs and references may change. */
   readonly hello: Hello;
   /**
    * Whether the sender of a hello may talk to this member; checked at the start of each connection in either direction
@@ -115,6 +115,6 @@ export interface PeerHost {
    * rejects.
    */
   receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void>;
-  /** Handles a call from an admitted peer; errors are in the response. `describe` is available to any caller. */
+  /** Handles a call from an admitted peer; errors are in the response. Anyone may ask for `describe`. */
   answer(request: PeerRequest): Promise<PeerResponse>;
 }

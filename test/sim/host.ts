@@ -58,7 +58,7 @@ export class SimHost {
           advertisePeerUrls: [PEER_URL],
         }),
         peerUrlsGiven: true,
-        listensForPeers: true,
+        peerListener: 'open',
         clusterState: 'new',
         clusterToken: 'etcd-cluster',
         peerUrls: [PEER_URL],

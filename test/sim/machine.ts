@@ -158,7 +158,7 @@ export class Machine {
       directory: '/data',
       ...this.role,
       peerUrlsGiven: true,
-      listensForPeers: true,
+      peerListener: 'open',
       clusterToken: 'sim',
       peerUrls: [...this.role.cluster.self.peerUrls],
       clientUrls: [`${this.url}0`],

@@ -140,22 +140,22 @@ export function methodsOf(parts: MethodParts): Methods {
         permission: 'root',
         byLatestRules: true,
         check: ({ peerURLs }) => void checkedUrls(peerURLs),
-        run: (request) => member.memberAdd(request).then(withoutRevision),
+        run: (request, author) => member.memberAdd(request, author).then(withoutRevision),
       }),
       memberRemove: gate.method({
         permission: 'root',
         byLatestRules: true,
-        run: (request) => member.memberRemove(request).then(withoutRevision),
+        run: (request, author) => member.memberRemove(request, author).then(withoutRevision),
       }),
       memberUpdate: gate.method({
         permission: 'root',
         byLatestRules: true,
-        run: (request) => member.memberUpdate(request).then(withoutRevision),
+        run: (request, author) => member.memberUpdate(request, author).then(withoutRevision),
       }),
       memberPromote: gate.method({
         permission: 'root',
         byLatestRules: true,
-        run: (request) => member.memberPromote(request).then(withoutRevision),
+        run: (request, author) => member.memberPromote(request, author).then(withoutRevision),
       }),
       memberList: gate.method({
         permission: 'user',

@@ -59,9 +59,15 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService | u
   return {
     '/members': method({
       permission: 'none',
-      run: () =>
-        member()?.memberList({ linearizable: false }) ??
-        Promise.reject(new ConfetdError('unavailable', 'the member is starting')),
+      run: async () => {
+        const list = await member()?.memberList({ linearizable: false });
+        if (list === undefined) throw new ConfetdError('unavailable', 'the member is starting');
+        // Whoever first connects with the ID of a member that hasn't started becomes that member.
+        return {
+          ...list,
+          members: list.members.map((each) => (each.name === '' ? { ...each, ID: 0n } : each)),
+        };
+      },
     }),
     '/version': version(versions, member),
   };

@@ -36,7 +36,7 @@ import { commandWithOtherPorts } from './other-ports.js';
 import { readPage } from './page.js';
 import { readRootPassword, setRootPassword } from './root-password.js';
 import { clientTls } from './tls/client-tls.js';
-import { peerTls } from './tls/peer-tls.js';
+import { peerListenerOf, peerTls } from './tls/peer-tls.js';
 import { tokensOf } from './tokens.js';
 
 const MiB = 1024 * 1024;
@@ -118,7 +118,11 @@ export async function startMemberHost(
         clusterState: flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new',
         clusterToken: flags['initial-cluster-token'],
         peerUrls: flags['initial-advertise-peer-urls'],
-        listensForPeers: flags['listen-peer-urls'].length > 0,
+        peerListener: peerListenerOf(
+          flags['listen-peer-urls'],
+          await tls?.listening(),
+          await tlsForClients?.(),
+        ),
         clientUrls: flags['advertise-client-urls'],
         reportedVersion: versions.server,
         forceNewCluster: flags['force-new-cluster'],

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../base/errors.js';
 import type { Sliced } from '../../base/sliced.js';
 import { listMembers } from '../../cluster/members.js';
-import { MemberChange, type Request, type RequestId } from '../../proto/generated/member.js';
+import { MemberChange, type Request, type Requester, type RequestId } from '../../proto/generated/member.js';
 import { ConfChange, ConfState, type Entry, EntryType } from '../../proto/generated/raft.js';
 import { CONF_STATE_ROW } from '../../store/meta.js';
 import { isTtlLease } from '../../store/ttl-leases.js';
@@ -27,6 +27,8 @@ export interface Applied {
   readonly refused?: ConfetdError;
   /** The list of members may have changed. */
   readonly membersChanged?: boolean;
+  /** Who asked for that change. */
+  readonly requester?: Requester | undefined;
 }
 
 const NO_REQUEST: Applied = { id: undefined };
@@ -155,9 +157,9 @@ export class EntryApplier {
     txn.table('meta').put(CONF_STATE_ROW, ConfState.encode(confState).finish());
     const members = listMembers(txn.table('members'));
     txn.end(entry.index, entry.term);
-    const { id } = MemberChange.decode(change.context);
+    const { id, requester } = MemberChange.decode(change.context);
     return refused === undefined
-      ? { id, response: { member, members }, membersChanged: true }
+      ? { id, response: { member, members }, membersChanged: true, requester }
       : { id, refused, membersChanged: true };
   }
 }

@@ -10,6 +10,7 @@ import {
   askAll,
   type Bootstrap,
   type BootstrapPorts,
+  type Informant,
   refuseSecondLife,
 } from './descriptions.js';
 import { join } from './joining.js';
@@ -25,7 +26,7 @@ export async function bootstrap(
   instance: bigint,
 ): Promise<Bootstrap> {
   const isAlone = options.clusterState === 'new' && options.cluster.members.length === 1;
-  if (!isAlone && !options.listensForPeers) throw firstStartNeedsListener(options.peerUrls);
+  if (!isAlone && options.peerListener === 'none') throw firstStartNeedsListener(options.peerUrls);
   const hello: Hello = {
     clusterId: 0n,
     memberId: 0n,
@@ -36,6 +37,7 @@ export async function bootstrap(
     logVersion: LOG_VERSION,
     boot: 0,
     bootId: 0n,
+    references: [],
   };
   if (options.clusterState === 'existing') return await join(options.cluster, ports, hello);
   return await begin(options, ports, hello);
@@ -46,10 +48,12 @@ async function begin({ cluster }: MemberOptions, ports: BootstrapPorts, hello: H
   const { self, clusterId, members } = cluster;
   const others = members.filter(({ id }) => id !== self.id);
   const asking = { ...hello, clusterId, memberId: self.id };
-  for (const answer of await askAll(ports, others, asking, self.id)) {
+  const { answers, lone } = await askAll(ports, others, asking, self.id);
+  for (const answer of answers) {
     refuseOtherCluster(answer, clusterId);
-    refuseSecondLife(answer, self.id, hello.instance);
+    refuseSecondLife(answer, self.id);
   }
+  if (lone[0] !== undefined) throw loneMemberError(lone[0]);
   return {
     memberId: self.id,
     clusterId,
@@ -65,5 +69,12 @@ function refuseOtherCluster({ from, description }: Answer, clusterId: bigint): v
   throw new ConfetdError(
     'data_folder',
     `the flags make cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join a cluster that runs, \`confetctl member add\` this member first and start it with --initial-cluster-state existing`,
+  );
+}
+
+function loneMemberError({ name, peerUrls }: Informant): ConfetdError {
+  return new ConfetdError(
+    'data_folder',
+    `the flags make a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, \`confetctl member add\` this member there and start it with --initial-cluster-state existing; if its keys aren't needed, start ${name} with an empty --data-dir`,
   );
 }

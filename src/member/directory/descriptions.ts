@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError, codeOf, messageOf } from '../../base/errors.js';
 import type { InitialMember } from '../../cluster/bootstrap.js';
 import { formatId } from '../../cluster/identity.js';
 import type { Clock } from '../../io/clock.js';
@@ -34,6 +34,12 @@ export interface Answer {
   readonly description: Description;
 }
 
+export interface Answers {
+  readonly answers: readonly Answer[];
+  /** Lone members, which describe nothing. They refuse with `failed_precondition`. */
+  readonly lone: readonly Informant[];
+}
+
 /**
  * Asks all of them at the same time who they are and what they know of member `about` (0: none). Members that are down,
  * still starting, or not part of a cluster yet are left out. Each URL gets {@link ASK_TIMEOUT_MS}.
@@ -43,14 +49,14 @@ export async function askAll(
   informants: readonly Informant[],
   hello: Hello,
   about: bigint,
-): Promise<Answer[]> {
-  const answers = await Promise.all(
-    informants.map(async (from) => {
-      const description = await ask(ports, from, hello, about);
-      return description === undefined ? undefined : { from, description };
-    }),
+): Promise<Answers> {
+  const results = await Promise.all(
+    informants.map(async (from) => ({ from, description: await ask(ports, from, hello, about) })),
   );
-  return answers.filter((answer) => answer !== undefined);
+  return {
+    answers: results.filter((result): result is Answer => typeof result.description === 'object'),
+    lone: results.filter(({ description }) => description === 'alone').map(({ from }) => from),
+  };
 }
 
 async function ask(
@@ -58,7 +64,7 @@ async function ask(
   { name, peerUrls }: Informant,
   hello: Hello,
   about: bigint,
-): Promise<Description | undefined> {
+): Promise<Description | 'alone' | undefined> {
   for (const url of peerUrls) {
     try {
       const request = { hello, to: 0n, kind: { $case: 'describe', value: { about } } } as const;
@@ -66,6 +72,7 @@ async function ask(
       if (description !== undefined) return description;
       log.debug({ name, url }, 'a member queried about the cluster is still starting');
     } catch (error) {
+      if (codeOf(error) === 'failed_precondition') return 'alone';
       log.debug(
         { name, url, reason: messageOf(error) },
         'a member queried about the cluster does not respond',
@@ -84,8 +91,8 @@ function descriptionOf({ refusal, error, kind }: PeerResponse): Description | un
  * A member whose directory was lost has forgotten its votes: with an empty one it could vote twice in a term, and two
  * leaders would acknowledge different writes (known as amnesia).
  */
-export function refuseSecondLife({ from, description }: Answer, id: bigint, instance: bigint): void {
-  const { instance: known, removed } = description;
+export function refuseSecondLife({ from, description }: Answer, id: bigint): void {
+  const { otherInstance, removed } = description;
   const who = formatId(id);
   if (removed) {
     throw new ConfetdError(
@@ -93,7 +100,7 @@ export function refuseSecondLife({ from, description }: Answer, id: bigint, inst
       `this member (${who}) was removed from the cluster, says ${from.name}: to bring the host back, \`confetctl member add\` it anew and start it with --initial-cluster-state existing`,
     );
   }
-  if (known !== 0n && known !== instance) {
+  if (otherInstance) {
     throw new ConfetdError(
       'data_folder',
       `member ${who} has already been bootstrapped: ${from.name} has met it with another data directory, and with an empty one it could vote twice. Restore the previous data directory; or ${howToReplace(id)}`,

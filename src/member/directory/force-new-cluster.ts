@@ -69,7 +69,8 @@ export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalC
 
 /** The promotion comes first: a configuration must never be without a voter. */
 function changesTo(self: Member, members: readonly Member[], peerUrls: readonly string[]): ConfChange[] {
-  const change = (kind: MemberChange_Kind, member: Member) => toConfChange({ id: undefined, kind, member });
+  const change = (kind: MemberChange_Kind, member: Member) =>
+    toConfChange({ id: undefined, requester: undefined, kind, member });
   const others = members.filter(({ id }) => id !== self.id);
   return [
     ...(self.isLearner ? [change(MemberChange_Kind.PROMOTE, self)] : []),

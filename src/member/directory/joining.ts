@@ -33,11 +33,12 @@ export async function join(cluster: InitialCluster, ports: BootstrapPorts, hello
   const { row, clusterId, rows, tokenDigest } = await findSelf(self, others, ports, hello);
   // Only now is the member's ID known, so that the others can be asked whether it has run before.
   const asking = { ...hello, clusterId, memberId: row.id };
-  for (const answer of await askAll(ports, others, asking, row.id)) {
-    refuseSecondLife(answer, row.id, hello.instance);
-  }
+  const { answers } = await askAll(ports, others, asking, row.id);
+  for (const answer of answers) refuseSecondLife(answer, row.id);
   tellDifferences(cluster, rows, ports);
-  const peers = rows.filter(({ id }) => id !== row.id).map(({ id, peerUrls }) => ({ id, peerUrls }));
+  const peers = rows
+    .filter(({ id }) => id !== row.id && id !== 0n)
+    .map(({ id, peerUrls }) => ({ id, peerUrls }));
   return { memberId: row.id, clusterId, entries: [], peers, joined: true, tokenDigest };
 }
 
@@ -58,9 +59,8 @@ async function findSelf(
   const beganMs = clock.monotonicMs();
   let answeredMs: number | undefined;
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
-    const answers = (await askAll(ports, others, hello, 0n)).filter(
-      ({ description }) => description.members.length > 0,
-    );
+    const asked = await askAll(ports, others, hello, 0n);
+    const answers = asked.answers.filter(({ description }) => description.members.length > 0);
     const clusterId = commonCluster(answers);
     const nowMs = clock.monotonicMs();
     // A member that lags behind may still list a removed member with these URLs.
@@ -71,11 +71,14 @@ async function findSelf(
       refuseOtherName(self, row);
       return { row, rows, clusterId, tokenDigest: answer.description.tokenDigest };
     }
-    if (answer !== undefined) answeredMs ??= nowMs;
-    if (answer !== undefined && answeredMs !== undefined && nowMs - answeredMs >= MAX_BEHIND_MS) {
-      throw notAdded(self, others, answer);
-    }
-    if (answer === undefined && nowMs - beganMs >= MAX_WAIT_MS) {
+    const [lone] = asked.lone;
+    const why = answer
+      ? mismatch(self, others, answer)
+      : lone && `${lone.name} is the only member of its cluster`;
+    if (why !== undefined) {
+      answeredMs ??= nowMs;
+      if (nowMs - answeredMs >= MAX_BEHIND_MS) throw notAdded(self, why);
+    } else if (nowMs - beganMs >= MAX_WAIT_MS) {
       throw new ConfetdError(
         'unavailable',
         `could not retrieve cluster information from ${listed(others)}: nobody there answered in ${MAX_WAIT_MS / 1_000} s; check the URLs in --initial-cluster, and that these members run`,
@@ -83,7 +86,7 @@ async function findSelf(
     }
     log.info(
       { from: listed(others) },
-      answer === undefined
+      why === undefined
         ? 'waiting for a member of the cluster that knows this one'
         : 'waiting until the cluster knows of this member',
     );
@@ -111,15 +114,20 @@ function refuseOtherName({ name, peerUrls }: InitialMember, row: Member): void {
   );
 }
 
-function notAdded(self: InitialMember, others: readonly InitialMember[], answer: Answer): ConfetdError {
+/** How the members in an answer differ from those that this member expects; in etcd's words. */
+function mismatch(self: InitialMember, others: readonly InitialMember[], answer: Answer): string {
   const { members } = answer.description;
   const why =
     members.length === others.length + 1
       ? `unmatched member while checking PeerURLs: the cluster knows nobody at ${self.peerUrls.join(', ')}`
       : `member count is unequal: --initial-cluster names ${others.length + 1}, the cluster has ${members.length}`;
+  return `${why} (${answer.from.name} lists ${members.map(shown).join(' ')})`;
+}
+
+function notAdded(self: InitialMember, why: string): ConfetdError {
   return new ConfetdError(
     'unavailable',
-    `${why} (${answer.from.name} lists ${members.map(shown).join(' ')}); add this member first, at any other: confetctl member add ${self.name} --peer-urls=${self.peerUrls.join(',')}`,
+    `${why}; add this member first, at any other: confetctl member add ${self.name} --peer-urls=${self.peerUrls.join(',')}`,
   );
 }
 
@@ -145,5 +153,5 @@ function listed(members: readonly InitialMember[]): string {
 }
 
 function shown({ id, name, peerUrls }: Member): string {
-  return `${name || formatId(id)}=${peerUrls.join(',')}`;
+  return `${name || (id === 0n ? '(unstarted)' : formatId(id))}=${peerUrls.join(',')}`;
 }

@@ -6,7 +6,16 @@ import type { LocalState, Meeting, Standing } from './local-state.js';
 /** Version of the protocol between members; a member with a larger one is refused. */
 export const PEER_PROTOCOL = 1;
 
+/** Maximum number of references in a hello. */
+const MAX_REFERENCES = 64;
+/** Strangers choose the URLs in their hellos. */
+const MAX_LOGGED_URL_CHARS = 200;
+
 const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
+  [Refusal.ALONE]:
+    'refused a peer: this member has no peers. If that host is to join it, run `confetctl member add` here first',
+  [Refusal.UNKNOWN_MEMBER]:
+    'refused a peer that is not in the member list. If it was just added, it is admitted as soon as this member has caught up',
   [Refusal.OTHER_CLUSTER]:
     'refused a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
   [Refusal.OLDER_VERSION]:
@@ -18,6 +27,10 @@ export interface KnownPeersOptions {
   readonly local: LocalState;
   readonly log: Log;
   readonly standing: Standing;
+  /** Whether this is the only member of its cluster. */
+  isAlone(): boolean;
+  /** Whether this member has joined, but was restarted before it received the member list. */
+  knowsNoMembers(): boolean;
   /** For the log. */
   nameOf(id: bigint): string;
   /** The oldest version of the log that a peer must know. */
@@ -33,12 +46,27 @@ export interface KnownPeersOptions {
  * moves forward: a member that comes back with another directory, or with an older copy of it, has forgotten votes and
  * entries that it acknowledged. So before a member listens to a peer, it records the peer's directory and how often
  * that was started.
+ *
+ * Strangers are refused. IDs are no secret, so it is the instance of a directory that keeps a stranger from posing as a
+ * member that has been met.
  */
 export class KnownPeers {
   readonly #options: KnownPeersOptions;
+  #hello: Hello;
 
   constructor(options: KnownPeersOptions) {
     this.#options = options;
+    this.#hello = this.#helloWithReferences();
+  }
+
+  /** This member's hello, with which even a peer that hasn't heard of its addition admits it. */
+  get hello(): Hello {
+    return this.#hello;
+  }
+
+  #helloWithReferences(): Hello {
+    const { hello, local } = this.#options;
+    return { ...hello, references: local.metInstances().slice(-MAX_REFERENCES) };
   }
 
   /** Resolves once the meeting is recorded durably. */
@@ -51,6 +79,7 @@ export class KnownPeers {
     const refusal = this.#refusal(theirs);
     if (refusal !== Refusal.ADMITTED) return this.#refuse(theirs, refusal);
     await local.met(theirs.memberId, meetingOf(theirs), standing);
+    this.#hello = this.#helloWithReferences();
     // While the disk was busy, the peer may have been removed, or another directory may have been admitted first.
     return this.#refusal(theirs);
   }
@@ -60,7 +89,7 @@ export class KnownPeers {
     log.warn(
       {
         peer: this.#options.nameOf(theirs.memberId),
-        url: theirs.peerUrls.join(),
+        url: theirs.peerUrls.join().slice(0, MAX_LOGGED_URL_CHARS),
         theirCluster: formatId(theirs.clusterId),
         ourCluster: formatId(hello.clusterId),
         reason: Refusal[refusal],
@@ -90,11 +119,27 @@ export class KnownPeers {
     if (theirs.clusterId !== hello.clusterId) return Refusal.OTHER_CLUSTER;
     if (theirs.memberId === hello.memberId) return Refusal.OTHER_MEMBER;
     if (standing.isRemoved(theirs.memberId)) return Refusal.REMOVED;
+    if (this.#options.isAlone()) return Refusal.ALONE;
+    if (!this.#belongsToCluster(theirs)) return Refusal.UNKNOWN_MEMBER;
     if (theirs.logVersion < this.#options.requiredLogVersion()) return Refusal.OLDER_VERSION;
     const known = local.meetingWith(theirs.memberId);
     if (known === undefined) return Refusal.ADMITTED;
     if (known.instance !== theirs.instance) return Refusal.OTHER_INSTANCE;
     return isOlder(meetingOf(theirs), known) ? Refusal.OLDER_COPY : Refusal.ADMITTED;
+  }
+
+  /**
+   * The member list isn't enough: a member that is behind may need a leader that was added meanwhile in order to catch up,
+   * and all members that it knows may be gone. Such a leader has met one of them, and proves it with a reference.
+   */
+  #belongsToCluster({ memberId, references }: Hello): boolean {
+    const { hello, local, standing, knowsNoMembers } = this.#options;
+    if (memberId === 0n) return false;
+    if (standing.isMember(memberId) || local.meetingWith(memberId) !== undefined) return true;
+    const met = local.metInstances();
+    if (met.length === 0 && knowsNoMembers()) return true;
+    const known = new Set([hello.instance, ...met]);
+    return references.slice(0, MAX_REFERENCES).some((instance) => known.has(instance));
   }
 }
 

@@ -118,6 +118,11 @@ export class LocalState {
     return this.#meetings.get(id);
   }
 
+  /** The instances of all peers that were met, the earliest first. */
+  metInstances(): bigint[] {
+    return [...this.#meetings.values()].map(({ instance }) => instance);
+  }
+
   /** Peers whose version of the log was older when they were last met. Some may have been removed since. */
   metWithLogBefore(version: number): bigint[] {
     const older: bigint[] = [];

@@ -1,3 +1,4 @@
+import { ANONYMOUS, type Author } from '../../auth/types.js';
 import { ConfetdError } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
 import { memberId } from '../../cluster/identity.js';
@@ -29,30 +30,36 @@ export class Membership {
    * The new member's ID is derived from its URLs and the time, so a member that is removed and added again gets another
    * ID.
    */
-  async add({ peerURLs, isLearner }: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
+  async add(
+    { peerURLs, isLearner }: rpc.MemberAddRequest,
+    author = ANONYMOUS,
+  ): Promise<rpc.MemberAddResponse> {
     const peerUrls = checkedUrls(peerURLs);
-    if (!this.#parts.options.listensForPeers) throw additionNeedsListener();
+    if (this.#parts.options.peerListener === 'none') throw additionNeedsListener();
     const id = this.#freshId(peerUrls);
     const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
-    const { members } = await this.#decide(MemberChange_Kind.ADD, member);
+    const { members } = await this.#decide(MemberChange_Kind.ADD, member, author);
     return { header: undefined, member: toRpcMember(member), members: members.map(toRpcMember) };
   }
 
-  async remove({ ID }: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
-    const { members } = await this.#decide(MemberChange_Kind.REMOVE, named(ID));
+  async remove({ ID }: rpc.MemberRemoveRequest, author = ANONYMOUS): Promise<rpc.MemberRemoveResponse> {
+    const { members } = await this.#decide(MemberChange_Kind.REMOVE, named(ID), author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Changes a member's peer URLs. The member keeps its ID and continues to listen on the URLs in its own flags. */
-  async update({ ID, peerURLs }: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
+  async update(
+    { ID, peerURLs }: rpc.MemberUpdateRequest,
+    author = ANONYMOUS,
+  ): Promise<rpc.MemberUpdateResponse> {
     const wanted = { ...named(ID), peerUrls: checkedUrls(peerURLs) };
-    const { members } = await this.#decide(MemberChange_Kind.UPDATE, wanted);
+    const { members } = await this.#decide(MemberChange_Kind.UPDATE, wanted, author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Makes a learner a voting member. */
-  async promote({ ID }: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
-    const { members } = await this.#decide(MemberChange_Kind.PROMOTE, named(ID));
+  async promote({ ID }: rpc.MemberPromoteRequest, author = ANONYMOUS): Promise<rpc.MemberPromoteResponse> {
+    const { members } = await this.#decide(MemberChange_Kind.PROMOTE, named(ID), author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
@@ -66,9 +73,18 @@ export class Membership {
     }
   }
 
-  async #decide(kind: MemberChange_Kind, member: Member): Promise<MembersChanged> {
-    const { leadership, leaderCalls } = this.#parts;
-    const change: MemberChange = { id: undefined, kind, member };
+  async #decide(
+    kind: MemberChange_Kind,
+    member: Member,
+    { user, certificate }: Author,
+  ): Promise<MembersChanged> {
+    const { self, leadership, leaderCalls } = this.#parts;
+    const change: MemberChange = {
+      id: undefined,
+      kind,
+      member,
+      requester: { user, certificate, member: self },
+    };
     if (!leadership.isOurs) {
       const response = await leaderCalls.ask({ $case: 'changeMembers', value: change });
       if (response?.kind?.$case === 'membersChanged') return response.kind.value;

@@ -1,7 +1,7 @@
 import { unreachable } from '../../base/assert.js';
 import type { ConfetdError } from '../../base/errors.js';
 import { etcdError } from '../../base/etcd-errors.js';
-import type { Member } from '../../cluster/members.js';
+import { isStarted, type Member } from '../../cluster/members.js';
 import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
 import type { RaftStatus } from '../../raft/rawnode.js';
 
@@ -73,11 +73,6 @@ function removalFault(view: ClusterView, id: bigint): ConfetdError | undefined {
 
 function votersOf({ members }: ClusterView): readonly Member[] {
   return members.filter(({ isLearner }) => !isLearner);
-}
-
-/** A member publishes its name when it starts. */
-function isStarted({ name }: Member): boolean {
-  return name !== '';
 }
 
 /** Checks that the started voters are a quorum after adding `more` members, `moreStarted` of which are running. */

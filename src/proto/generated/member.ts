@@ -130,7 +130,11 @@ export interface MemberChange {
   id: RequestId | undefined;
   kind: MemberChange_Kind;
   /** REMOVE and PROMOTE look at its ID only, UPDATE at its ID and peer URLs. */
-  member: StoredMember | undefined;
+  member:
+    | StoredMember
+    | undefined;
+  /** Absent if no client asked for the change. */
+  requester: Requester | undefined;
 }
 
 export enum MemberChange_Kind {
@@ -140,6 +144,15 @@ export enum MemberChange_Kind {
   UPDATE = 2,
   /** PROMOTE - A learner becomes a voter. */
   PROMOTE = 3,
+}
+
+/** The client that asked for a change of the membership. */
+export interface Requester {
+  /** As in Origin. */
+  user: string;
+  certificate: string;
+  /** The member that took the request. */
+  member: bigint;
 }
 
 /** A change through etcd's v2 API. Whether its conditions hold is decided when it is applied. */
@@ -1064,7 +1077,7 @@ export const ClusterVersion: MessageFns<ClusterVersion> = {
 };
 
 function createBaseMemberChange(): MemberChange {
-  return { id: undefined, kind: 0, member: undefined };
+  return { id: undefined, kind: 0, member: undefined, requester: undefined };
 }
 
 export const MemberChange: MessageFns<MemberChange> = {
@@ -1077,6 +1090,9 @@ export const MemberChange: MessageFns<MemberChange> = {
     }
     if (message.member !== undefined) {
       StoredMember.encode(message.member, writer.uint32(26).fork()).join();
+    }
+    if (message.requester !== undefined) {
+      Requester.encode(message.requester, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -1112,6 +1128,12 @@ export const MemberChange: MessageFns<MemberChange> = {
             message.member = StoredMember.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.requester = Requester.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1132,6 +1154,80 @@ export const MemberChange: MessageFns<MemberChange> = {
     message.member = (object.member !== undefined && object.member !== null)
       ? StoredMember.fromPartial(object.member)
       : undefined;
+    message.requester = (object.requester !== undefined && object.requester !== null)
+      ? Requester.fromPartial(object.requester)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRequester(): Requester {
+  return { user: "", certificate: "", member: 0n };
+}
+
+export const Requester: MessageFns<Requester> = {
+  encode(message: Requester, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.certificate !== "") {
+      writer.uint32(18).string(message.certificate);
+    }
+    if (message.member !== 0n) {
+      writer.uint32(24).uint64(message.member);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Requester {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequester();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.certificate = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.member = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Requester>, I>>(base?: I): Requester {
+    return Requester.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Requester>, I>>(object: I): Requester {
+    const message = createBaseRequester();
+    message.user = object.user ?? "";
+    message.certificate = object.certificate ?? "";
+    message.member = (object.member !== undefined && object.member !== null) ? BigInt(object.member) : 0n;
     return message;
   },
 };

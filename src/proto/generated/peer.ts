@@ -49,6 +49,10 @@ export enum Refusal {
   DUPLICATE = 9,
   /** OLDER_VERSION - The cluster uses something that the caller's version doesn't know. */
   OLDER_VERSION = 10,
+  /** UNKNOWN_MEMBER - The callee knows no member with the caller's ID; to be tried again, because it may be behind. */
+  UNKNOWN_MEMBER = 11,
+  /** ALONE - The callee is the only member of its cluster. */
+  ALONE = 12,
 }
 
 /** Who calls, checked at the start of each stream and with each call. */
@@ -56,7 +60,10 @@ export interface Hello {
   /** 0: it wants to join and doesn't know yet. */
   clusterId: bigint;
   memberId: bigint;
-  /** Drawn when the data directory was made: a member that lost its directory comes back with another one. */
+  /**
+   * Drawn when the data directory was made: a member that lost its directory comes back with another one. It is
+   * also what tells a member from a stranger who knows its ID, so only other members may learn it.
+   */
   instance: bigint;
   /** SHA-256 of the cluster token. Sent for members of version 0.1.0, which compare it. */
   tokenDigest: Buffer;
@@ -70,6 +77,11 @@ export interface Hello {
   bootId: bigint;
   /** The newest version of the log that it can apply; 0: a member from before the v2 API, which doesn't say. */
   logVersion: number;
+  /**
+   * The instances of the members that it has met. Only members learn instances, so they show a receiver that hasn't
+   * applied the caller's addition yet that the caller belongs to the cluster.
+   */
+  references: bigint[];
 }
 
 export interface Welcome {
@@ -143,7 +155,7 @@ export interface PeerError {
   message: string;
 }
 
-/** Who are you, and what do you know of member `about`? Answered whatever the hello says. */
+/** Who are you, and what do you know of member `about`? Answered whatever the hello says, but not by a lone member. */
 export interface DescribeRequest {
   about: bigint;
 }
@@ -157,14 +169,15 @@ export interface DuplicateNotice {
 export interface Description {
   clusterId: bigint;
   memberId: bigint;
+  /** Those that haven't started yet have the ID 0, unless the caller has the peer URLs of one of them. */
   members: StoredMember[];
-  /** Data directory that `about` was last seen with; 0: never seen. */
-  instance: bigint;
+  /** `about` was met with another data directory than the caller's. */
+  otherInstance: boolean;
   /** `about` was removed from the cluster. */
   removed: boolean;
   /** What the member reports to its clients, such as 3.6.17. */
   version: string;
-  /** SHA-256 of the token that the cluster was made with. */
+  /** SHA-256 of the token that the cluster was made with; only for a member that joins. */
   tokenDigest: Buffer;
   /** Index of the last entry of the log that this answer knows of. */
   applied: number;
@@ -187,6 +200,7 @@ function createBaseHello(): Hello {
     boot: 0,
     bootId: 0n,
     logVersion: 0,
+    references: [],
   };
 }
 
@@ -218,6 +232,13 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.logVersion !== 0) {
       writer.uint32(72).uint32(message.logVersion);
+    }
+    if (message.references.length !== 0) {
+      writer.uint32(82).fork();
+      for (const v of message.references) {
+        writer.uint64(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -289,6 +310,24 @@ export const Hello: MessageFns<Hello> = {
             message.logVersion = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag === 80) {
+              message.references.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 82) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.references.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         reader.skip(tag);
       }
@@ -313,6 +352,7 @@ export const Hello: MessageFns<Hello> = {
     message.boot = object.boot ?? 0;
     message.bootId = (object.bootId !== undefined && object.bootId !== null) ? BigInt(object.bootId) : 0n;
     message.logVersion = object.logVersion ?? 0;
+    message.references = object.references?.map((e) => BigInt(e)) || [];
     return message;
   },
 };
@@ -1068,7 +1108,7 @@ function createBaseDescription(): Description {
     clusterId: 0n,
     memberId: 0n,
     members: [],
-    instance: 0n,
+    otherInstance: false,
     removed: false,
     version: "",
     tokenDigest: EMPTY,
@@ -1087,8 +1127,8 @@ export const Description: MessageFns<Description> = {
     for (const v of message.members) {
       StoredMember.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.instance !== 0n) {
-      writer.uint32(32).uint64(message.instance);
+    if (message.otherInstance !== false) {
+      writer.uint32(72).bool(message.otherInstance);
     }
     if (message.removed !== false) {
       writer.uint32(40).bool(message.removed);
@@ -1136,10 +1176,10 @@ export const Description: MessageFns<Description> = {
             message.members.push(StoredMember.decode(reader, reader.uint32()));
             continue;
           }
-          case 4: {
-            if (tag !== 32) throw wrongWireType(tag);
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
 
-            message.instance = reader.uint64() as bigint;
+            message.otherInstance = reader.bool();
             continue;
           }
           case 5: {
@@ -1184,7 +1224,7 @@ export const Description: MessageFns<Description> = {
     message.clusterId = (object.clusterId !== undefined && object.clusterId !== null) ? BigInt(object.clusterId) : 0n;
     message.memberId = (object.memberId !== undefined && object.memberId !== null) ? BigInt(object.memberId) : 0n;
     message.members = object.members?.map((e) => StoredMember.fromPartial(e)) || [];
-    message.instance = (object.instance !== undefined && object.instance !== null) ? BigInt(object.instance) : 0n;
+    message.otherInstance = object.otherInstance ?? false;
     message.removed = object.removed ?? false;
     message.version = object.version ?? "";
     message.tokenDigest = object.tokenDigest ?? EMPTY;

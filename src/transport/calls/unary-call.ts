@@ -33,11 +33,11 @@ export async function unaryCall(
 
 function accepted(response: PeerResponse, url: string): PeerResponse {
   const { refusal, error } = response;
-  // The peer's own message, which may be passed on to clients: etcd's errors keep their texts.
-  if (error !== undefined && refusal === Refusal.ADMITTED) {
-    throw new ConfetdError(isErrorCode(error.code) ? error.code : 'unknown', error.message);
+  if (error !== undefined) {
+    // The peer's own message may be passed on to clients: etcd's errors keep their texts.
+    const message = refusal === Refusal.ADMITTED ? error.message : `${url}: ${error.message}`;
+    throw new ConfetdError(isErrorCode(error.code) ? error.code : 'unknown', message);
   }
-  if (error !== undefined) throw new ConfetdError('unavailable', `${url}: ${error.message}`);
   if (refusal !== Refusal.ADMITTED) {
     throw new ConfetdError('unavailable', `${url}: the member refused the request: ${nameOf(refusal)}`);
   }

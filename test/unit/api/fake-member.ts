@@ -242,6 +242,8 @@ export class FakeMember implements MemberService {
     return this.history.some(({ events }) => events.some(isInRange));
   }
 
+  loneClientUrls: readonly string[] | undefined;
+
   async memberList(_request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     this.#maybeFail('memberList');
     return { header: this.#header(), members: this.members };

@@ -16,7 +16,7 @@ const withLearner = [...voters, member(4n, undefined, true)];
 
 function fault(members: readonly Member[], kind: Kind, wanted: Member, removed: readonly bigint[] = []) {
   const view = { members, isRemoved: (id: bigint) => removed.includes(id) };
-  return memberChangeFault(view, { id: undefined, kind, member: wanted })?.message;
+  return memberChangeFault(view, { id: undefined, requester: undefined, kind, member: wanted })?.message;
 }
 
 describe('what can’t be, in etcd’s words', () => {

@@ -32,6 +32,7 @@ export function helloOf(memberId: bigint, peerUrls: string[] = []): Hello {
     instance: memberId,
     tokenDigest: Buffer.alloc(32),
     boot: 1,
+    references: [],
     bootId: 1n,
     peerUrls,
     protocol: 1,

@@ -310,7 +310,7 @@ describe('calls', () => {
           clusterId: 9n,
           memberId: 2n,
           members: [],
-          instance: request.to,
+          otherInstance: request.to !== 0n,
           removed: false,
           tokenDigest: Buffer.alloc(0),
           applied: 0,
@@ -319,11 +319,11 @@ describe('calls', () => {
       },
     });
     const dialled = await one.network.call(two.port.url, describe_, 1_000);
-    expect(dialled.kind?.value).toMatchObject({ memberId: 2n, instance: 0n });
+    expect(dialled.kind?.value).toMatchObject({ memberId: 2n, otherInstance: false });
     await eventually(() => one.transport.activeSince(2n) !== undefined);
     const connections = two.port.connections;
     const shared = await one.transport.call(2n, describe_, 1_000);
-    expect(shared.kind?.value).toMatchObject({ memberId: 2n, instance: 2n });
+    expect(shared.kind?.value).toMatchObject({ memberId: 2n, otherInstance: true });
     expect(two.port.connections).toBe(connections);
     expect(two.host.requests.at(-1)?.hello).toEqual(one.host.hello);
   });

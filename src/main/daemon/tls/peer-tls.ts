@@ -3,6 +3,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { certificateRefusal } from '../../../api/port/certificate-refusal.js';
 import { parseListenUrl } from '../../../api/port/listen-url.js';
 import { type ListenerTls, renewableTls, type TlsPorts } from '../../../api/port/tls.js';
+import type { MemberOptions } from '../../../member/options.js';
 import { openTls } from '../../../source/tls.js';
 import type { PeerTls } from '../../../transport/calls/dial.js';
 import { requiresPeerCertificate } from '../../flags/client-tls-flags.js';
@@ -57,6 +58,20 @@ export async function peerTls(
       };
     },
   };
+}
+
+/** Who can connect to a member that listens for peers on `urls`, given the TLS settings of both of its ports. */
+export function peerListenerOf(
+  urls: readonly string[],
+  peers: ListenerTls | undefined,
+  clients: ListenerTls | undefined,
+): MemberOptions['peerListener'] {
+  if (urls.length === 0) return 'none';
+  if (peers?.ca === undefined || urls.some((url) => !url.startsWith('https://'))) return 'open';
+  const { commonNames = [], hosts = [] } = peers.allowed ?? {};
+  // With one CA for both ports, only the names in the certificates tell members from clients.
+  const admitsClients = clients?.ca?.equals(peers.ca) === true && commonNames.length + hosts.length === 0;
+  return admitsClients ? 'open' : 'authenticated';
 }
 
 /** --peer-client-cert-file, if it is set. */

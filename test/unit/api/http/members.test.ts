@@ -34,6 +34,6 @@ test('/members is etcd’s JSON: exact numbers, and nothing of what a member has
   expect(response.headers.get('content-type')).toBe('application/json');
   expect(await response.text()).toBe(
     '[{"id":10276657743932975437,"peerURLs":["http://localhost:2380"],"name":"default","clientURLs":["http://localhost:2379"]},' +
-      '{"id":18032887552143772429,"peerURLs":["http://127.0.0.1:23811"],"isLearner":true}]\n',
+      '{"id":0,"peerURLs":["http://127.0.0.1:23811"],"isLearner":true}]\n',
   );
 });

@@ -18,7 +18,9 @@ const member = (id: bigint, more: Partial<Member> = {}): Member => ({
 function cluster() {
   const store = openStore();
   const change = (kind: Kind, wanted: Member) =>
-    entry(store, (txn) => applyMemberChange(txn, toConfChange({ id: undefined, kind, member: wanted })));
+    entry(store, (txn) =>
+      applyMemberChange(txn, toConfChange({ id: undefined, requester: undefined, kind, member: wanted })),
+    );
   change(Kind.ADD, member(1n));
   change(Kind.ADD, member(2n, { name: 'b', clientUrls: ['http://10.0.0.2:2379'], isLearner: true }));
   return { store, change };

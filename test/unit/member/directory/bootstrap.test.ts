@@ -20,6 +20,8 @@ const C = 'http://10.0.0.3:2380';
 const D = 'http://10.0.0.4:2380';
 const THREE = `a=${A},b=${B},c=${C}`;
 const INSTANCE = 77n;
+/** Stands for the refusal of a lone member. */
+const LONE: Partial<Description> = {};
 
 function optionsOf(
   name: string,
@@ -39,7 +41,7 @@ function optionsOf(
     directory: '/data',
     cluster,
     peerUrlsGiven: true,
-    listensForPeers: true,
+    peerListener: 'open',
     clusterState,
     clusterToken,
     peerUrls,
@@ -100,12 +102,13 @@ class Others {
         }
         const about = request.kind?.$case === 'describe' ? request.kind.value.about : -1n;
         const given = answer(about);
+        if (given === LONE) throw new ConfetdError('failed_precondition', 'this member has no peers');
         if ('refusal' in given) return given;
         const value = {
           clusterId: 0n,
           memberId: 1n,
           members: [],
-          instance: 0n,
+          otherInstance: false,
           removed: false,
           version: '',
           tokenDigest: tokenDigest('tok'),
@@ -175,18 +178,23 @@ describe('a first member of a new cluster', () => {
   test('others of the same cluster that have not met it are no obstacle', async () => {
     const options = optionsOf('a', THREE);
     const { clusterId } = options.cluster;
-    const others = new Others().at(B, { clusterId }).at(C, { clusterId, instance: INSTANCE });
+    const others = new Others().at(B, { clusterId }).at(C, { clusterId });
     expect((await others.clock.until(others.bootstrap(options))).entries).toHaveLength(3);
   });
 
   test('amnesia: an ID that was met with another directory may not begin again', async () => {
     const options = optionsOf('a', THREE);
     const { clusterId, self } = options.cluster;
-    const others = new Others().at(C, { clusterId, instance: 5n });
+    const others = new Others().at(C, { clusterId, otherInstance: true });
     const { code, message } = await others.refusal(options);
     expect(code).toBe('data_folder');
     expect(message).toContain(`member ${formatId(self.id)} has already been bootstrapped: c has met it`);
     expect(message).toContain(`confetctl member remove ${formatId(self.id)}`);
+  });
+
+  test('a lone member in --initial-cluster belongs to another cluster', async () => {
+    const { message } = await new Others().at(B, LONE).refusal(optionsOf('a', THREE));
+    expect(message).toContain(`b at ${B} is the only member of a cluster of its own`);
   });
 
   test('a removed ID may not begin again', async () => {
@@ -285,6 +293,11 @@ describe('a member that joins', () => {
     expect(others.clock.monotonicMs()).toBeLessThan(10_000);
   });
 
+  test('that was not added to a lone member is told how', async () => {
+    const { message } = await new Others().at(A, LONE).refusal(joiner(`a=${A},d=${D}`));
+    expect(message).toContain('a is the only member of its cluster; add this member first');
+  });
+
   test('that was added with another URL is told what the cluster knows', async () => {
     const rows = [...members.slice(0, 3), member(9n, '', 'http://10.0.0.44:2380')];
     const { message } = await new Others().at(A, { clusterId: 0xc1n, members: rows }).refusal(joiner());
@@ -310,7 +323,7 @@ describe('a member that joins', () => {
   test('amnesia: one whose directory was lost is refused here too', async () => {
     const others = new Others()
       .at(A, { clusterId: 0xc1n, members })
-      .at(C, (about) => ({ clusterId: 0xc1n, members, instance: about === 9n ? 5n : 0n }));
+      .at(C, (about) => ({ clusterId: 0xc1n, members, otherInstance: about === 9n }));
     const { message } = await others.refusal(joiner());
     expect(message).toContain('member 9 has already been bootstrapped: c has met it');
   });

@@ -19,7 +19,7 @@ const member = (id: bigint, isLearner = false): Member => ({
 });
 
 function change(index: number, kind: Kind, wanted: Member, term = 1): Entry {
-  const conf = toConfChange({ id: undefined, kind, member: wanted });
+  const conf = toConfChange({ id: undefined, requester: undefined, kind, member: wanted });
   return { type: EntryType.CONF_CHANGE, term, index, data: Buffer.from(ConfChange.encode(conf).finish()) };
 }
 

@@ -20,7 +20,8 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
       .then(() => LocalState.open(used, '/m')),
   );
   const removed = new Set<bigint>();
-  const members = new Set<bigint>();
+  const members = new Set([2n, 3n]);
+  const cluster = { isAlone: false, isUnknown: false };
   const connected = new Set<bigint>();
   const duplicates: bigint[] = [];
   const warnings: string[] = [];
@@ -30,6 +31,8 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     local,
     log: { ...silentLog, warn: (_fields, message) => void warnings.push(message) },
     standing: { isRemoved: (id) => removed.has(id), isMember: (id) => members.has(id) },
+    isAlone: () => cluster.isAlone,
+    knowsNoMembers: () => cluster.isUnknown,
     nameOf: (id) => `m${id}`,
     requiredLogVersion: () => required.logVersion,
     isConnected: (id) => Promise.resolve(connected.has(id)),
@@ -41,10 +44,12 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     local,
     removed,
     members,
+    cluster,
     connected,
     warnings,
     required,
     duplicates,
+    references: () => acquaintances.hello.references,
     admit: (theirs: Hello) => clock.until(acquaintances.admit(theirs)),
   };
 }
@@ -130,6 +135,43 @@ describe('a member is admitted', () => {
   });
 });
 
+describe('a stranger', () => {
+  test('is refused with an unknown ID or ID 0, and is not recorded', async () => {
+    const { admit, local } = await host();
+    expect(await admit(hello(4n, 44n, { references: [0n, 44n] }))).toBe(Refusal.UNKNOWN_MEMBER);
+    expect(await admit(hello(0n, 44n, { references: [11n] }))).toBe(Refusal.UNKNOWN_MEMBER);
+    expect(local.metInstances()).toEqual([]);
+  });
+
+  test('is told from a member that was added meanwhile by its references', async () => {
+    const first = await host();
+    await first.admit(hello(2n, 22n));
+    expect(first.references()).toEqual([22n]);
+    const { admit, references, removed } = await host(first.clock, first.disk.losePower());
+    expect(references()).toEqual([22n]);
+    removed.add(2n);
+    expect(await admit(hello(4n, 44n, { references: [23n] }))).toBe(Refusal.UNKNOWN_MEMBER);
+    expect(await admit(hello(4n, 44n, { references: [23n, 22n] }))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
+  });
+
+  test('cannot be told from the leader by a joining member that knows nobody, until it has met one', async () => {
+    const { admit, cluster } = await host();
+    cluster.isUnknown = true;
+    expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(5n, 55n))).toBe(Refusal.UNKNOWN_MEMBER);
+  });
+
+  test('is everybody to a lone member, which still tells a removed one so', async () => {
+    const { admit, cluster, removed } = await host();
+    await admit(hello(2n, 22n));
+    cluster.isAlone = true;
+    removed.add(2n);
+    expect(await admit(hello(4n, 44n, { references: [11n, 22n] }))).toBe(Refusal.ALONE);
+    expect(await admit(hello(2n, 22n))).toBe(Refusal.REMOVED);
+  });
+});
+
 test('a full disk admits nobody new, and forgets nobody', async () => {
   const { admit, local, disk, clock } = await host();
   expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
@@ -145,14 +187,15 @@ test('a full disk admits nobody new, and forgets nobody', async () => {
 
 test('of a thousand that were met, removed members are forgotten, then strangers, and never a member', async () => {
   const { admit, local, members, removed } = await host();
-  members.add(2n);
-  for (let id = 2n; id < 1_002n; id++) await admit(hello(id, 22n));
+  members.delete(3n);
+  const referred = (id: bigint) => hello(id, 22n, { references: [11n] });
+  for (let id = 2n; id < 1_002n; id++) await admit(referred(id));
   for (const id of [500n, 501n]) removed.add(id);
-  await admit(hello(2_000n, 22n));
+  await admit(referred(2_000n));
   expect([500n, 501n, 3n].map((id) => local.meetingWith(id)?.instance)).toEqual([undefined, undefined, 22n]);
   removed.clear();
-  await admit(hello(2_001n, 22n));
-  await admit(hello(2_002n, 22n));
+  await admit(referred(2_001n));
+  await admit(referred(2_002n));
   expect(local.meetingWith(3n)).toBeUndefined();
   expect(await admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
 });

@@ -85,7 +85,7 @@ function partsOf(scene: Scene): Serving {
     clock: scene.clock,
     options: {
       clusterToken: 'tok',
-      listensForPeers: true,
+      peerListener: 'open',
       get strictReconfigCheck() {
         return scene.strictReconfigCheck;
       },
@@ -299,7 +299,7 @@ describe('who decides', () => {
 
   test('who leads no more refuses what another member passed on', async () => {
     scene.leader = 3n;
-    const change = { id: undefined, kind: Kind.REMOVE, member: started(2n) };
+    const change = { id: undefined, requester: undefined, kind: Kind.REMOVE, member: started(2n) };
     expect(await refusal(membership.change(change))).toBe('etcdserver: leader changed');
   });
 
@@ -321,14 +321,25 @@ describe('who decides', () => {
 
   test('only so many wait', async () => {
     scene.gate = new Promise(() => undefined);
-    const change = { id: undefined, kind: Kind.REMOVE, member: started(3n) };
+    const change = { id: undefined, requester: undefined, kind: Kind.REMOVE, member: started(3n) };
     for (let at = 0; at < 16; at++) void membership.change(change);
     expect(await refusal(membership.change(change))).toBe('etcdserver: too many requests');
   });
 
   test('a change says which member it was about, and who is left', async () => {
-    const removed = await membership.change({ id: undefined, kind: Kind.REMOVE, member: started(3n) });
+    const removed = await membership.change({
+      id: undefined,
+      requester: undefined,
+      kind: Kind.REMOVE,
+      member: started(3n),
+    });
     expect(removed.member).toEqual(started(3n));
     expect(removed.members.map(({ id }) => id)).toEqual([1n, 2n]);
   });
+});
+
+test('a member with ID 0 is refused', async () => {
+  await cluster(started(1n));
+  const change = { id: undefined, requester: undefined, kind: Kind.ADD, member: learner(0n) };
+  expect(await refusal(membership.change(change))).toBe('etcdserver: member not found');
 });

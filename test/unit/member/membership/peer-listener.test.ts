@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../sim/clock.js';
 import { SimHost } from '../../../sim/host.js';
 import { started } from '../one-member.js';
 
-const NO_LISTENER = { listensForPeers: false };
+const NO_LISTENER = { peerListener: 'none' } as const;
 const LEARNER = { peerURLs: ['http://10.0.0.2:2380'], isLearner: true };
 
 test('a lone member without a peer listener starts again, and refuses `member add`', async () => {

@@ -1,0 +1,217 @@
+import { readFileSync } from 'node:fs';
+import https from 'node:https';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { parseMembers } from '../../../src/cluster/bootstrap.js';
+import { memberId } from '../../../src/cluster/identity.js';
+import { silentLog } from '../../../src/io/log.js';
+import { NodeClock } from '../../../src/io/node/clock.js';
+import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
+import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.js';
+import {
+  Hello,
+  MessageBatch,
+  PeerRequest,
+  PeerService,
+  Refusal,
+  SnapshotPart,
+} from '../../../src/proto/generated/peer.js';
+import { dial } from '../../../src/transport/calls/dial.js';
+import { DEFAULT_PEER_LIMITS } from '../../../src/transport/limits.js';
+import { endChildren } from '../../child.js';
+import { Cluster, PATIENCE_MS } from '../../cluster.js';
+import type { ClusterMember } from '../../cluster-member.js';
+import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../daemon.js';
+
+const LEARNER_URL = 'http://127.0.0.1:1';
+const WARNING = 'the peer port does not require a certificate';
+
+/** The first response of each method of the peer port to a caller with this hello. */
+async function knock({ peerUrl }: ClusterMember, given: Partial<Hello>) {
+  const hello = Hello.fromPartial({ instance: 1n, protocol: 1, logVersion: 100, ...given });
+  const ports = { clock: new NodeClock(), log: silentLog, tls: undefined, limits: DEFAULT_PEER_LIMITS };
+  const session = await dial(peerUrl, ports, 10_000);
+  const call = (kind: PeerRequest['kind']) => {
+    const outgoing = session.call(PeerService.call);
+    outgoing.request(PeerRequest.fromPartial({ hello, kind }));
+    outgoing.end();
+    return outgoing.next();
+  };
+  try {
+    const member = { id: 77n, peerUrls: [LEARNER_URL], isLearner: true };
+    const change = MemberChange.fromPartial({ kind: MemberChange_Kind.ADD, member });
+    const messages = session.call(PeerService.messages);
+    messages.request(MessageBatch.fromPartial({ hello }));
+    const welcome = await messages.next();
+    const snapshot = session.call(PeerService.installSnapshot);
+    snapshot.request(SnapshotPart.fromPartial({ hello }));
+    const receipt = await snapshot.next();
+    const changed = await call({ $case: 'changeMembers', value: change });
+    return {
+      described: await call({ $case: 'describe', value: { about: hello.memberId } }),
+      refusals: new Set([welcome, receipt, changed].map(({ refusal }) => Refusal[refusal])),
+    };
+  } finally {
+    session.destroy();
+  }
+}
+
+const clusterIdOf = async (member: ClusterMember) => (await member.status()).header?.clusterId ?? 0n;
+const membersOf = async (member: ClusterMember) =>
+  (await member.ask(ClusterService.memberList, { linearizable: true })).members;
+
+/** The lines of a member's log with this message. */
+function logged({ process }: ClusterMember, message: string): Record<string, unknown>[] {
+  const lines = process?.output.split('\n').filter((line) => line.includes(message)) ?? [];
+  return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
+}
+
+async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
+  for (const args of [
+    ['user', 'add', 'root:pw'],
+    ['user', 'grant-role', 'root', 'root'],
+    ['auth', 'enable'],
+  ]) {
+    expect(await confetctl(['--endpoints', endpoint, ...args])).toMatchObject({ code: 0 });
+  }
+}
+
+describe('a lone member', { timeout: PATIENCE_MS }, () => {
+  let cluster: Cluster;
+  let lone: ClusterMember;
+  beforeAll(async () => {
+    cluster = await Cluster.start({ size: 1, args: () => ['--bcrypt-cost', '4'] });
+    lone = cluster.member('m1');
+  });
+  afterAll(() => cluster?.close());
+
+  test('answers nobody on its peer port', async () => {
+    const { described, refusals } = await knock(lone, { clusterId: await clusterIdOf(lone), memberId: 7n });
+    expect(described).toMatchObject({ refusal: Refusal.ALONE, kind: undefined });
+    expect(refusals).toEqual(new Set(['ALONE']));
+    for (const path of ['/members', '/version', '/'])
+      expect((await fetch(lone.peerUrl + path)).status, path).toBe(403);
+    expect(await membersOf(lone)).toHaveLength(1);
+  });
+
+  test('is found by a proxy', async () => {
+    const proxy = await Daemon.start({
+      args: ['--proxy', 'on', '--initial-cluster', cluster.initialCluster, '--no-render'],
+    });
+    expect((await proxy.confetctl('put', 'k', 'v')).stdout).toBe('OK\n');
+    await proxy.stop();
+  });
+
+  test('warns of users without peer certificates only once it has a peer, and logs who added that', async () => {
+    await enableAuth(lone);
+    expect(logged(lone, WARNING)).toEqual([]);
+    const second = await cluster.make('m2');
+    const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
+    expect(await confetctl(['--endpoints', lone.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
+      code: 0,
+    });
+    second.start('existing');
+    for (const member of [lone, second]) {
+      await member.process?.printed(WARNING, 30_000);
+      expect(logged(member, 'a member was added')).toContainEqual(
+        expect.objectContaining({ peerUrls: second.peerUrl, user: 'root', through: 'm1' }),
+      );
+    }
+    await second.stop();
+    await second.start('existing').printed(WARNING, 30_000);
+  });
+});
+
+describe('a cluster', { timeout: PATIENCE_MS }, () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await Cluster.start({ token: 'known', args: () => ['--strict-reconfig-check=false'] });
+  });
+  afterAll(() => cluster?.close());
+
+  test('refuses unknown IDs, ID 0, and a stranger with the ID of a member', async () => {
+    const leader = await cluster.leader();
+    const clusterId = await clusterIdOf(leader);
+    for (const id of [7n, 0n]) {
+      const { refusals } = await knock(leader, { clusterId, memberId: id });
+      expect(refusals).toEqual(new Set(['UNKNOWN_MEMBER']));
+    }
+    for (const [name, urls] of parseMembers(cluster.initialCluster)) {
+      if (name === leader.name) continue;
+      await leader.process?.printed(new RegExp(`"peer":"${name}".*"connected to a member`));
+      const { refusals } = await knock(leader, { clusterId, memberId: memberId(urls, 'known') });
+      expect(refusals).toEqual(new Set(['OTHER_INSTANCE']));
+    }
+    expect(await membersOf(leader)).toHaveLength(3);
+  });
+
+  test('tells the ID of a member that has not started only to a caller with its URL', async () => {
+    const leader = await cluster.leader();
+    await eventually(async () => expect((await membersOf(leader)).map(({ name }) => name)).not.toContain(''));
+    const { member } = await leader.ask(ClusterService.memberAdd, {
+      peerURLs: [LEARNER_URL],
+      isLearner: true,
+    });
+    const idsFor = async (peerUrls: string[]) => {
+      const { kind } = (await knock(leader, { peerUrls })).described;
+      return kind?.$case === 'description' ? kind.value.members.map(({ id }) => id) : [];
+    };
+    expect(await idsFor([leader.peerUrl])).not.toContain(member?.ID);
+    expect(await idsFor([LEARNER_URL])).toContain(member?.ID);
+    expect(await (await fetch(`${leader.peerUrl}/members`)).text()).not.toContain(String(member?.ID));
+    await leader.ask(ClusterService.memberRemove, { ID: member?.ID ?? 0n });
+    const removal = expect.objectContaining({ member: member?.ID.toString(16), peerUrls: LEARNER_URL });
+    for (const each of cluster.members)
+      await eventually(() => expect(logged(each, 'a member was removed')).toEqual([removal]));
+  });
+
+  test('takes back a member after all members that it knew were replaced', async () => {
+    const [behind, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+    await behind.stop();
+    for (const name of ['m4', 'm5']) {
+      await cluster.settled(cluster.others(behind));
+      (await cluster.add(name, second)).start('existing');
+    }
+    for (const known of [second, third]) {
+      const leader = await cluster.settled(cluster.others(behind));
+      await cluster.remove(known, leader);
+      await known.process?.exited;
+      await known.close();
+    }
+    behind.start('new');
+    await cluster.settled();
+    expect((await membersOf(behind)).map(({ name }) => name).sort()).toEqual(['m1', 'm4', 'm5']);
+  });
+});
+
+describe('with the certificates of `certs init`', { timeout: PATIENCE_MS }, () => {
+  afterEach(endChildren);
+
+  test('the peer port refuses those of the administrator, of a user and of a host as a client', async () => {
+    const directory = join(scratch(), 'certs');
+    await confetctl(['certs', 'init', 'a=127.0.0.1', '--dir', directory]);
+    await confetctl(['certs', 'user', 'alice', '--dir', directory]);
+    const [client, peer] = [
+      `https://127.0.0.1:${await claimPort()}`,
+      `https://127.0.0.1:${await claimPort()}`,
+    ];
+    const daemon = spawnConfetd([
+      ...['--config-file', join(directory, 'a/confetd.yml'), '--data-dir', scratch(), '--no-render'],
+      ...['--listen-client-urls', client, '--listen-peer-urls', peer],
+    ]);
+    await daemon.printed('serving clients', 30_000);
+    const read = (path: string) => readFileSync(join(directory, path));
+    const statusWith = (name: string) =>
+      new Promise((resolve) => {
+        const tls = { ca: read('a/ca.crt'), cert: read(`${name}.crt`), key: read(`${name}.key`) };
+        https
+          .get(`${peer}/version`, { ...tls, agent: false }, (response) =>
+            resolve(response.resume().statusCode),
+          )
+          .on('error', () => resolve('no connection'));
+      });
+    for (const name of ['admin/client', 'alice/client', 'a/client', 'a/server'])
+      expect(await statusWith(name), name).toBe('no connection');
+    expect(await statusWith('a/peer')).toBe(403);
+  });
+});
