@@ -7,6 +7,13 @@ export interface ListenAddress {
   readonly tls: boolean;
 }
 
+/** An address to listen on, and the flag that names it. */
+export interface WantedAddress {
+  readonly flag: string;
+  readonly host: string;
+  readonly port: number;
+}
+
 /** The default for a URL without a port: etcd's client port. */
 const CLIENT_PORT = 2379;
 
@@ -34,4 +41,10 @@ export function hostPort({ host, port }: { host: string; port: number }): string
 /** Whether a bound address is reachable only from this machine. */
 export function isLoopback(address: string): boolean {
   return address === '::1' || /^(?:::ffff:)?127\./.test(address);
+}
+
+/** The meaning of an error code of `listen` that may pass once the network is configured; undefined for other codes. */
+export function whyAddressIsMissing(code: string | undefined): string | undefined {
+  if (code === 'EADDRNOTAVAIL') return 'no network interface has this address';
+  return code === 'ENOTFOUND' || code === 'EAI_AGAIN' ? 'this host name does not resolve' : undefined;
 }

@@ -6,7 +6,7 @@ import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { inTurn, lingerIfIncomplete } from './http1.js';
-import { hostPort, type ListenAddress, parseListenUrl } from './listen-url.js';
+import { hostPort, type ListenAddress, parseListenUrl, whyAddressIsMissing } from './listen-url.js';
 import { sniff } from './sniff.js';
 import { SocketBytes } from './socket-bytes.js';
 import type { ListenerTls } from './tls.js';
@@ -97,8 +97,8 @@ export class ClientListener {
   }
 
   /**
-   * Listens on one URL and returns the bound address; port 0 selects a free one. Fails with `usage` for a bad URL, or
-   * with `port_in_use`, whose message names host and port and ends with `instead`, the command line to try.
+   * Listens on one URL and returns the bound address; port 0 selects a free one. Fails with `usage` for a bad URL, with
+   * `unavailable` if this host lacks the address, or with `port_in_use`, whose message names host and port and ends with `instead`, the command line to try.
    */
   async listen(url: string, instead: string): Promise<{ host: string; port: number }> {
     const address = parseListenUrl(url);
@@ -267,8 +267,8 @@ function explain(error: Error, address: ListenAddress, instead: string): Confetd
   if (code === 'EACCES') {
     return new ConfetdError('usage', `no permission to listen on ${at}: use a port above 1023`, cause);
   }
-  if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') {
-    return new ConfetdError('usage', `can't listen on ${at}: no network interface has this address`, cause);
-  }
+  const missing = whyAddressIsMissing(code);
+  if (missing !== undefined)
+    return new ConfetdError('unavailable', `can't listen on ${at}: ${missing}`, cause);
   return new ConfetdError('internal', `can't listen on ${at}: ${messageOf(error)}`, cause);
 }

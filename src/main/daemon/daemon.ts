@@ -28,6 +28,7 @@ import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { abandonedMember, contradictions, replaceUnusedMember } from './existing-member.js';
 import { Exposure } from './exposure.js';
+import { probeAddress, waitForAddresses, wantedAddresses } from './late-addresses.js';
 import { adminGroupOf, warnIfOpenToRoot } from './local-accounts.js';
 import { dataDirectory, memberConfig } from './member-config.js';
 import { memberFeed } from './member-feed.js';
@@ -106,6 +107,11 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
       dns: nodeDns,
       http: httpClient,
     };
+    const addresses = await wantedAddresses(config, asProxy !== undefined);
+    const stopped = await unlessStopped(ending, (signal) =>
+      waitForAddresses(addresses, { clock, log, probe: probeAddress }, signal),
+    );
+    if (typeof stopped === 'number') return stopped;
     if (asProxy !== undefined) {
       for (const warning of asProxy.warnings) log.warn({}, warning);
       const started = await unlessStopped(ending, (signal) =>

@@ -20,7 +20,7 @@ import {
 } from '../../api/methods/paths.js';
 import type { RenderControl } from '../../api/methods/render/render-control.js';
 import { registerRenderMetrics } from '../../api/metrics/render-metrics.js';
-import { hostPort } from '../../api/port/listen-url.js';
+import { hostPort, type WantedAddress, whyAddressIsMissing } from '../../api/port/listen-url.js';
 import type { ListenerTls } from '../../api/port/tls.js';
 import { TlsRefusals } from '../../api/port/tls-refusals.js';
 import { guard, tlsServerOptions } from '../../api/port/tls-server.js';
@@ -86,7 +86,15 @@ export async function openListeners(
   }
 }
 
-/** Fails with `usage` for a bad address, or with `port_in_use`; `flag` is named in the message. */
+/** The addresses that {@link openListeners} listens on. Fails with `usage`. */
+export function metricsAddresses(address: string, urls: readonly string[]): WantedAddress[] {
+  return [
+    ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseAddress(address) }]),
+    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseAddress(addressOf(url)) })),
+  ];
+}
+
+/** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
 export async function openListener(
   wanted: string,
   subjects: MetricsSubjects,
@@ -158,6 +166,9 @@ function addressOf(url: string): string {
 
 /** `setting`: the flag and its value. */
 function refusal(setting: string, error: Error): ConfetdError {
+  const missing = whyAddressIsMissing(systemCode(error));
+  if (missing !== undefined)
+    return new ConfetdError('unavailable', `${setting}: ${missing}`, { cause: error });
   if (systemCode(error) !== 'EADDRINUSE')
     return new ConfetdError('usage', `${setting}: ${messageOf(error)}`, { cause: error });
   return new ConfetdError(

@@ -113,7 +113,7 @@ describe('the client port', () => {
   });
 
   it('refuses addresses that this machine has not, and TLS', async () => {
-    await expect(harness.api.listen('http://192.0.2.1:0', '')).rejects.toMatchObject({ code: 'usage' });
+    await expect(harness.api.listen('http://192.0.2.1:0', '')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(harness.api.listen('https://127.0.0.1:0', '')).rejects.toMatchObject({ code: 'usage' });
   });
 });

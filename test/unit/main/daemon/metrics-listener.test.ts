@@ -127,7 +127,7 @@ describe('--metrics-addr', () => {
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
     });
-    await expect(openListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'usage' });
+    await expect(openListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'unavailable' });
     other.close();
   });
 

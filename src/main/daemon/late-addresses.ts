@@ -1,0 +1,79 @@
+import { createServer } from 'node:net';
+import {
+  hostPort,
+  parseListenUrl,
+  type WantedAddress,
+  whyAddressIsMissing,
+} from '../../api/port/listen-url.js';
+import { ConfetdError, systemCode } from '../../base/errors.js';
+import { type Clock, sleep } from '../../io/clock.js';
+import type { Log } from '../../io/log.js';
+import type { Config } from '../flags/config.js';
+
+const POLL_MS = 500;
+/** Not for ever: systemd holds back the rest of the boot while a unit is starting. It restarts one that has failed. */
+const MAX_WAIT_MS = 120_000;
+
+export interface AddressPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Resolves with the system's error code if nothing can listen on this host; see {@link probeAddress}. */
+  readonly probe: (host: string) => Promise<string | undefined>;
+}
+
+/** All addresses that this daemon will listen on. Fails with `usage` if one is malformed. */
+export async function wantedAddresses(
+  { flags, listens }: Config,
+  isProxy: boolean,
+): Promise<WantedAddress[]> {
+  const of = (flag: 'listen-client-urls' | 'listen-peer-urls') =>
+    flags[flag].map((url) => ({ flag: `--${flag}`, ...parseListenUrl(url) }));
+  const isMember = flags.backend === 'embedded' && !isProxy;
+  const [address, urls] = [flags['metrics-addr'], flags['listen-metrics-urls'].filter((url) => url !== '')];
+  const hasMetrics = address !== '' || urls.length > 0;
+  return [
+    ...(isMember ? of('listen-peer-urls') : []),
+    ...(isMember || isProxy || listens ? of('listen-client-urls') : []),
+    ...(hasMetrics ? (await import('./metrics-listener.js')).metricsAddresses(address, urls) : []),
+  ];
+}
+
+/**
+ * Waits until this host has all these addresses, which may come late at boot, or until the signal aborts. This comes before
+ * the member starts: leases would expire while their clients can't reach it. Fails with `unavailable` after two minutes.
+ */
+export async function waitForAddresses(
+  addresses: readonly WantedAddress[],
+  { clock, log, probe }: AddressPorts,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + MAX_WAIT_MS;
+  for (const wanted of addresses) {
+    // All interfaces, or the default: these need no network.
+    if (['', '0.0.0.0', '127.0.0.1'].includes(wanted.host)) continue;
+    const address = hostPort(wanted);
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const reason = whyAddressIsMissing(await probe(wanted.host));
+      if (reason === undefined) {
+        if (attempt > 0) log.info({ address }, 'the address to listen on is available now');
+        break;
+      }
+      const problem = `can't listen on ${address}: ${reason}`;
+      const remedy = `if it is not an address of this host, correct ${wanted.flag}`;
+      if (clock.monotonicMs() >= deadlineMs)
+        throw new ConfetdError('unavailable', `${problem}, even after ${MAX_WAIT_MS / 1000} s; ${remedy}`);
+      if (attempt === 0)
+        log.warn({}, `${problem}; waiting for it for up to ${MAX_WAIT_MS / 1000} s; ${remedy}`);
+      await sleep(clock, POLL_MS, signal);
+    }
+  }
+}
+
+/** Listens on a free port of `host` for a moment. Resolves with the system's error code if that fails. */
+export function probeAddress(host: string): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy());
+    server.on('error', (error) => resolve(systemCode(error)));
+    server.listen(0, host, () => server.close(() => resolve(undefined)));
+  });
+}
