@@ -22,7 +22,8 @@ const SWEEP_SLACK = 1_000;
 const NO_PATH = Buffer.alloc(0);
 
 export interface LessorOptions {
-  readonly clock: Clock;
+  /** See `LeaseClock`. */
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   /** ceil(1.5 × election timeout), in seconds: a shorter lease could not survive a change of leader. */
   readonly minTtlSeconds: number;
 }
@@ -43,15 +44,17 @@ interface Lease {
    * leases.
    */
   deadlineMs: number;
+  /** Whether {@link Lessor.extend} has moved the deadline since the TTL was last restarted. */
+  isExtended: boolean;
 }
 
 /**
  * Manages leases. Their existence is replicated state: they are granted and revoked by log entries and stored in table
- * `leases`. Only the leader decides when they expire, by its own monotonic clock, and proposes to revoke them. A new
+ * `leases`. Only the leader decides when they expire, by its own clock, and proposes to revoke them. A new
  * leader restarts the full TTL of every lease, so none expires early.
  */
 export class Lessor {
-  readonly #clock: Clock;
+  readonly #clock: LessorOptions['clock'];
   readonly #minTtlSeconds: number;
   readonly #leases = new Map<bigint, Lease>();
   readonly #deadlines = new DeadlineHeap<Lease>();
@@ -161,6 +164,7 @@ export class Lessor {
     if (lease === undefined || lease.deadlineMs <= now) throw etcdError('leaseNotFound');
     // The heap is updated when the previous deadline comes up.
     if (this.#primary) lease.deadlineMs = now + lease.ttl * 1_000;
+    lease.isExtended = false;
     return lease.ttl;
   }
 
@@ -185,7 +189,22 @@ export class Lessor {
     const now = this.#clock.monotonicMs();
     for (const lease of this.#leases.values()) {
       lease.deadlineMs = now + lease.ttl * 1_000;
+      lease.isExtended = false;
       this.#deadlines.push(lease.deadlineMs, lease);
+    }
+  }
+
+  /**
+   * Leaves every lease that hasn't expired at least `ms`, or its TTL if that is less. A lease is extended only once
+   * between two renewals, so an abandoned one expires however often this is called.
+   */
+  extend(ms: number): void {
+    const now = this.#clock.monotonicMs();
+    for (const lease of this.#leases.values()) {
+      const deadlineMs = now + Math.min(ms, lease.ttl * 1_000);
+      if (lease.isExtended || lease.deadlineMs <= now || lease.deadlineMs >= deadlineMs) continue;
+      lease.deadlineMs = deadlineMs;
+      lease.isExtended = true;
     }
   }
 
@@ -216,7 +235,7 @@ export class Lessor {
 
   #add(id: bigint, ttl: number): void {
     const deadlineMs = this.#primary ? this.#clock.monotonicMs() + ttl * 1_000 : Number.POSITIVE_INFINITY;
-    const lease = { id, ttl, deadlineMs };
+    const lease = { id, ttl, deadlineMs, isExtended: false };
     this.#leases.set(id, lease);
     if (this.#primary) this.#deadlines.push(deadlineMs, lease);
   }

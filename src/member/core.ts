@@ -1,6 +1,7 @@
 import { AuthState } from '../auth/state.js';
 import { formatId } from '../cluster/identity.js';
 import { isRemoved, listMembers, memberName } from '../cluster/members.js';
+import { LeaseClock } from '../lease/lease-clock.js';
 import { Lessor } from '../lease/lessor.js';
 import type { Hello } from '../proto/generated/peer.js';
 import { V2Counts } from '../v2/counts.js';
@@ -18,6 +19,8 @@ import { Statistics } from './upkeep/statistics.js';
 
 /** Maximum size of the log in memory, in bytes; older entries are read back from the WAL. */
 const MAX_LOG_BYTES = 16 * 1024 * 1024;
+/** After this many heartbeat intervals without progress, the leader has stalled. Timers are often late by less. */
+const STALL_HEARTBEATS = 3;
 
 /** What all parts of a member share: its identity and settings, its ports, its log and its state. */
 export type Core = Readonly<ReturnType<typeof createCore>>;
@@ -57,7 +60,11 @@ export function createCore(opened: Opened) {
     failed: (error) => halt.because(error),
   });
   const raft = openRaft(opened, storage);
-  const lessor = new Lessor({ clock, minTtlSeconds: Math.ceil((1.5 * options.electionMs) / 1000) });
+  const leaseClock = new LeaseClock(clock, STALL_HEARTBEATS * options.heartbeatMs);
+  const lessor = new Lessor({
+    clock: leaseClock,
+    minTtlSeconds: Math.ceil((1.5 * options.electionMs) / 1000),
+  });
   lessor.load(store);
   const requestTimeoutMs = 5_000 + 2 * options.electionMs;
   const members = () => listMembers(store.table('members'));
@@ -81,6 +88,7 @@ export function createCore(opened: Opened) {
     storage,
     raft,
     store,
+    leaseClock,
     lessor,
     alarms: new Alarms(store.table('alarms')),
     auth: new AuthState(store, logins),

@@ -33,6 +33,8 @@ export class RaftLoop {
   readonly #reads: Reads;
   readonly #forwarder: ProposalForwarder;
   readonly #applyQueue: ApplyQueue;
+  /** Member ID → Clock.monotonicMs() of its last response to this member as its leader. */
+  readonly #respondedMs = new Map<bigint, number>();
   #hear: (news: News) => void = () => undefined;
   #leads = false;
   #turnDue = false;
@@ -119,6 +121,8 @@ export class RaftLoop {
   receive(messages: readonly Message[]): void {
     if (this.#ended) return;
     this.#parts.statistics.received(messages);
+    const response = messages.find(isResponseToLeader);
+    if (response !== undefined) this.#respondedMs.set(response.from, this.#parts.clock.monotonicMs());
     this.#guard(() => {
       for (const message of messages) {
         if (message.type === MessageType.PROP) this.#forwarder.receive(message);
@@ -126,6 +130,14 @@ export class RaftLoop {
       }
     });
     this.wake();
+  }
+
+  /** Whether a quorum, this member included, has responded to it as the leader since `sinceMs`. */
+  hasQuorumSince(sinceMs: number): boolean {
+    const { raft, self } = this.#parts;
+    const { voters } = raft.status.confState;
+    const responded = voters.filter((id) => id === self || (this.#respondedMs.get(id) ?? -1) >= sinceMs);
+    return responded.length > voters.length / 2;
   }
 
   /** Passes information about another member to raft. */
@@ -303,4 +315,8 @@ export class RaftLoop {
   #applySome(turnBeganMs: number): void {
     if (this.#applyQueue.applySome(turnBeganMs)) this.#parts.raft.applied(this.#applyQueue.appliedIndex);
   }
+}
+
+function isResponseToLeader({ type }: Message): boolean {
+  return type === MessageType.HEARTBEAT_RESP || type === MessageType.APP_RESP;
 }

@@ -37,6 +37,11 @@ export class SimHost {
     this.disk = new SimDisk(this.#prng, { clock });
   }
 
+  /** The current process, which tests can pause. */
+  get process(): ProcessClock {
+    return this.#process;
+  }
+
   /** The contents of the state on this machine; tests damage them. */
   get state(): MemoryBackend {
     if (this.#backend === undefined) throw new Error('the machine has not been started yet');

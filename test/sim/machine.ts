@@ -13,7 +13,7 @@ import { Endpoint } from './network/endpoint.js';
 import { ProcessClock, type ProcessTime } from './process-clock.js';
 import type { World } from './world.js';
 
-const HEARTBEAT_MS = 100;
+export const HEARTBEAT_MS = 100;
 const ELECTION_MS = 1_000;
 const MAX_REQUEST_BYTES = 1_572_864;
 const QUOTA_BYTES = 2 ** 31;

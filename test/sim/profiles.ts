@@ -274,12 +274,25 @@ const ROLLOUTS: Profile = {
   tuning: ROOMY,
 };
 
+/** Only on demand, too: with other faults, a member could be restarted or resumed while all are meant to be paused. */
+const STALLS: readonly Profile[] = [1, 3].map((members) => ({
+  ...BASE,
+  name: `stalls${members}`,
+  members,
+  clients: 2,
+  leaseholders: 4,
+  paths: 1,
+  faultMs: 30_000,
+  faultEveryMs: 3_000,
+  faults: { pauseAll: 1 },
+}));
+
 export function drawProfile(prng: Prng): Profile {
   return PROFILES[prng.below(PROFILES.length)] as Profile;
 }
 
 export function profileNamed(name: string): Profile {
-  const all = [...PROFILES, ROLLOUTS];
+  const all = [...PROFILES, ROLLOUTS, ...STALLS];
   const profile = all.find((each) => each.name === name);
   if (profile === undefined)
     throw new Error(`unknown profile ${name}: expected one of ${all.map((each) => each.name).join(', ')}`);

@@ -13,10 +13,12 @@ const PLANTED_ALWAYS = [
   'acknowledge before sync',
   'show half an entry',
   'expire a lease on a follower',
+  'count a stall against leases',
   'read without the heartbeat round',
 ];
 const HUNTED = NIGHTLY ? PLANTED.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;
+const STALLS = NIGHTLY ? 60 : 4;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 
 beforeAll(compile, TIMEOUT_MS);
@@ -53,6 +55,16 @@ describe('a whole cluster under virtual time', () => {
     async () => {
       const seeds = ['--seeds', String(ROLLOUTS), '--from', String(FROM)];
       const { output, failed } = await simulate('--profile', 'rollouts', ...seeds);
+      expect(failed, output).toBe(false);
+    },
+    TIMEOUT_MS,
+  );
+
+  test.each(['stalls1', 'stalls3'])(
+    `${STALLS} seeds of %s, in which all members are paused at once, find nothing`,
+    async (profile) => {
+      const seeds = ['--seeds', String(STALLS), '--from', String(FROM)];
+      const { output, failed } = await simulate('--profile', profile, ...seeds);
       expect(failed, output).toBe(false);
     },
     TIMEOUT_MS,

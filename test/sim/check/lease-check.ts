@@ -1,15 +1,20 @@
 import type { Clock } from '../../../src/io/clock.js';
 import { isTtlLease } from '../../../src/store/ttl-leases.js';
 import type { Findings } from '../findings.js';
+import { HEARTBEAT_MS } from '../machine.js';
 import type { Model } from './model.js';
 
 /** The fastest rate of any member's clock. */
 export const MAX_RATE = 1.02;
+/** So much of a stall may count against a lease: the leader can't tell it from a late timer. */
+const UNNOTICED_MS = 4 * HEARTBEAT_MS;
 
 interface Lease {
   readonly ttlSeconds: number;
   /** Until this true time only a client may end the lease. */
   guaranteedUntilMs: number;
+  /** The same, if stalls don't count. */
+  withStallsUntilMs: number;
   /** A client has requested its revocation. */
   revokeAsked: boolean;
   endedMs: number | undefined;
@@ -39,6 +44,7 @@ export class LeaseCheck {
     this.#leases.set(id, {
       ttlSeconds,
       guaranteedUntilMs: askedMs + (ttlSeconds * 1_000) / MAX_RATE,
+      withStallsUntilMs: 0,
       revokeAsked: false,
       endedMs: this.#ended.get(id),
     });
@@ -67,6 +73,15 @@ export class LeaseCheck {
       this.#findings.add('a lease never ends early', `${name(id)} is unknown to a member before its time`);
   }
 
+  /** Called when a time of `ms` begins in which no member can take renewals. */
+  stalled(ms: number): void {
+    for (const lease of this.#leases.values()) {
+      const untilMs = Math.max(lease.guaranteedUntilMs, lease.withStallsUntilMs);
+      if (lease.endedMs === undefined && untilMs > this.#clock.monotonicMs() + UNNOTICED_MS)
+        lease.withStallsUntilMs = untilMs + Math.max(0, ms - UNNOTICED_MS);
+    }
+  }
+
   /** Called before a client requests the revocation. */
   revokeAsked(id: bigint): void {
     const lease = this.#leases.get(id);
@@ -88,12 +103,15 @@ export class LeaseCheck {
 
   #judge(id: bigint): void {
     const lease = this.#leases.get(id);
-    if (lease?.endedMs === undefined || lease.revokeAsked || lease.endedMs >= lease.guaranteedUntilMs) return;
-    const early = (lease.guaranteedUntilMs - lease.endedMs).toFixed(0);
-    this.#findings.add(
-      'a lease never ends early',
-      `${name(id)} of ${lease.ttlSeconds} s ended ${early} ms too early`,
-    );
+    if (lease?.endedMs === undefined || lease.revokeAsked) return;
+    for (const [invariant, untilMs] of [
+      ['a lease never ends early', lease.guaranteedUntilMs],
+      ['a stall does not count against leases', lease.withStallsUntilMs],
+    ] as const) {
+      if (lease.endedMs >= untilMs) continue;
+      const early = (untilMs - lease.endedMs).toFixed(0);
+      this.#findings.add(invariant, `${name(id)} of ${lease.ttlSeconds} s ended ${early} ms too early`);
+    }
   }
 
   /** Called when the entry at `index` has created a revision, for the first time on any member. */

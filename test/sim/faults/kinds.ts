@@ -10,6 +10,7 @@ export type FaultKind =
   | 'powerAll'
   | 'pause'
   | 'pauseLeader'
+  | 'pauseAll'
   | 'jumpWall'
   | 'strandLeader'
   | 'strandPair'

@@ -3,6 +3,8 @@ import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
 
 const MAX_PAUSE_MS = 4_000;
+/** Longer than the TTL of any lease. */
+const MAX_STALL_MS = 8_000;
 const STEPS = 60;
 
 /** Crashes, power losses and paused processes. */
@@ -54,6 +56,21 @@ export class MachineFaults {
    */
   pauseLeader(atLeastMs = 0): void {
     this.#pause(this.#world.leader ?? this.#world.anyMachine(this.#prng), atLeastMs);
+  }
+
+  /** Pauses all members at once, as when their virtual machines are frozen for a backup. */
+  pauseAll(): void {
+    const { machines, trace, leases, clock, profile } = this.#world;
+    const processes = machines.map(({ process }) => process);
+    // When the faults end, all processes are resumed.
+    const ms = Math.min(this.#prng.float() * MAX_STALL_MS, profile.faultMs - clock.monotonicMs());
+    if (ms <= 0 || !processes.every((process) => process?.paused === false)) return;
+    trace.add('sim', `all members are paused for ${ms.toFixed(0)} ms`);
+    leases.stalled(ms);
+    for (const process of processes) process?.pause();
+    clock.schedule(ms, () => {
+      for (const process of processes) process?.resume();
+    });
   }
 
   #pause(machine: Machine, atLeastMs = 0): void {

@@ -57,6 +57,7 @@ export class Nemesis {
       case 'powerAll':
       case 'pause':
       case 'pauseLeader':
+      case 'pauseAll':
       case 'jumpWall':
         this.#machines[kind]();
         return;

@@ -2,6 +2,7 @@ import { acceptStaleAcknowledgement } from './accept-stale-acknowledgement.js';
 import { acknowledgeBeforeSync } from './acknowledge-before-sync.js';
 import { applyBeforeSync } from './apply-before-sync.js';
 import { countLearner } from './count-learner.js';
+import { countStall } from './count-stall.js';
 import { dropSegmentEarly } from './drop-segment-early.js';
 import { endTurnEarly } from './end-turn-early.js';
 import { expireOnFollower } from './expire-on-follower.js';
@@ -30,6 +31,7 @@ export const PLANTED: readonly Planted[] = [
   snapshotWithoutConfiguration,
   letWipedMemberVote,
   expireOnFollower,
+  countStall,
   showHalfAnEntry,
   endTurnEarly,
   trustOldKeys,

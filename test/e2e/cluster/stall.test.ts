@@ -1,0 +1,77 @@
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, afterEach, describe, expect, test } from 'vitest';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
+import { endChildren } from '../../child.js';
+import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../cluster.js';
+import { put, range } from '../../conformance/rpc.js';
+import { eventually, spawnConfetctl } from '../../daemon.js';
+import { smallDisk } from '../../small-disk.js';
+
+const TTL = 3;
+/** A stall that no lease would survive if it counted. */
+const STALL_MS = (TTL + 2) * 1_000;
+const disk = smallDisk(200);
+
+describe('a stall of the store costs no server its registration', { timeout: PATIENCE_MS }, () => {
+  let cluster: Cluster | undefined;
+  afterEach(async () => {
+    await endChildren();
+    await cluster?.close();
+  });
+  afterAll(() => {
+    if (disk !== undefined) execFileSync('umount', ['-l', disk]);
+  });
+
+  /** A server that runs keeps the very same key; one that dies during the stall loses it afterwards. */
+  async function survives(
+    options: ClusterOptions,
+    stall: (stalled: Cluster) => Promise<void>,
+  ): Promise<void> {
+    const started = await Cluster.start(options);
+    cluster = started;
+    const read = async (name: string) =>
+      (await started.member('m1').ask(KVService.range, range(`/services/web/${name}`))).kvs;
+    const register = async (name: string) => {
+      const args = ['register', `/services/web/${name}`, '127.0.0.1:80', '--ttl', String(TTL)];
+      const child = spawnConfetctl(['--endpoints', started.endpoints, ...args]);
+      await eventually(async () => expect(await read(name)).toHaveLength(1), { timeoutMs: 30_000 });
+      return child;
+    };
+    const [, dead] = await Promise.all([register('well'), register('dead')]);
+    const before = await read('well');
+    const stalled = stall(started);
+    await dead.end('SIGKILL');
+    await stalled;
+    await eventually(async () => expect(await read('dead')).toEqual([]), { timeoutMs: 30_000 });
+    await sleep(1_000);
+    expect(await read('well')).toEqual(before);
+  }
+
+  test.each([1, 3])('all of %i members are suspended', (size) =>
+    survives({ size }, async ({ members }) => {
+      for (const member of members) member.pause();
+      await sleep(STALL_MS);
+      for (const member of members) member.resume();
+    }),
+  );
+
+  test.skipIf(disk === undefined)('the disk is full', () =>
+    survives({ size: 1, dataDir: () => join(disk ?? '', 'data') }, async (stalled) => {
+      const filler = join(disk ?? '', 'filler');
+      expect(() => {
+        for (;;) appendFileSync(filler, Buffer.alloc(2 ** 20));
+      }).toThrow('ENOSPC');
+      const write = (key: string) =>
+        stalled.member('m1').ask(KVService.put, put(key, 'x'.repeat(1e6)), STALL_MS);
+      // Ends with the first write that has waited for the length of a stall.
+      await expect(async () => {
+        for (let number = 0; number < 200; number++) await write(`k${number}`);
+      }).rejects.toThrow();
+      expect(stalled.member('m1').process?.output).toContain('the disk is too full');
+      rmSync(filler);
+    }),
+  );
+});
