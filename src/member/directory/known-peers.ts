@@ -133,11 +133,11 @@ export class KnownPeers {
    * and all members that it knows may be gone. Such a leader has met one of them, and proves it with a reference.
    */
   #belongsToCluster({ memberId, references }: Hello): boolean {
-    const { hello, local, standing, knowsNoMembers } = this.#options;
+    const { hello, local, standing } = this.#options;
     if (memberId === 0n) return false;
     if (standing.isMember(memberId) || local.meetingWith(memberId) !== undefined) return true;
     const met = local.metInstances();
-    if (met.length === 0 && knowsNoMembers()) return true;
+    if (met.length === 0 && this.#options.knowsNoMembers()) return true;
     const known = new Set([hello.instance, ...met]);
     return references.slice(0, MAX_REFERENCES).some((instance) => known.has(instance));
   }

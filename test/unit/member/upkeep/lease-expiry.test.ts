@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { V2Request } from '../../../../src/proto/generated/member.js';
+import { World } from '../../../sim/world.js';
 import { bytes, put, started, textAt } from '../one-member.js';
 
 const TTL = 10;
@@ -83,4 +84,26 @@ test('leases expire on time while entries are always waiting for a slow disk', a
     await clock.advance(20);
   }
   expect(await values()).toEqual(GONE);
+});
+
+test('the time without a quorum does not count, also if it is too short for an election', async () => {
+  const world = new World(1, { profile: 'stalls3' });
+  const { clock, machines } = world;
+  world.faulty = false;
+  for (const machine of machines) machine.start();
+  await clock.advance(5_000);
+  const leader = world.leader?.member;
+  if (leader === undefined) throw new Error('there is no leader');
+  const followers = machines.filter((machine) => machine !== world.leader);
+  const { ID, header } = await clock.until(leader.leaseGrant({ ID: 0n, TTL }));
+  for (let second = 0; second < TTL + 2; second++) {
+    for (const { process } of followers) process?.pause();
+    await clock.advance(800);
+    for (const { process } of followers) process?.resume();
+    await clock.advance(200);
+  }
+  const left = await clock.until(leader.leaseTimeToLive({ ID, keys: false }));
+  expect(left.header?.raftTerm).toBe(header?.raftTerm);
+  expect(left.TTL).toBeGreaterThan(0);
+  expect(left.TTL).toBeLessThan(TTL - 2);
 });
