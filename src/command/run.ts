@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { messageOf, systemCode } from '../base/errors.js';
 import { type Clock, unlessAborted, within } from '../io/clock.js';
 import { endGroup } from './group.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
 import { commandEnvironment } from './search-path.js';
+import { loadSpawn } from './spawn.js';
 import { Tail } from './tail.js';
 import type { CommandOptions, CommandResult, CommandSpec, RunCommand } from './types.js';
 
@@ -43,19 +42,23 @@ async function run(
   onOutput: (chunk: Buffer) => void,
   clock: Clock,
 ): Promise<Outcome> {
-  const pipeCalls = await loadPipeCalls();
+  const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
   if (options.signal?.aborted === true) return withoutExitCode('cancelled');
   const [program = '', ...args] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
   const pipe = new OutputPipe(pipeCalls, onOutput);
   try {
-    const child = pipe.connect((writeEnd) =>
+    const { child, failure } = pipe.connect((writeEnd) =>
       spawn(program, args, {
         detached: true,
+        cleanup: false,
         env: commandEnvironment(options.env),
-        stdio: [options.input === undefined ? 'ignore' : 'pipe', writeEnd, writeEnd],
+        stdin: options.input === undefined ? 'ignore' : 'pipe',
+        // Any descriptor works, but the types know only those up to 9.
+        stdout: writeEnd as 1,
+        stderr: writeEnd as 1,
       }),
     );
-    if (child.pid === undefined) throw (await once(child, 'error'))[0];
+    if (child.pid === undefined) throw await failure();
     const exit = new Promise<Ended>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });

@@ -33,7 +33,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
 
 /** What takes its time to load, and this template has no need of. */
 const NEEDLESS =
-  /^(proto\/generated|template\/engines\/handlebars|member|raft|wal|store)\/|\/node_modules\/(@grpc|chokidar|diff|handlebars|lmdb|pino|prom-client|re2js|saxes|yaml)\//;
+  /^(proto\/generated|template\/engines\/handlebars|member|raft|wal|store)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|yaml)\//;
 
 test.each([
   ['the environment', ['--backend', 'env']],
