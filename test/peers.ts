@@ -120,8 +120,7 @@ export function etcdctlWithApi2(): string | undefined {
     const { stdout } = spawnSync(path, ['--version'], { encoding: 'utf8', env: { ETCDCTL_API: '2' } });
     if (stdout.includes('API version: 2')) return path;
   }
-  process.stderr.write(`skipped: there is no etcdctl older than 3.6 (apt-get install etcd-client)\n`);
-  return undefined;
+  return missing('there is no etcdctl older than 3.6 (apt-get install etcd-client)');
 }
 
 /** The path of an installed etcd that still has the v2 API; undefined, with a printed reason, where there is none. */
@@ -129,16 +128,13 @@ export function etcdWithV2(): string | undefined {
   const path = installed('etcd');
   const version = path && execFileSync(path, ['--version'], { encoding: 'utf8' });
   if (version !== undefined && /Version: 3\.[2-5]\./.test(version)) return path;
-  process.stderr.write('skipped: there is no etcd older than 3.6 (apt-get install etcd-server)\n');
-  return undefined;
+  return missing('there is no etcd older than 3.6 (apt-get install etcd-server)');
 }
 
 /** Consul or Vault, from test/peers/hashicorp.sh or installed; undefined, with a printed reason, where there is none. */
 export function hashicorp(name: 'consul' | 'vault'): string | undefined {
   const path = findIn([join(peersDirectory(), 'hashicorp')], name) ?? installed(name);
-  if (path === undefined)
-    process.stderr.write(`skipped: ${name} is not installed (test/peers/hashicorp.sh)\n`);
-  return path;
+  return path ?? missing(`${name} is not installed (test/peers/hashicorp.sh)`);
 }
 
 /** confd's release 0.16.0, named by CONFD or installed; undefined, with a printed reason, where there is none. */

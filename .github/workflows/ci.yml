@@ -42,6 +42,10 @@ jobs:
         with:
           go-version-file: test/peers/go.mod
           cache-dependency-path: test/peers/go.sum
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Run .ci/${{ env.SCRIPT }}
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
