@@ -33,6 +33,10 @@ export function parseListenUrl(text: string): ListenAddress {
   return { host, port, tls: scheme === 'https' };
 }
 
+export function isLocalhostUrl(url: string): boolean {
+  return /^https?:\/\/localhost(?:[:/]|$)/.test(url);
+}
+
 /** `host:port`, with brackets where the host is IPv6. */
 export function hostPort({ host, port }: { host: string; port: number }): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;

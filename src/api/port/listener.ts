@@ -2,11 +2,18 @@ import http, { type IncomingMessage, type RequestListener } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
+import { isDeepStrictEqual } from 'node:util';
+import { ConfetdError, codeOf, messageOf, systemCode } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { inTurn, lingerIfIncomplete } from './http1.js';
-import { hostPort, type ListenAddress, parseListenUrl, whyAddressIsMissing } from './listen-url.js';
+import {
+  hostPort,
+  isLocalhostUrl,
+  type ListenAddress,
+  parseListenUrl,
+  whyAddressIsMissing,
+} from './listen-url.js';
 import { sniff } from './sniff.js';
 import { SocketBytes } from './socket-bytes.js';
 import type { ListenerTls } from './tls.js';
@@ -79,6 +86,7 @@ export class ClientListener {
   /** What was exchanged over HTTP/2, which is gRPC. */
   readonly grpcBytes = new SocketBytes();
   readonly #servers: (http.Server | https.Server)[] = [];
+  readonly #addresses: ListenAddress[] = [];
   readonly #sockets = new Set<Socket>();
   /** Connections that haven't sent enough to tell their protocol. */
   readonly #undecided = new Set<Socket>();
@@ -98,21 +106,39 @@ export class ClientListener {
 
   /**
    * Listens on one URL and returns the bound address; port 0 selects a free one. Fails with `usage` for a bad URL, with
-   * `unavailable` if this host lacks the address, or with `port_in_use`, whose message names host and port and ends with `instead`, the command line to try.
+   * `unavailable` if this host lacks the address, or with `port_in_use`, whose message names host and port and ends
+   * with `instead`, the command line to try.
+   *
+   * `localhost` stands for ::1 too, if the host has it. Many clients try that first, and any account could listen there.
    */
   async listen(url: string, instead: string): Promise<{ host: string; port: number }> {
     const address = parseListenUrl(url);
-    const { tls } = this.#ports;
-    if (address.tls && tls === undefined) {
+    if (address.tls && this.#ports.tls === undefined) {
       throw new ConfetdError(
         'usage',
         `${url}: TLS needs a certificate and its key: --cert-file and --key-file, for peer URLs --peer-cert-file and --peer-key-file`,
       );
     }
+    const bound = await this.#listen(address, instead);
+    if (isLocalhostUrl(url)) {
+      await this.#listen({ ...address, host: '::1', port: bound.port }, instead).catch((error: unknown) => {
+        if (codeOf(error) === 'port_in_use') throw error;
+      });
+    }
+    return bound;
+  }
+
+  async #listen(address: ListenAddress, instead: string): Promise<{ host: string; port: number }> {
+    const { host, port } = address;
+    // The URLs may name both localhost and ::1.
+    if (host === '::1' && this.#addresses.some((one) => isDeepStrictEqual(one, address)))
+      return { host, port };
+    const { tls } = this.#ports;
     const server = address.tls && tls !== undefined ? await this.#createTlsServer(tls) : this.#createServer();
     await bind(server, address, instead);
     this.#servers.push(server);
     const bound = server.address() as AddressInfo;
+    this.#addresses.push({ ...address, port: bound.port });
     return { host: bound.address, port: bound.port };
   }
 

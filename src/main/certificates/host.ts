@@ -29,7 +29,7 @@ export function configOf(host: CertifiedHost, members: readonly CertifiedHost[],
   const address = host.addresses.find((each) => isIP(each) !== 0) ?? '0.0.0.0';
   const bound = authority(address);
   // Programs on the host need no certificate. Hosts with loopback addresses share a machine, and so this port.
-  const local = address === '0.0.0.0' || isLoopback(address) ? '' : ',http://127.0.0.1:2379';
+  const local = address === '0.0.0.0' || isLoopback(address) ? '' : ',http://localhost:2379';
   return `name: ${JSON.stringify(host.name)}
 listen-client-urls: https://${bound}:2379${local}
 advertise-client-urls: ${clientUrl(host)}

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { registerCertificateMetrics } from '../../api/metrics/certificates.js';
+import { hostPort, parseListenUrl } from '../../api/port/listen-url.js';
 import { parseMembers } from '../../cluster/bootstrap.js';
 import { findRegistered } from '../../discovery/discover.js';
 import { findSrvUrls } from '../../discovery/srv.js';
@@ -62,12 +63,16 @@ export async function findPeerUrls(
   }
   if (flags['discovery-srv'] !== '')
     return await findSrvUrls(flags['discovery-srv'], flags['discovery-srv-name'], network.dns);
-  return configuredPeerUrls(flags);
+  // As in etcd, the default is a member on this host.
+  return flags['initial-cluster'] === '' ? flags['initial-advertise-peer-urls'] : configuredPeerUrls(flags);
 }
 
-/** The peer URLs in --initial-cluster. As in etcd, the default is a member on this host. */
+/**
+ * The peer URLs in --initial-cluster, without a default: a proxy falls back on them when it loses its members, and any
+ * account could listen at the peer URL of this host.
+ */
 function configuredPeerUrls(flags: DaemonFlags): readonly string[] {
-  if (flags['initial-cluster'] === '') return flags['initial-advertise-peer-urls'];
+  if (flags['initial-cluster'] === '') return [];
   return [...parseMembers(flags['initial-cluster']).values()].flat();
 }
 
@@ -152,9 +157,16 @@ export async function startProxyHost(
   }
 }
 
+/** Where a listener on all addresses is reached from its own host. */
+const LOOPBACK_OF = new Map([
+  ['0.0.0.0', '127.0.0.1'],
+  ['::', '::1'],
+]);
+
 /** The flags with which the renderer of a proxy gets its keys: through the proxy's own client port, as any client. */
 export function throughProxy(flags: DaemonFlags): DaemonFlags {
-  const url = localUrl(flags);
+  // The address that is bound: `localhost` may resolve to another one, where any account could listen.
+  const { host, port, tls: isSecure } = parseListenUrl(localUrl(flags));
   const { certFile = '', keyFile = '' } = ownCertificate(flags) ?? {};
   // As in etcd, the certificate isn't verified: it needn't be valid for the loopback address.
   const tls = {
@@ -165,8 +177,8 @@ export function throughProxy(flags: DaemonFlags): DaemonFlags {
   };
   return {
     ...flags,
-    ...(url.startsWith('https://') ? tls : {}),
+    ...(isSecure ? tls : {}),
     backend: 'etcdv3',
-    node: [url.replace('//0.0.0.0:', '//127.0.0.1:').replace('//[::]:', '//[::1]:')],
+    node: [`${isSecure ? 'https' : 'http'}://${hostPort({ host: LOOPBACK_OF.get(host) ?? host, port })}`],
   };
 }

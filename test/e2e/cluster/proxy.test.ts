@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../child.js';
 import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../cluster.js';
 import { KINDS } from '../../conformance/servers.js';
@@ -185,4 +187,33 @@ test(
     await Promise.all([member.stop(), late.stop()]);
   },
   2 * PATIENCE_MS,
+);
+
+test(
+  'a proxy that has lost its members doesn’t ask the default peer URL, where any account may listen',
+  async () => {
+    const [real, planted] = await Promise.all([
+      Daemon.start({ args: ['--no-render'] }),
+      Daemon.start({ args: ['--no-render'] }),
+    ]);
+    const peerUrl = `http://127.0.0.1:${await claimPort()}`;
+    const members = JSON.stringify([{ peerURLs: [peerUrl], clientURLs: [planted.url] }]);
+    const squatter = createServer((_request, response) => response.end(members));
+    await once(squatter.listen(Number(new URL(peerUrl).port), '127.0.0.1'), 'listening');
+    onTestFinished(() => void squatter.close());
+
+    const url = `http://127.0.0.1:${await claimPort()}`;
+    const args = ['--no-render', '--proxy=on', '--data-dir', scratch(), '--listen-client-urls', url];
+    const start = (...more: readonly string[]) =>
+      spawnConfetd([...args, '--initial-advertise-peer-urls', peerUrl, ...more], { cwd: scratch() });
+    const first = start(`--initial-cluster=a=http://127.0.0.1:${real.peerPort}`);
+    await eventually(async () => expect((await confetctl(['--endpoints', url, 'get', 'a'])).code).toBe(0));
+    await Promise.all([first.end('SIGTERM'), real.stop()]);
+
+    const second = start();
+    const response = await eventually(() => fetch(`${url}/version`));
+    await Promise.all([second.end('SIGTERM'), planted.stop()]);
+    expect(response.status).toBe(503);
+  },
+  PATIENCE_MS,
 );

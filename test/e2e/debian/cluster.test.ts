@@ -100,7 +100,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
       await c.sh(`pid=$(systemctl show --value --property MainPID ${unit})
         ps -o user= -p $pid; ss -Hltnp | awk "/pid=$pid,/ { print \\$4 }" | sort`);
     expect(await listeners('confetd-render')).toBe('root\n127.0.0.1:2389\n');
-    expect(await listeners('confetd-store')).toBe('confetd\n10.0.0.3:2379\n10.0.0.3:2380\n127.0.0.1:2379\n');
+    expect(await listeners('confetd-store')).toBe(
+      'confetd\n10.0.0.3:2379\n10.0.0.3:2380\n127.0.0.1:2379\n[::1]:2379\n',
+    );
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^ok +c /m);

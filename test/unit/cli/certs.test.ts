@@ -91,7 +91,7 @@ test('the configuration of a host is complete, from any working directory', asyn
   expect(config?.warnings).toEqual([]);
   expect(config?.flags).toMatchObject({
     name: 'b',
-    'listen-client-urls': ['https://10.0.0.2:2379', 'http://127.0.0.1:2379'],
+    'listen-client-urls': ['https://10.0.0.2:2379', 'http://localhost:2379'],
     'advertise-client-urls': ['https://b.example.com:2379'],
     'initial-cluster': 'a=https://10.0.0.1:2380,b=https://b.example.com:2380',
     'initial-cluster-state': 'new',

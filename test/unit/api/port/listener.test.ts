@@ -1,8 +1,9 @@
 import http from 'node:http';
 import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { status as Status } from '@grpc/grpc-js';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { ClientListener } from '../../../../src/api/port/listener.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { NodeClock } from '../../../../src/io/node/clock.js';
@@ -193,6 +194,37 @@ describe('pipelined requests', () => {
     expect(await text(socket)).toMatch(/\r\n\r\n1$/);
     await stopped;
     expect(served).toEqual(['/first']);
+  });
+});
+
+const hasIPv6 = networkInterfaces().lo?.some(({ address }) => address === '::1') === true;
+
+describe.skipIf(!hasIPv6)('a listener on localhost', () => {
+  function newListener(): ClientListener {
+    const listener = new ClientListener({
+      grpc: { take: (socket) => socket.destroy(), drain: () => Promise.resolve() },
+      http: (_request, response) => response.end('ours'),
+      clock: new NodeClock(),
+      log: silentLog,
+    });
+    onTestFinished(() => listener.close());
+    return listener;
+  }
+
+  it('leaves neither loopback address to another account', async () => {
+    const listener = newListener();
+    const { port } = await listener.listen('http://localhost:0', '');
+    for (const host of ['127.0.0.1', '[::1]'])
+      expect(await (await fetch(`http://${host}:${port}`)).text()).toBe('ours');
+    expect(await listener.listen(`http://[::1]:${port}`, '')).toEqual({ host: '::1', port });
+  });
+
+  it('fails if another process has the port on ::1', async () => {
+    const { port } = await newListener().listen('http://[::1]:0', '');
+    await expect(newListener().listen(`http://localhost:${port}`, '')).rejects.toMatchObject({
+      code: 'port_in_use',
+      message: expect.stringContaining(`[::1]:${port}`),
+    });
   });
 });
 

@@ -80,6 +80,8 @@ test('the members come from --initial-cluster, DNS or a discovery service, where
 test('the renderer reads keys through the proxy’s own port', () => {
   const nodeFor = (url: string) => throughProxy(config('--proxy=on', '--listen-client-urls', url).flags).node;
   expect(nodeFor('http://10.0.0.4:2379')).toEqual(['http://10.0.0.4:2379']);
+  // The name may also resolve to an address on which another account listens.
+  expect(nodeFor('http://localhost:2379')).toEqual(['http://127.0.0.1:2379']);
   expect(nodeFor('http://0.0.0.0:2379')).toEqual(['http://127.0.0.1:2379']);
   expect(nodeFor('http://[::]:2379')).toEqual(['http://[::1]:2379']);
 });
