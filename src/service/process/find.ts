@@ -49,7 +49,9 @@ export async function findMain(
   // The others are other instances if the PID file shows that the service has ended, or if the service has settings of
   // its own, which change its ID. A restart would even end them, such as the dnsmasq of libvirt.
   const mayGuess = !file.stale && spec.id === spec.name && spec.reload !== 'restart';
-  const candidates = certain.length > 0 || !mayGuess ? certain : possible;
+  const credible = await withoutImitators(certain, unit, host);
+  const candidates =
+    credible.length > 0 || !mayGuess ? credible : await withoutImitators(possible, unit, host);
   const [main, ...others] = candidates;
   if (main !== undefined && others.length === 0) return { state: 'running', main, hasPidFile: false };
   if (main !== undefined) {
@@ -74,10 +76,24 @@ export async function findMain(
     return { state: 'unclear', reason };
   }
   const ended = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
-  const pids = possible.map(({ pid }) => pid).join(' or ');
+  const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
-  const reason = unit === undefined ? `${file.problem}${hint}` : stateText(unit);
+  const reason = `${unit === undefined ? file.problem : stateText(unit)}${hint}`;
   return { state: ended ? 'ended' : 'stopped', reason, unit, endedPid };
+}
+
+/**
+ * Any account can give its process the name and the options of a service. If systemd says that the service is down, such
+ * a process must not get the unit restarted, or judge the files.
+ */
+async function withoutImitators(
+  found: readonly ProcessInfo[],
+  unit: Unit | undefined,
+  { processes }: Host,
+): Promise<readonly ProcessInfo[]> {
+  if (unit === undefined || unit.state === 'active') return found;
+  const users = await Promise.all(found.map(({ pid }) => processes.otherUser(pid)));
+  return found.filter((_process, at) => users[at] === undefined);
 }
 
 function pidFileHint({ name }: ServiceSpec): string {

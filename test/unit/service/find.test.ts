@@ -224,6 +224,25 @@ describe('a service that isn’t running', () => {
     });
   });
 
+  test.each([
+    ['failed', 'ended'],
+    ['inactive', 'stopped'],
+  ])('isn’t a process of another account that imitates a unit which is %s', async (state, expected) => {
+    host.systemd = true;
+    host.commands.set(
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
+      () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
+    );
+    const imitator = host.start('web', { title: 'web -c /etc/web.conf', user: 1000 });
+    host.start('web', { user: 1000 });
+    expect(await find({ unit: 'web.service' })).toMatchObject({
+      state: expected,
+      reason: expect.stringMatching(`if it is process ${imitator.pid} or .*set its pid_file`),
+    });
+    const { pid } = host.start('web');
+    expect(await find({ unit: 'web.service' })).toMatchObject({ state: 'running', main: { pid } });
+  });
+
   test('may not be installed, or run in another container', async () => {
     host.installed.clear();
     expect(await find()).toMatchObject({ state: 'stopped', reason: "the program web isn't installed here" });
