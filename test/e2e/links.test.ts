@@ -313,6 +313,24 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(spawnSync('sh', ['-c', `${AS_NOBODY} cat app/app.conf`], { cwd: top }).status).toBe(1);
     });
 
+    test('in /tmp doesn’t make its owner that of the new file', async () => {
+      for (const [settings, mode] of [
+        ['mode = "0600"', 0o100600],
+        ['', 0o100644],
+      ] as const) {
+        rmSync(at('tmp/app.conf'), { force: true });
+        file('tmp/app.conf', 'planted', NOBODY, 0o666);
+        expect((await onetime('tmp/app.conf', `${settings}\nin_place = true`)).code).toBe(1);
+        expect(text('tmp/app.conf')).toBe('planted');
+        expect((await onetime('tmp/app.conf', settings)).code).toBe(0);
+        expect(statSync(at('tmp/app.conf'))).toMatchObject({ uid: 0, gid: 0, mode });
+      }
+      rmSync(at('tmp/app.conf'));
+      file('tmp/app.conf', 'own', NOBODY, 0o660);
+      expect((await onetime('tmp/app.conf', 'owner = "nobody"')).code).toBe(0);
+      expect(statSync(at('tmp/app.conf'))).toMatchObject({ uid: NOBODY, gid: NOBODY, mode: 0o100660 });
+    });
+
     test('isn’t given to root in place, since its owner may keep it open', async () => {
       file('app/app.conf', 'planted', NOBODY);
       const { stderr } = await onetime('app/app.conf', 'uid = 0\nin_place = true');

@@ -13,7 +13,15 @@ import {
 import { join } from 'node:path';
 import { ConfetdError, systemCode, systemError } from '../../base/errors.js';
 import { printableLine } from '../../base/text/printable.js';
-import { type Directory, describeWriter, isAmong, isHardLinked, type Writer, writersOf } from './writers.js';
+import {
+  type Directory,
+  describeWriter,
+  isAmong,
+  isHardLinked,
+  mayBePlanted,
+  type Writer,
+  writersOf,
+} from './writers.js';
 
 // Resolves paths that lead through directories of other accounts, without letting these accounts choose the file.
 // docs/decisions/0014-paths-that-other-accounts-can-change.md has the rule and the reasons.
@@ -83,6 +91,8 @@ export interface OpenFile {
   readonly stats: Stats;
   /** Whether another account could have put the file there. */
   readonly isExposed: boolean;
+  /** See {@link mayBePlanted}. */
+  readonly mayBePlanted: boolean;
 }
 
 /**
@@ -157,7 +167,7 @@ function openEntry(entry: Entry, flags: number): OpenFile {
     const isSuspect = stats.nlink > 0 && strangerTo(stats, writers) !== undefined;
     if (isSuspect && hasDescriptorPaths && readlinkSync(`${DESCRIPTORS}/${file}`).endsWith(' (deleted)'))
       throw replaced(entry.path);
-    return { file, stats, isExposed: writers.length > 0 };
+    return { file, stats, isExposed: writers.length > 0, mayBePlanted: mayBePlanted(entry.directory, stats) };
   } catch (error) {
     closeSync(file);
     throw error;

@@ -49,6 +49,12 @@ export function writersOf(directory: Directory, entry?: Stats): readonly Writer[
   return writers;
 }
 
+/** Whether a file's owner may be any account that came first, as in /tmp. The rule of Linux's fs.protected_regular. */
+export function mayBePlanted({ stats }: Directory, { uid }: Stats): boolean {
+  const isPublic = (stats.mode & STICKY) !== 0 && (stats.mode & OTHER_WRITE) !== 0;
+  return isPublic && !isTrusted(uid) && uid !== stats.uid;
+}
+
 /** Whether the accounts of `writer` are among those of `writers`. */
 export function isAmong(writer: Writer, writers: readonly Writer[]): boolean {
   return writers.some(

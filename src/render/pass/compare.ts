@@ -98,6 +98,9 @@ async function wantedAttributes(
   const askedGid = gid ?? (await numbered('group', group));
   if (missing.length > 0) warnMissingAccounts(target, missing, context);
   else target.warn('owner', '');
+  // Otherwise, whoever creates the file first would get its secrets, and could edit it.
+  if (now?.mayBePlanted === true && askedUid !== now.uid)
+    return { mode: mode ?? now.mode & 0o644, uid: askedUid ?? 0, gid: askedGid ?? 0 };
   const ids = { uid: askedUid ?? now?.uid, gid: askedGid ?? now?.gid };
   if (mode !== undefined || now === undefined) return { mode: mode ?? 0o644, ...ids };
   return { mode: ids.uid === now.uid && ids.gid === now.gid ? now.mode : withoutSetId(now.mode), ...ids };

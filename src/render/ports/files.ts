@@ -7,6 +7,8 @@ export interface FileNow {
   readonly gid: number;
   /** Unix milliseconds of its last change (ctime). Unlike the modification time, a copy doesn't keep it. */
   readonly changedAtMs: number;
+  /** Set if this process is root, and the file is another account's in a directory like /tmp, where anyone creates files. */
+  readonly mayBePlanted?: true;
 }
 
 /** The mode and owner that a file is to have. An undefined owner is that of the process. */

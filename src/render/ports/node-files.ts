@@ -63,10 +63,11 @@ export class NodeRenderFiles implements RenderFiles {
   async read(path: string): Promise<FileNow | undefined> {
     const opened = ifThere(() => openFile(path, constants.O_RDONLY));
     if (opened === undefined) return undefined;
-    const { file, stats } = opened;
+    const { file, stats, mayBePlanted } = opened;
     try {
       const { mode, uid, gid, ctimeMs: changedAtMs } = stats;
-      return { content: contentOf(file, stats, path), mode: mode & 0o7777, uid, gid, changedAtMs };
+      const now = { content: contentOf(file, stats, path), mode: mode & 0o7777, uid, gid, changedAtMs };
+      return mayBePlanted && this.isRoot ? { ...now, mayBePlanted } : now;
     } finally {
       closeSync(file);
     }
