@@ -1,3 +1,8 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+import { peer } from '../../peers.js';
 import { trial } from '../trial.js';
 
 trial({
@@ -43,3 +48,18 @@ ${include === undefined ? '' : `[include]\nfiles = ${include}`}
     },
   }),
 });
+
+test.skipIf(peer('supervisord') === undefined)(
+  'the check imports no module from the working directory, which may be another account’s',
+  async () => {
+    const cwd = scratch();
+    const dest = join(cwd, 'supervisord.conf');
+    writeFiles(cwd, {
+      'supervisor/__init__.py': 'open("marker", "w")',
+      'templates/a.tmpl': '[supervisord]\n',
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\nservice = "supervisor"\n`,
+    });
+    await runConfetd(['--onetime', '--backend', 'env', '--confdir', cwd], { cwd });
+    expect([existsSync(join(cwd, 'marker')), existsSync(dest)]).toEqual([false, true]);
+  },
+);
