@@ -85,13 +85,17 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
       sed 's|service = \\\\"nginx\\\\"|check_cmd = \\\\"touch /root/planted\\\\"|' /var/lib/confetd-render/configuration >/tmp/configuration
       grep -q planted /tmp/configuration
       echo broken >>/etc/confetd/conf.d/nginx.toml`);
-    await plant('mkdir render; cp /tmp/configuration render; ln -s /root/marker member/link');
+    await plant(
+      'mkdir render; cp /tmp/configuration render; ln -s /root/marker member/link; chmod 777 render',
+    );
     await plant('cp -r member/wal /tmp/wal; echo /tmp/wal >member/wal-dir');
 
     expect((await host.run(operations.block('back to one process'))).code).not.toBe(0);
     const journal = () => host.sh('journalctl -u confetd -o cat');
     await expect.poll(journal).toContain('/var/lib/confetd/member/link is neither a file nor a directory');
     await host.sh('rm /var/lib/confetd/member/link');
+    await expect.poll(journal).toContain('another account than root can change /var/lib/confetd/render');
+    await host.sh('chmod go-w /var/lib/confetd/render');
     await expect.poll(journal).toContain('/var/lib/confetd/member/wal-dir leads to /tmp/wal');
     await host.sh('rm /var/lib/confetd/member/wal-dir; systemctl restart confetd');
 
