@@ -1,4 +1,9 @@
+import { chmodSync, mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
 import { run } from '../../child.js';
+import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+import { peer } from '../../peers.js';
 import { asUser } from '../as-user.js';
 import { trial } from '../trial.js';
 
@@ -43,3 +48,21 @@ default_pool_size = ${answer}
     },
   }),
 });
+
+test.skipIf(process.getuid?.() !== 0 || peer('pgbouncer') === undefined)(
+  'the check writes no file as root, although the account of PgBouncer can edit what it reads',
+  async () => {
+    const cwd = scratch();
+    chmodSync(cwd, 0o755);
+    mkdirSync(join(cwd, 'private'), 0o700);
+    const dest = join(cwd, 'pgbouncer.ini');
+    writeFiles(cwd, {
+      'part.ini': `[pgbouncer]\nlogfile = ${cwd}/private/marker\n`,
+      'templates/a.tmpl': `%include ${cwd}/part.ini\n`,
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\nservice = "pgbouncer"\n`,
+    });
+    const { stderr } = await runConfetd(['--onetime', '--backend', 'env', '--confdir', cwd], { cwd });
+    expect(readdirSync(join(cwd, 'private'))).toEqual([]);
+    expect(stderr).toContain('has been updated');
+  },
+);
