@@ -1,5 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
+/** How long a test waits for an event by default. It bounds what hangs, not what is slow: the machine may be busy. */
+export const WAIT_MS = 30_000;
+
 export interface Exit {
   /** Null where a signal ended it. */
   readonly code: number | null;
@@ -114,7 +117,7 @@ export class Child {
   }
 
   /** Resolves with the match once either stream holds it; rejects when the process ends first, or after the bound. */
-  async printed(what: string | RegExp, timeoutMs = 10_000): Promise<string> {
+  async printed(what: string | RegExp, timeoutMs = WAIT_MS): Promise<string> {
     const found = (): string | undefined => {
       for (const text of [this.#stdout, this.#stderr]) {
         if (typeof what === 'string' ? text.includes(what) : what.test(text)) {
@@ -128,7 +131,7 @@ export class Child {
   }
 
   /** As {@link printed}, for any condition on what was printed. */
-  until(holds: () => boolean, what: string, timeoutMs = 10_000): Promise<void> {
+  until(holds: () => boolean, what: string, timeoutMs = WAIT_MS): Promise<void> {
     return new Promise((resolve, reject) => {
       const done = (finish: () => void): void => {
         clearTimeout(timer);

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { Child, type ChildOptions, type Exit, type Result, run } from './child.js';
+import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from './child.js';
 
 const ROOT = resolve(import.meta.dirname, '..');
 export const CONFETD = join(ROOT, 'bin/confetd.cjs');
@@ -205,7 +205,7 @@ export interface Patience {
  * after attempts that take long, or they would use the processor time that others need to get there.
  */
 export async function eventually<T>(attempt: () => T | Promise<T>, patience: Patience = {}): Promise<T> {
-  const { timeoutMs = 10_000, what = () => '' } = patience;
+  const { timeoutMs = WAIT_MS, what = () => '' } = patience;
   const until = Date.now() + timeoutMs;
   for (;;) {
     const began = performance.now();

@@ -163,7 +163,7 @@ test('a revoked peer is refused, also one that resumes a session', async () => {
         .on('close', () => resolve({ text, session: latest, resumed }));
     });
   const before = await ask();
-  expect(before.text).toContain('etcdserver');
+  expect(before.text).toContain('this member has no peers');
   expect(await ask(before.session)).toMatchObject({ resumed: true });
   writeFileSync(crl, REVOKES_4);
   expect((await ask(before.session)).text).toBe('');
