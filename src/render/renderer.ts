@@ -303,7 +303,9 @@ export class Renderer {
    * With `reveal`, the errors aren't redacted. The warnings concern other changes, and always are.
    */
   async wait(revision: number, timeoutMs: number, key = '', reveal = false): Promise<RenderWaitResponse> {
-    const waited = await this.#report.wait(revision, timeoutMs, key);
+    const done = new AbortController();
+    void this.#keys.catchUp(revision, done.signal);
+    const waited = await this.#report.wait(revision, timeoutMs, key).finally(() => done.abort());
     return reveal ? { ...waited, errors: this.#redactions.reveal(waited.errors) } : waited;
   }
 

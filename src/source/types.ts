@@ -71,6 +71,11 @@ export interface SourceListener {
 }
 
 export interface Following {
+  /**
+   * Has `revision` delivered even if it changes none of the subtrees. Resolves when it is, or when the signal aborts;
+   * never rejects. Only sources that don't see every revision of their store have this method.
+   */
+  catchUp?(revision: number, signal: AbortSignal): Promise<void>;
   /** The listener isn't called after the promise has resolved. */
   close(): Promise<void>;
 }

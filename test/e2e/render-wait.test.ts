@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../daemon.js';
+import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../daemon.js';
 
 /** Two files: one of /wait/a, whose check waits for a file `go`, and one of /wait/b. */
 function directoryOf(): string {
@@ -70,4 +70,28 @@ test('render wait: files of the newest revision and of those before it, failures
     stderr: expect.stringContaining('this server renders no files'),
   });
   await store.stop();
+});
+
+test('a proxy answers --wait and render wait for revisions that change none of its keys', async () => {
+  const directory = scratch();
+  const dest = join(directory, 'a.out');
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{getv "/wait/a" "none"}}',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/wait"]\n`,
+  });
+  const member = await Daemon.start({ args: ['--no-render'] });
+  const url = `http://127.0.0.1:${await claimPort()}`;
+  const proxy = spawnConfetd([
+    ...['--proxy', 'on', '--initial-cluster', `a=http://127.0.0.1:${member.peerPort}`],
+    ...['--data-dir', scratch(), '--listen-client-urls', url, '--confdir', directory],
+  ]);
+  await eventually(async () => expect(readFileSync(dest, 'utf8')).toBe('none'), { what: () => proxy.output });
+  const run = (line: string) => confetctl(['--endpoints', url, ...line.split(' ')]);
+  const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
+  expect((await run('put --wait /wait/a 1')).stdout).toContain('a.out');
+  expect(await run('put --wait --wait-timeout 10s /other 1')).toMatchObject(unchanged);
+  await member.confetctl('del', '/other');
+  expect(await run('render wait --timeout 10s')).toMatchObject({ code: 0 });
+  await proxy.end('SIGTERM');
+  await member.stop();
 });

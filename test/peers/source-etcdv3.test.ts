@@ -3,6 +3,7 @@ import { Client } from '../../src/client/client.js';
 import { NodeClock } from '../../src/io/node/clock.js';
 import { NodeRandom } from '../../src/io/node/random.js';
 import type { RequestOp } from '../../src/proto/generated/etcd_rpc.js';
+import { WatchPosition } from '../../src/source/etcdv3/position.js';
 import { EtcdV3Source } from '../../src/source/etcdv3/source.js';
 import { type RealEtcd, startEtcd } from '../etcd.js';
 import { peer } from '../peers.js';
@@ -101,6 +102,33 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
       ['/ü/leer', ''],
       ['/ü/ключ', 'wert — 値'],
     ]);
+  });
+
+  test('catches up with a revision outside of the subtrees, without a snapshot', async () => {
+    await fill(client, [['/up/a', '1']]);
+    const recorder = new Recorder();
+    const following = source.follow(['/up'], recorder);
+    await recorder.until(() => recorder.snapshots.length === 1);
+    await client.txn({ success: [put('/up/a', '2'), put('/up/b', '2'), put('/up/c', '2')] });
+    await client.deleteRange({ key: bytes('/up/b') });
+    await fill(client, [['/elsewhere', '1']]);
+    const newest = await client.newestRevision();
+    await following.catchUp?.(newest, signal());
+    expect([recorder.revision, recorder.snapshots.length]).toEqual([newest, 1]);
+    expect(Object.fromEntries(recorder.state)).toEqual({ '/up/a': '2', '/up/c': '2' });
+    await following.close();
+  });
+
+  test.each([
+    ['modified', () => client.txn({ success: [put('/behind/a', '2')] })],
+    ['deleted', () => client.deleteRange({ key: bytes('/behind/a') })],
+  ])('does not skip ahead of a watch that has yet to report a %s key', async (_, change) => {
+    await fill(client, [['/behind/a', '1']]);
+    const snapshot = await source.load(['/behind'], signal());
+    const position = new WatchPosition(['/behind'], snapshot, new Recorder());
+    expect(await position.unchangedUntil(client, signal())).toBe(snapshot.revision);
+    await change();
+    expect(await position.unchangedUntil(client, signal())).toBeUndefined();
   });
 
   test('follows: every revision whole, in order, filtered to the subtrees', async () => {

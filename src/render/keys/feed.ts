@@ -85,6 +85,12 @@ export class KeyFeed {
     if (this.#current !== next) this.#next = next;
   }
 
+  /** Brings the mirror to a revision that may not concern it, unless the signal aborts first. Never rejects. */
+  async catchUp(revision: number, signal: AbortSignal): Promise<void> {
+    if (this.#mirror.revision >= revision) return;
+    await (this.#next ?? this.#current)?.following.catchUp?.(revision, signal);
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     await Promise.all([this.#current?.following.close(), this.#next?.following.close()]);

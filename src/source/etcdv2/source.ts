@@ -76,16 +76,18 @@ export class EtcdSource implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    return this.#followings.start(async (signal) => {
+    let following: Following | undefined;
+    const started = this.#followings.start(async (signal) => {
       const keyspaces = await this.#untilDetected(subtrees, listener, signal);
       if (keyspaces === undefined || signal.aborted) return;
       const v2 = hasV2(keyspaces)
         ? this.#openV2((missing, until) => this.#refuseV3Keys(missing, until))
         : undefined;
-      const following = (v2 ?? this.#v3).follow(subtrees, listener);
+      following = (v2 ?? this.#v3).follow(subtrees, listener);
       await unlessAborted(new Promise(() => undefined), signal);
       await (v2 ?? following).close();
     });
+    return { ...started, catchUp: async (revision, signal) => following?.catchUp?.(revision, signal) };
   }
 
   async close(): Promise<void> {

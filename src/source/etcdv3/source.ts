@@ -2,29 +2,19 @@ import { type KeyRange, toBytes } from '../../base/bytes.js';
 import { ConfetdError, codeOf, messageOf } from '../../base/errors.js';
 import { inParts } from '../../base/in-parts.js';
 import { storeOrigin } from '../../base/store-history.js';
-import { bytesOf, byteText } from '../../base/text/byte-text.js';
+import { bytesOf } from '../../base/text/byte-text.js';
 import { backoffMs } from '../../client/backoff.js';
 import { Client } from '../../client/client.js';
 import type { ClientOptions } from '../../client/pool.js';
 import type { WatchEnd, Watching } from '../../client/watch.js';
 import { sleep, unlessAborted } from '../../io/clock.js';
-import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.js';
 import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { Followings } from '../followings.js';
-import { hullOf, rangesOf, selects } from '../ranges.js';
-import type {
-  Change,
-  ChangeBatch,
-  Following,
-  History,
-  Pair,
-  Snapshot,
-  Source,
-  SourceListener,
-  Subtree,
-} from '../types.js';
+import { hullOf, rangesOf } from '../ranges.js';
+import type { Following, History, Pair, Snapshot, Source, SourceListener, Subtree } from '../types.js';
 import { accessRemedy } from './access.js';
 import { decodePage, type PairsPage } from './decode.js';
+import { WatchPosition } from './position.js';
 
 export interface EtcdV3Options extends ClientOptions {
   /** Maximum number of pairs per request; 25,000 by default. */
@@ -59,7 +49,14 @@ export class EtcdV3Source implements Source {
   }
 
   follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    return this.#followings.start((signal) => follow(this.#cluster, subtrees, listener, signal));
+    let position: WatchPosition | undefined;
+    const onWatch = (current: WatchPosition | undefined): void => {
+      position = current;
+    };
+    return {
+      ...this.#followings.start((signal) => follow(this.#cluster, subtrees, listener, onWatch, signal)),
+      catchUp: (revision, signal) => catchUp(this.#cluster, () => position, revision, signal),
+    };
   }
 
   async #loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot> {
@@ -176,12 +173,13 @@ async function readAt(
 
 /**
  * One following: it loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
- * can't continue.
+ * can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
  */
 async function follow(
   cluster: Cluster,
   subtrees: readonly Subtree[],
   listener: SourceListener,
+  onWatch: (position: WatchPosition | undefined) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const {
@@ -205,19 +203,11 @@ async function follow(
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
-  async function watch({
-    snapshot: { revision },
-    clusterId,
-    raftTerm,
-  }: Loaded): Promise<WatchEnd | undefined> {
+  async function watch({ snapshot, clusterId, raftTerm }: Loaded): Promise<WatchEnd | undefined> {
     if (signal.aborted) return undefined;
-    /** The newest revision that was delivered to the listener. */
-    let told = revision;
-    const tell = (batch: ChangeBatch): void => {
-      if (batch.revision <= told) return;
-      told = batch.revision;
-      listener.changes(batch);
-    };
+    const { revision } = snapshot;
+    const position = new WatchPosition(subtrees, snapshot, listener);
+    onWatch(position);
     const { key, end } = hullOf(subtrees);
     let watching: Watching | undefined;
     const ended = new Promise<WatchEnd>((resolve) => {
@@ -236,17 +226,17 @@ async function follow(
             listener.found(endpoint);
           },
           events: ({ events }) => {
-            tell(batchOf(events, subtrees));
+            position.events(events);
           },
           // Progress notifications advance an idle watch, so that its revision isn't compacted.
-          progress: ({ header }) =>
-            tell({ revision: header?.revision ?? 0, changes: [], committedAtMs: undefined }),
+          progress: ({ header }) => position.progress(header?.revision ?? 0),
           lost: lose,
           ended: resolve,
         },
       );
     });
     const reason = await unlessAborted(ended, signal);
+    onWatch(undefined);
     if (reason === undefined) watching?.close();
     return reason;
   }
@@ -273,20 +263,22 @@ async function follow(
   }
 }
 
-/** Revisions that touch none of the subtrees become batches without changes, because callers may be waiting for them. */
-function batchOf(events: readonly Event[], subtrees: readonly Subtree[]): ChangeBatch {
-  const changes: Change[] = [];
-  let revision = 0;
-  for (const { type, kv } of events) {
-    if (kv === undefined) continue;
-    const { modRevision } = kv;
-    const key = byteText(kv.key);
-    revision = Math.max(revision, modRevision);
-    if (!selects(subtrees, key)) continue;
-    if (type === Event_EventType.DELETE) changes.push({ type: 'delete', key, modRevision });
-    else changes.push({ type: 'put', pair: { key, value: byteText(kv.value), modRevision } });
+/** See Following.catchUp. `position` returns that of the current watch, if there is one. */
+async function catchUp(
+  { client, clock, random }: Cluster,
+  position: () => WatchPosition | undefined,
+  revision: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let attempt = 0; ; attempt++) {
+    // Waits first, because the watch delivers most revisions by itself.
+    await sleep(clock, backoffMs(random, attempt, FIRST_BACKOFF_MS, MAX_BACKOFF_MS), signal);
+    const current = position();
+    if (signal.aborted || (current?.revision ?? 0) >= revision) return;
+    // The watch reports a cluster that can't be reached.
+    const newest = await current?.unchangedUntil(client, signal).catch(() => undefined);
+    if (newest !== undefined && current === position()) current?.progress(newest);
   }
-  return { revision, changes, committedAtMs: undefined };
 }
 
 /** etcd's notation for the newest revision. */
