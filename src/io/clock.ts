@@ -9,7 +9,7 @@ export interface Clock {
   monotonicMs(): number;
   /** Milliseconds since the Unix epoch; may jump. For display and for lease IDs. */
   wallMs(): number;
-  /** Runs `task` once after `delayMs`. */
+  /** Runs `task` once after `delayMs`; as soon as possible if that is negative. */
   schedule(delayMs: number, task: () => void): Timer;
   /**
    * Resolves after everything that is already due has run. Long-running work calls this to avoid blocking the event

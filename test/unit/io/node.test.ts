@@ -129,6 +129,13 @@ describe('NodeClock', () => {
     cancelled.cancel();
   });
 
+  it('passes no negative delay to Node, which would warn', () => {
+    const spy = vi.spyOn(globalThis, 'setTimeout');
+    clock.schedule(-5_000, () => {});
+    expect(spy.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
+    spy.mockRestore();
+  });
+
   it('keeps delays longer than a Node timer takes', () => {
     let ran = 0;
     clock.schedule(60 * DAY_MS, () => ran++);
