@@ -119,6 +119,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await eventually(() => d.sh('confetctl put /services/third/a 127.0.0.1:8001'));
     for (const host of [a, d]) await expectServed(host, 'third');
     await expectMembers(d, ['a', 'b', 'c']);
+    const { code, stderr } = await d.run('confetd-setup ./d');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('this host is a proxy')]);
   });
 
   test('a snapshot is restored on a new host and on hosts with data', async () => {

@@ -104,6 +104,22 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     expect(await host.sh('ls /root; sed -i /broken/d /etc/confetd/conf.d/nginx.toml')).toBe('marker\n');
   });
 
+  test('confetd-setup changes nothing with the directory of another host, or while it is already running', async () => {
+    const state = () =>
+      host.sh('cat /etc/default/confetd; ls /etc/confetd; systemctl show -P MainPID confetd');
+    const before = await state();
+    await host.sh('mkdir other; cd other; confetctl certs init x=192.0.2.1');
+    for (const [command, message] of [
+      ['confetd-setup other/certs/x', 'other/certs/x is for the host with the address 192.0.2.1'],
+      ['flock /run/confetd-setup.lock confetd-setup', 'another confetd-setup is running'],
+    ] as const) {
+      const { code, stderr } = await host.run(command);
+      expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
+    }
+    expect(await state()).toBe(before);
+    await host.sh('! runuser -u nobody -- flock /run/confetd-setup.lock true');
+  });
+
   test('a restore does not replace a store with data', async () => {
     const { code, stderr } = await host.run('confetctl snapshot save a.db; confetd-setup --restore a.db');
     expect([code, stderr]).toEqual([
@@ -115,6 +131,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
   test('settings that contradict a store with data are reported at every start', async () => {
     await host.sh('confetctl certs init a=127.0.0.11 b=127.0.0.12 c=127.0.0.13');
     const message = '--initial-cluster has no effect: b, c never joined';
+    expect((await host.run('confetd-setup --proxy certs/a')).stderr).toContain('--proxy has no effect');
     const { code, stderr } = await host.run('confetd-setup certs/a');
     expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
     await host.sh('systemctl restart confetd');
