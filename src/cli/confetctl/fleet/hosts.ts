@@ -25,4 +25,4 @@ export function explainDenial(error: unknown): never {
 }
 
 export const NO_HOSTS =
-  'no host has reported: a single member without other hosts writes no reports; see confetctl render status';
+  'no host has reported: a single member without other hosts writes no reports, and others begin a few seconds after their start; see confetctl render status';

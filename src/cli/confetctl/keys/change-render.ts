@@ -29,7 +29,7 @@ export async function waitForRender(
 }
 
 const NO_RENDERER =
-  'the change is stored, but this server renders no files: --wait requires confetd without --no-render';
+  'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do, as soon as `confetctl fleet status` lists them';
 
 function lines({ files, errors, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
   if (files.length > 0) return fileLines(files);

@@ -19,7 +19,8 @@ export const HOST = {
   host: flag.string('name of another host, as in `fleet status`'),
 };
 
-export const NO_RENDERER = 'this server renders no files: it is etcd, or confetd with --no-render';
+export const NO_RENDERER =
+  'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a renderer (127.0.0.1:2389 for confetd-render.service)';
 
 /** Awaits a call to the renderer, and explains the error if the server has no renderer. */
 export function askRenderer<T>(call: Promise<T>): Promise<T> {
