@@ -103,6 +103,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect(await listeners('confetd-store')).toBe(
       'confetd\n10.0.0.3:2379\n10.0.0.3:2380\n127.0.0.1:2379\n[::1]:2379\n',
     );
+    expect((await c.run('systemctl restart confetd')).stderr).toContain('masked');
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^ok +c /m);

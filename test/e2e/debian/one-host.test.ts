@@ -126,6 +126,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
       1,
       expect.stringContaining('/var/lib/confetd/member exists: move it away'),
     ]);
+    await expect.poll(() => host.sh('confetctl get --print-value-only /alice')).toBe('1\n');
   });
 
   test('settings that contradict a store with data are reported at every start', async () => {
