@@ -192,7 +192,12 @@ describe('a daemon that renders', () => {
       stdout: 'OK\nout/nginx.conf   rev 7  1.7 ms\nout/haproxy.cfg  rev 7  2.0 ms\n',
       stderr: '',
     });
-    expect(asked).toEqual({ revision: 7, timeoutMs: 30_000, key: Buffer.from('/services/web/a') });
+    expect(asked).toEqual({
+      revision: 7,
+      timeoutMs: 30_000,
+      key: Buffer.from('/services/web/a'),
+      reveal: true,
+    });
     expect((await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json')).stdout).toContain(
       '{"files":[{"dest":"out/nginx.conf","revision":7,"latency_ms":1.7}',
     );
