@@ -3,7 +3,7 @@ import { codeOf, messageOf } from '../base/errors.js';
 import { flagLines } from '../cli/usage.js';
 import { packageVersion } from '../cli/version.js';
 import { writeStderr, writeStdout } from '../io/node/stdio.js';
-import { type Config, readConfig } from './flags/config.js';
+import { type Config, PREVIEW_ALIASES, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
 
 export const USAGE = `confetd is a replicated key-value store like etcd that renders configuration files from its keys like confd.
@@ -13,10 +13,8 @@ Usage:
   confetd [flags] -- COMMAND ARGS                also run a command once all files are rendered
   confetd --onetime --backend etcdv3 --node URL  render once from an existing cluster, and exit
   confetd env --onetime                          render once from environment variables (backend as first argument)
-  confetd --noop …                               show what would change without changing anything
   confetd render [--diff] [DEST…]                preview files from the current keys, a revision or mock data
   confetd validate                               check conf.d, the templates and their output for mock data
-  confetd --check-config | --validate | --preflight …   check conf.d, the templates or the backend, and exit
 
 Flags can be written as -x or --x, or set with the environment variables CONFETD_X, ETCD_X or CONFD_X.
 `;
@@ -78,13 +76,9 @@ async function run(): Promise<number> {
   try {
     // Loaded late, so that --help and --version don't wait for these modules.
     const { flags } = config;
-    if (flags['check-config'] || flags.validate || flags.preflight) {
-      return await (await import('./preview/checks.js')).checks(config);
-    }
-    if (flags.onetime || flags.noop || flags.diff) {
-      const { onetime } = await import('./onetime/onetime.js');
-      return await onetime({ ...config, flags: { ...flags, noop: flags.noop || flags.diff } });
-    }
+    if (PREVIEW_ALIASES.some((name) => flags[name]))
+      return await (await import('./preview/aliases.js')).runAlias(config, process.env);
+    if (flags.onetime) return await (await import('./onetime/onetime.js')).onetime(config);
     const takesSignals = answerEarlySignals();
     const { daemon } = await import('./daemon/daemon.js');
     return await daemon(config, takesSignals).finally(exitInTime);

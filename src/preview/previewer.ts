@@ -85,7 +85,7 @@ export class Previewer {
     const ports = this.#ports;
     const mirror = new Mirror(snapshot);
     const { report } = new Reporter({ onActivity });
-    const pass = { noop: true, strict };
+    const pass = { isPreview: true, strict };
     const context = createContext(ports, { pass, stateDirectory, mirror, stopping: signal, report });
     await context.pauses.load();
     const expansion = new Expansion(context, reservedDirectories(confdir, {}));

@@ -21,8 +21,8 @@ export interface Validation {
   /** All checked templates and partials, sorted. */
   readonly templates: readonly string[];
   readonly problems: readonly Problem[];
-  /** Resources whose template doesn't compile, with the error. */
-  readonly failed: ReadonlyMap<Resource, string>;
+  /** Resources whose template doesn't compile. */
+  readonly failed: ReadonlySet<Resource>;
 }
 
 /** Finds errors in templates that can be detected without any keys. Never fails: errors are returned as problems. */
@@ -32,13 +32,13 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const directory = join(confdir, 'templates');
   const templates = new Templates(directory, { ...ports, files });
   const problems: Problem[] = [];
-  const failed = new Map<Resource, string>();
+  const failed = new Set<Resource>();
   /** For each file, the resources that include it. */
   const users = new Map<string, Resource[]>();
   for (const resource of resources) {
     const { template, error } = await templates.compile(resource.srcPath);
     if (error !== undefined) {
-      failed.set(resource, error);
+      failed.add(resource);
       problems.push(problemOf(error, resource));
     }
     for (const file of template?.files ?? [resource.srcPath])

@@ -90,7 +90,7 @@ export class Adoption {
   /** Saves the generation in use for the next start, which may find errors in conf.d. */
   async save({ files }: Generation): Promise<void> {
     const { context, templates, saved } = this.#parts;
-    if (files === undefined || context.pass.noop || context.states.directory === undefined) return;
+    if (files === undefined || context.states.directory === undefined) return;
     await saved.save({ files, templates: await templates.copies(context.ports.clock) });
   }
 

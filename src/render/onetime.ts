@@ -9,10 +9,8 @@ import { Templates } from './config/templates.js';
 import { createContext, type PassOptions } from './pass/context.js';
 import type { Activity } from './pass/facts.js';
 import { runPass } from './pass/pipeline.js';
-import type { Change } from './pass/result.js';
 import { settle } from './pass/settle.js';
 import type { RenderPorts } from './ports/ports.js';
-import { redactedDiff, unifiedDiff } from './report/diff.js';
 import type { RenderEvent } from './report/events.js';
 import { reloadEvent } from './report/report.js';
 import { Reporter } from './report/reporter.js';
@@ -43,8 +41,6 @@ export interface OnceFile {
   readonly status: PassOutcome;
   /** '' on success. */
   readonly error: string;
-  /** In noop mode, a unified diff of what would change. */
-  readonly diff: string | undefined;
 }
 
 export interface OnceResult {
@@ -87,7 +83,7 @@ export async function renderOnce(
       if (!ok) ports.log.error({ command, dests, outcome }, error);
     }
     for (const { result } of settled.files) {
-      const { status, reason, change } = result;
+      const { status, reason } = result;
       const { name, dest } = result.target.resource;
       // A failed reload counts as a failure of its files: they are in place, but not in use.
       const failedReload = reloaded?.ok === false && reloaded.dests.includes(dest) ? reloaded.error : '';
@@ -98,7 +94,6 @@ export async function renderOnce(
         dest,
         status: status !== 'held' && error !== '' ? 'failed' : status,
         error,
-        diff: change && diffOf(dest, change, context.pass.diffContext),
       });
     }
   };
@@ -108,7 +103,7 @@ export async function renderOnce(
   await context.pauses.load();
   const [snapshot] = await Promise.all([
     source.load(subtreesOf(resources), signal),
-    context.pass.noop ? undefined : context.states.open(),
+    context.states.open(),
     // Templates are compiled while the keys are being loaded.
     setup.apply(resources.filter(({ forEach }) => forEach === undefined)),
   ]);
@@ -135,9 +130,4 @@ export async function renderOnce(
     revision: snapshot.revision,
     files,
   };
-}
-
-function diffOf(dest: string, { before, after, isSensitive }: Change, context: number): string {
-  if (isSensitive) return redactedDiff(dest);
-  return unifiedDiff(dest, before, after, { context }) ?? '(too large to compare)\n';
 }

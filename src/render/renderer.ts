@@ -104,7 +104,7 @@ export class Renderer {
    * snapshot. Resolves with the files of conf.d that were in use before the restart.
    */
   async start(): Promise<readonly ConfdCopy[]> {
-    if (!this.#context.pass.noop) await this.#context.states.open();
+    await this.#context.states.open();
     await this.#context.pauses.load();
     this.#awaitEndOfPause();
     const { files, templates } = await this.#saved.load();

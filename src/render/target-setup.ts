@@ -73,10 +73,8 @@ export class TargetSetup {
   async #add(resource: Resource, compiled: Usable, errors: ConfigErrorList): Promise<Target> {
     const target = await createTarget(resource, compiled, this.#context.states);
     if (target.stateError !== undefined) errors.add(target.stateError, resource);
-    if (!this.#context.pass.noop) {
-      await removeStale(resource, this.#context);
-      await adoptBackups(resource, this.#context);
-    }
+    await removeStale(resource, this.#context);
+    await adoptBackups(resource, this.#context);
     const { scope } = target.state;
     const hasOtherScope = scope !== '' && scope !== scopeOf(resource);
     target.isRenewed = hasOtherScope || this.#templates.isRenewed(resource.srcPath);
@@ -119,7 +117,7 @@ export class TargetSetup {
     this.#targets.remove(target);
     const release = await target.acquire();
     // Another resource may have claimed the destination meanwhile.
-    if (!this.#context.pass.noop && this.#targets.at(dest) === undefined) {
+    if (this.#targets.at(dest) === undefined) {
       this.#context.sensitivity.forget(dest);
       await this.#context.states.forget(dest).catch(() => undefined);
     }
@@ -129,7 +127,6 @@ export class TargetSetup {
 
   /** Repairs groups that a crash has left partly swapped, before anything else happens to them. */
   async #repairGroups(changed: readonly Target[]): Promise<void> {
-    if (this.#context.pass.noop) return;
     const torn = changed.filter(
       ({ state, resource }) =>
         state.swap !== undefined && (resource.groupName !== undefined || resource.service !== undefined),

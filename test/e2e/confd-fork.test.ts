@@ -5,23 +5,22 @@ import { confdir, confetd, rendered } from '../confd-directory.js';
 import { claimPort, Daemon, eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../daemon.js';
 
 describe('the checks of confd’s active fork', () => {
-  test('--check-config: OK or what is wrong with each file, and a sum', async () => {
+  test('--check-config reports what is wrong with each file, including a missing directory', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['--check-config']);
-    expect(good.code).toBe(0);
-    expect(good.stderr).toMatch(/INFO OK: .*app\.toml\n.*INFO Validation complete: 1\/1 files passed\n$/);
+    expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
     writeFiles(directory, {
       'conf.d/bad.toml': '[template]\nsrc = "app.tmpl"\nmode = 0644\n',
       'conf.d/gone.toml': `[template]\nsrc = "gone.tmpl"\ndest = "${directory}/no/directory/x"\nkeys = ["/"]\n`,
     });
     const bad = await confetd(directory, ['--check-config']);
     expect(bad.code).toBe(1);
-    expect(bad.stderr).toMatch(/ERROR .*bad\.toml:3:.*mode/);
-    expect(bad.stderr).toMatch(/ERROR .*gone\.toml:1:1: Missing template: .*gone\.tmpl\n/);
-    expect(bad.stderr).toMatch(/ERROR .*gone\.toml:1:1: the directory .*no\/directory of dest/);
-    expect(bad.stderr).toContain('Validation complete: 1/3 files passed');
+    expect(bad.stdout).toMatch(/bad\.toml:3:\d+: error: .*mode/);
+    expect(bad.stdout).toMatch(/gone\.toml:1:1: error: Missing template: .*gone\.tmpl\n/);
+    expect(bad.stdout).toMatch(/gone\.toml:1:1: error: the directory .*no\/directory of dest/);
+    expect(bad.stdout).toContain('3 errors');
     const one = await confetd(directory, ['--check-config', '--resource', 'app.toml']);
-    expect([one.code, one.stderr]).toEqual([0, expect.stringContaining('1/1 files passed')]);
+    expect([one.code, one.stdout]).toEqual([0, good.stdout]);
     const none = await confetd(directory, ['--check-config', '--resource', 'none.toml']);
     expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('resource file not found')]);
   });
@@ -33,7 +32,7 @@ describe('the checks of confd’s active fork', () => {
     writeFiles(directory, { 'templates/app.tmpl': '{{getv "/app/port"}} {{getv "/app/host"}}\n' });
     expect((await validate()).code).toBe(0);
     const lacking = await validate('--mock-data', join(directory, 'mock.json'));
-    expect([lacking.code, lacking.stderr]).toEqual([
+    expect([lacking.code, lacking.stdout]).toEqual([
       1,
       expect.stringContaining('error calling getv: key does not exist: /app/host'),
     ]);
@@ -41,11 +40,20 @@ describe('the checks of confd’s active fork', () => {
     expect((await validate('--mock-data', join(directory, 'mock.json'))).code).toBe(0);
     writeFiles(directory, { 'templates/app.tmpl': '{{if}}\n' });
     const broken = await validate();
-    expect([broken.code, broken.stderr]).toEqual([
+    expect([broken.code, broken.stdout]).toEqual([
       1,
-      expect.stringMatching(/app\.tmpl:1: missing value for if/),
+      expect.stringMatching(/app\.tmpl:1:.* missing value for if/),
     ]);
     expect(existsSync(join(directory, 'app.out'))).toBe(false);
+  });
+
+  test('--validate needs neither the service nor its directory on this host', async () => {
+    const directory = confdir('', {
+      'conf.d/app.toml': '[template]\nsrc = "app.tmpl"\ndest = "no/directory/x"\ncheck_cmd = "false"\n',
+      'mock.json': '{"app": {"port": 80}}',
+    });
+    expect((await confetd(directory, ['--validate', '--mock-data', 'mock.json'])).code).toBe(0);
+    expect((await confetd(directory, ['validate', '--mock', 'mock.json'])).code).toBe(1);
   });
 
   test('--validate renders a for_each for each item, and looks at the text as a pass would', async () => {
@@ -64,15 +72,15 @@ describe('the checks of confd’s active fork', () => {
     expect(await validate('good.json')).toMatchObject({ code: 0 });
     expect(await validate('none.json')).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('WARNING site: the mock data has no item for /sites/*'),
+      stdout: expect.stringMatching(/warning: .*has no item for for_each = "\/sites\/\*"/),
     });
     expect(await validate('lacking.json')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/site\[\/sites\/b\]: .*key does not exist: \/sites\/b\/port/),
+      stdout: expect.stringMatching(/error: .*key does not exist: \/sites\/b\/port/),
     });
     expect(await validate('wrong.json')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/line 1, column \d+ of the text for \S+\/a\.json is not json/),
+      stdout: expect.stringMatching(/line 1, column \d+ of the text for \S+\/a\.json is not json/),
     });
     expect(existsSync(join(directory, 'a.json'))).toBe(false);
   });
@@ -108,11 +116,11 @@ describe('the checks of confd’s active fork', () => {
   test('--preflight asks the backend for each resource’s keys', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['env', '--preflight'], { APP_A: '1' });
-    expect([good.code, good.stderr]).toEqual([0, expect.stringContaining('INFO app.tmpl: 1 keys found')]);
+    expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
     const empty = await confetd(directory, ['env', '--preflight']);
-    expect([empty.code, empty.stderr]).toEqual([
+    expect([empty.code, empty.stdout]).toEqual([
       0,
-      expect.stringContaining('WARNING app.tmpl: no keys found'),
+      expect.stringContaining('app.toml:1:1: warning: no keys found under /app'),
     ]);
     const down = await confetd(directory, ['consul', '-n', '127.0.0.1:1', '--preflight']);
     expect([down.code, down.stderr]).toEqual([1, expect.stringContaining('consul (127.0.0.1:1)')]);

@@ -142,7 +142,6 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
       ownStore = new OwnStore({ member: host?.member, source: sourceSpec(renderFlags), clock, log });
       registrations = new Registrations({
         store: ownStore,
-        noop: flags.noop,
         runsService: config.exec !== undefined,
         log,
       });
@@ -177,7 +176,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
           }
         },
       });
-      if (flags.report && !flags.noop)
+      if (flags.report)
         reports = new FleetReports({ name, store: ownStore, member: host?.member, render: rendering, log });
     }
     const server = host ?? proxy;

@@ -95,8 +95,8 @@ export const CONFD_FLAGS = {
     default: true,
   }),
   onetime: flag.boolean('render everything once, and exit 1 if any resource fails'),
-  noop: flag.boolean('show what would change without changing anything'),
-  diff: flag.boolean('same as --noop, which shows diffs'),
+  noop: flag.boolean('alias of confetd render --diff'),
+  diff: flag.boolean('alias of confetd render --diff'),
   reveal: flag.boolean('show the content and errors of sensitive files too; not for a daemon'),
   'diff-context': flag.integer('lines of context in diffs', { default: 3, min: 0, max: 1000 }),
   // In the active fork this flag takes no value.

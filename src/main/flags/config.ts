@@ -36,8 +36,11 @@ export interface Config {
   readonly warnings: readonly string[];
 }
 
+/** Flags of confd and its active fork that stand for `confetd render` or `confetd validate`. */
+export const PREVIEW_ALIASES = ['noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
+
 /** Flags with which the program does one thing and exits. */
-const RUN_ONCE = ['onetime', 'noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
+const RUN_ONCE = ['onetime', ...PREVIEW_ALIASES] as const;
 
 /** Each level, and the names of etcd and confd that are nearest to it. */
 const LOG_LEVELS: readonly (readonly [LogLevel, readonly string[]])[] = [
@@ -172,7 +175,6 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
 /** The flags that affect each pass of the renderer. */
 export function passOptions(flags: DaemonFlags) {
   return {
-    noop: flags.noop,
     skipsUnavailable: flags.demo,
     strict: flags.strict,
     syncOnly: flags['sync-only'],

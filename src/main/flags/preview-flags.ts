@@ -23,6 +23,16 @@ const READING = {
   reveal: flag.boolean('show the content and errors of sensitive files too'),
 } as const;
 
+const CONNECTING = {
+  timeout: { ...timeout, usage: 'how long to wait for the backend' },
+  ...daemonFlags('dial-timeout', 'read-timeout'),
+  backend: {
+    ...backend,
+    usage: `backend to read the keys from: ${BACKENDS.join(', ')}; also as the first argument after the command; embedded: the member on this host`,
+  },
+  ...BACKEND_FLAGS,
+} as const;
+
 export const RENDER_FLAGS = {
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
@@ -38,23 +48,21 @@ export const RENDER_FLAGS = {
     usage:
       'state directory of earlier passes (for a daemon DATA-DIR/render): shows files to be removed and pauses',
   },
-  timeout: { ...timeout, usage: 'how long to wait for the backend' },
-  ...daemonFlags('dial-timeout', 'read-timeout'),
-  backend: {
-    ...backend,
-    usage: `backend to read the keys from: ${BACKENDS.join(', ')}; also as the first argument: confetd render env; embedded: the member on this host`,
-  },
-  ...BACKEND_FLAGS,
+  ...CONNECTING,
 } satisfies FlagSet;
 
 export const VALIDATE_FLAGS = {
   mock: flag.string(
     'YAML or JSON file of keys to render with; check commands run on the output in a temporary directory',
   ),
+  'sync-only': flag.boolean('with --mock: do not run the check commands'),
+  'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
+  'check-backend': flag.boolean('also check that the backend responds and has keys for each resource'),
   output: OUTPUT,
   resource: RESOURCE,
   ...daemonFlags('check-cmd-timeout'),
   ...READING,
+  ...CONNECTING,
 } satisfies FlagSet;
 
 /** Flags shared with the daemon, unchanged. */
@@ -88,7 +96,7 @@ export function readPreviewLine<Own extends FlagSet>(
   if (given.help) return undefined;
   const { rest } = given;
   // A file with the same name as a backend must be written as `./env`.
-  const word = 'backend' in known ? backendWord(given) : undefined;
+  const word = backendWord(given);
   const line = word === undefined ? given : { ...given, given: new Map([...given.given, ['backend', word]]) };
   const { values, implied, warnings } = readSettings(line, env, word !== undefined);
   return {

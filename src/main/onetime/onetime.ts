@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
-import { printable } from '../../base/text/printable.js';
 import { load, logProblems } from '../../confdir/load.js';
 import type { Generation, Resource } from '../../confdir/types.js';
 import { NodeClock } from '../../io/node/clock.js';
@@ -43,7 +42,7 @@ export async function onetime(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const early = asked(source, generation, abort.signal, () => timer.cancel());
-    const { colored, pc, renderOnce, renderPorts, terminal } = await import('./rendering.js');
+    const { renderOnce, renderPorts, terminal } = await import('./rendering.js');
     const ports = renderPorts(clock, log);
     const options: OnceOptions = {
       templates: resolve(flags.confdir, 'templates'),
@@ -60,13 +59,6 @@ export async function onetime(config: Config): Promise<number> {
           )
         : await renderOnce(generation.resources, early, ports, options);
     progress.done();
-    if (flags.noop) {
-      for (const { dest, status, diff } of result.files) {
-        if (diff !== undefined)
-          out.write(color ? colored(diff, pc.createColors(true)) : out.isTTY ? printable(diff) : diff);
-        else if (status === 'in sync') log.info({ dest }, `Target config ${dest} in sync`);
-      }
-    }
     return result.ok && !broken ? 0 : 1;
   } finally {
     timer.cancel();

@@ -1,6 +1,4 @@
 /** Modules that a one-shot run needs only once its keys have been requested, so that one import loads them all. */
-export { default as pc } from 'picocolors';
 export { renderOnce } from '../../render/onetime.js';
-export { colored } from '../../render/report/diff-colors.js';
 export { terminal } from '../../render/report/terminal.js';
 export { renderPorts } from '../rendering/ports.js';

@@ -81,7 +81,7 @@ export function endedBySignals(abort: AbortController): () => void {
 }
 
 /** Ignores a pipe that the reader closes early, as in `confetd render | head`. */
-function toleratesClosedPipe(): void {
+export function toleratesClosedPipe(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
     process.exit(0);

@@ -55,8 +55,15 @@ interface Outcome {
   readonly warnings: readonly string[];
 }
 
+interface RenderSummary {
+  readonly exitCode: number;
+  /** The destinations that would be written or removed; empty unless differences were requested. */
+  readonly changed: readonly string[];
+}
+
 /** Runs `confetd render`. Returns the exit code. */
 export function renderCommand(argv: readonly string[], env: Environment): Promise<number> {
+  const run = async (line: Line) => (await render(line, env)).exitCode;
   const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: refuseContradictions, run };
   return runPreviewCommand(command, argv, env);
 }
@@ -72,7 +79,8 @@ function refuseContradictions({ own }: Line): void {
   if (own.mock !== '' && revisions !== undefined) refuse('--mock', '--between');
 }
 
-async function run(line: Line, env: Environment): Promise<number> {
+/** Prints the files or their differences. Fails with `source` if the keys can't be loaded. */
+export async function render(line: Line, env: Environment): Promise<RenderSummary> {
   const { own, warnings } = line;
   const clock = new NodeClock();
   const progress = new OnetimeProgress(clock, own.output);
@@ -194,8 +202,8 @@ async function lookAtTwo(
   };
 }
 
-/** Prints the result. Returns the exit code. */
-function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Outcome): number {
+/** Prints the result. */
+function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Outcome): RenderSummary {
   const { files, errors, revision } = outcome;
   const warnings = [
     ...outcome.warnings,
@@ -235,8 +243,11 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
       writeStdout(textsOf(texts, color));
     }
   }
-  if (!ok) return 1;
-  return own['exit-code'] && differences.some(({ status }) => status !== 'in sync') ? 2 : 0;
+  const changed = differences
+    .filter(({ status }) => status === 'would change' || status === 'would be removed')
+    .map(({ dest }) => dest);
+  if (!ok) return { exitCode: 1, changed };
+  return { exitCode: own['exit-code'] && changed.length > 0 ? 2 : 0, changed };
 }
 
 function withoutSensitiveText(file: PreviewFile): PreviewFile {

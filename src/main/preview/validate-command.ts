@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { ConfetdError } from '../../base/errors.js';
 import { formatProblem, isFault, load } from '../../confdir/load.js';
 import type { Problem, Resource } from '../../confdir/types.js';
+import type { Log } from '../../io/log.js';
 import { NodeClock } from '../../io/node/clock.js';
 import { writeStdout } from '../../io/node/stdio.js';
 import { type FileDocument, fileDocument, namesOf, placesOf } from '../../preview/document.js';
@@ -11,9 +13,12 @@ import { problemOf } from '../../preview/faults.js';
 import type { Moment, PreviewFile, PreviewOptions } from '../../preview/previewer.js';
 import { validateTemplates } from '../../preview/validation.js';
 import { confdirOptions } from '../flags/config.js';
+import type { DaemonFlags } from '../flags/flags.js';
 import { type PreviewLine, VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { renderPorts } from '../rendering/ports.js';
-import { resourceFile } from './checks.js';
+import { openForCommand } from '../wiring/open-source.js';
+import { onetimeSourceSpec } from '../wiring/source-spec.js';
+import { withSrvNodes } from '../wiring/srv.js';
 import { renderMock } from './mock.js';
 import {
   type Environment,
@@ -23,11 +28,12 @@ import {
   sentenceLog,
 } from './preview-command.js';
 
-const USAGE = `confetd validate checks conf.d and all templates and reports problems, without using a store.
+const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 
 Usage:
   confetd validate [flags]              parse all files; check functions, partials, includes and literal keys
   confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
+  confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
 
 Check commands run on copies in a temporary directory; destinations are not changed and services not reloaded.
 Exit codes: 0; 1 if there are errors (with --strict, also for warnings).
@@ -44,10 +50,15 @@ interface Findings {
 
 /** Runs `confetd validate`. Returns the exit code. */
 export function validateCommand(argv: readonly string[], env: Environment): Promise<number> {
-  return runPreviewCommand({ name: 'validate', usage: USAGE, flags: VALIDATE_FLAGS, run }, argv, env);
+  return runPreviewCommand(
+    { name: 'validate', usage: USAGE, flags: VALIDATE_FLAGS, run: validate },
+    argv,
+    env,
+  );
 }
 
-async function run(line: Line, env: Environment): Promise<number> {
+/** Prints the problems. Returns the exit code. Fails with `source` if requested keys can't be loaded. */
+export async function validate(line: Line, env: Environment): Promise<number> {
   const findings = await find(line, env);
   const ok = !findings.problems.some((problem) => isFault(problem, line.flags.strict));
   if (line.own.output === 'json') document(findings, ok);
@@ -77,21 +88,65 @@ async function find(line: Line, env: Environment): Promise<Findings> {
   const all = only === undefined;
   const { templates, problems: faults, failed } = await validateTemplates({ ports, confdir, resources, all });
   problems.push(...faults);
+  if (own['check-dest']) problems.push(...resources.flatMap(checkDest));
+  if (own['check-backend']) problems.push(...(await checkBackend(resources, flags, env, log)));
   const broken = resources.filter((resource) => failed.has(resource));
   const sound = resources.filter((resource) => !failed.has(resource));
   const files = broken.map((resource) => unrendered(resource, 'failed', faults));
   if (own.mock === '') files.push(...sound.map((resource) => unrendered(resource, 'ok', faults)));
   else {
-    const rendered = await checkMock(own.mock, sound, { ports, confdir, strict: flags.strict });
+    const rendered = await checkMock(own, sound, { ports, confdir, strict: flags.strict });
     files.push(...rendered.files);
     problems.push(...rendered.problems);
   }
   return { templates, files, problems };
 }
 
+/** The path of a file of conf.d. Fails with `config` if it doesn't exist. */
+function resourceFile(confdir: string, name: string): string {
+  const path = isAbsolute(name) ? name : join(confdir, 'conf.d', name);
+  if (existsSync(path)) return path;
+  throw new ConfetdError('config', `resource file not found: ${path}`);
+}
+
+/** An error if the directory of the destination is missing and won't be created. */
+function checkDest({ position, dest, createDestDirs, forEach }: Resource): readonly Problem[] {
+  const directory = dirname(dest);
+  const dependsOnItem = forEach !== undefined && directory.includes('{{');
+  if (createDestDirs || dependsOnItem || existsSync(directory)) return [];
+  const message = `the directory ${directory} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`;
+  return [{ severity: 'error', ...position, message }];
+}
+
+/** A warning for each resource that has no keys. Fails with `source` if the backend doesn't respond within --timeout. */
+async function checkBackend(
+  resources: readonly Resource[],
+  flags: DaemonFlags,
+  env: Environment,
+  log: Log,
+): Promise<readonly Problem[]> {
+  const source = await openForCommand(onetimeSourceSpec(await withSrvNodes(flags, log), env), env);
+  const abort = new AbortController();
+  const timer = new NodeClock().schedule(flags.timeout, () => {
+    abort.abort(new ConfetdError('source', `no response within --timeout (${flags.timeout} ms)`));
+  });
+  try {
+    const problems: Problem[] = [];
+    for (const { position, prefix, subtrees } of resources) {
+      const { pairs } = await source.load(subtrees, abort.signal);
+      const message = `no keys found under ${subtrees.join(', ') || prefix || '/'}`;
+      if (pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
+    }
+    return problems;
+  } finally {
+    timer.cancel();
+    await source.close();
+  }
+}
+
 /** Renders with the keys of a file and checks the output. Fails with `source` if the file can't be read. */
 async function checkMock(
-  path: string,
+  { mock: path, 'sync-only': skipsCommands }: Line['own'],
   resources: readonly Resource[],
   options: Omit<PreviewOptions, 'signal'>,
 ): Promise<Pick<Findings, 'files' | 'problems'>> {
@@ -105,7 +160,7 @@ async function checkMock(
     for (const message of moment.warnings)
       problems.push({ ...problemOf(message, NOWHERE), severity: 'warning' });
     for (const preview of previews) {
-      const checked = await checkCopy(moment, preview);
+      const checked = skipsCommands ? undefined : await checkCopy(moment, preview);
       const { resource, held, error } = preview;
       const file = fileDocument(preview, undefined, true);
       const own: Problem[] = [];

@@ -8,8 +8,6 @@ import type { OwnStore } from './own-store.js';
 
 export interface RegistrationsOptions {
   readonly store: OwnStore;
-  /** Whether nothing may be changed, so that nothing is registered. */
-  readonly noop: boolean;
   /** Whether the daemon runs the service, which then ends with it. */
   readonly runsService: boolean;
   readonly log: Log;
@@ -32,7 +30,7 @@ export class Registrations {
 
   /** Applies the `[[register]]`s of conf.d. */
   set(registers: readonly Register[]): void {
-    if (this.#options.noop || (registers.length === 0 && this.#opening === undefined)) return;
+    if (registers.length === 0 && this.#opening === undefined) return;
     this.#wanted = registers;
     this.#opening ??= this.#open();
     this.#running?.set(registers);

@@ -200,7 +200,7 @@ export interface RenderPass {
   trigger: string;
   /** Of the keys it was rendered from; 0: it wasn't rendered. */
   revision: number;
-  /** written, in sync, would change, held, failed, refused (by its service) or stopped; and why. */
+  /** written, in sync, held, failed, refused (by its service) or stopped; and why. */
   outcome: string;
   reason: string;
   /** Passes in a row that found the same, of which this is the last. */

@@ -73,7 +73,7 @@ async function realPath(resource: Resource, { ports, pass }: PassContext): Promi
         `the directory ${directory} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`,
       );
     }
-    if (pass.noop) return dest;
+    if (pass.isPreview) return dest;
     await ports.files.makeDirectory(directory, 0o755);
     return ports.files.resolve(dest);
   }

@@ -10,8 +10,8 @@ import type { Subject, Target } from '../target/target.js';
 import type { Fact } from './facts.js';
 
 export interface PassOptions {
-  /** Reports what would change, and writes nothing. */
-  readonly noop: boolean;
+  /** For previews: the missing directory of a destination is not created. */
+  readonly isPreview: boolean;
   /** Runs no check, verify or reload commands. */
   readonly syncOnly: boolean;
   /** Treats warnings as errors. */
@@ -46,7 +46,7 @@ export interface PassOptions {
 }
 
 export const DEFAULT_PASS: PassOptions = {
-  noop: false,
+  isPreview: false,
   syncOnly: false,
   strict: false,
   keepStage: false,

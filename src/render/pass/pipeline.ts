@@ -10,7 +10,7 @@ import { type PreviousFiles, restoreAll } from './replace/restore.js';
 import { discardAll, isStaged, type Staged, stage } from './replace/stage.js';
 import { swap } from './replace/swap.js';
 import { fileToRestore } from './replace/taken.js';
-import { isObstacle, NO_RELOAD, type PassResult, type Result, resultOf, undone } from './result.js';
+import { isObstacle, NO_RELOAD, type PassResult, type Result, undone } from './result.js';
 import { verify } from './verify.js';
 
 /**
@@ -23,7 +23,6 @@ export async function runPass(work: Work, newest: PassContext): Promise<PassResu
 
   // Render and compare. A service doesn't get every change immediately.
   let proposed = await proposeAll(work, context);
-  if (context.pass.noop) return { results: proposed.map((one) => preview(one, context)), ...NO_RELOAD };
   if (reader === undefined) return replaceAll(undefined, { proposed, isLate: () => false }, work, context);
   proposed = await admit(reader, proposed, work, context);
   const turn = await takeTurn(reader, proposed, work, context);
@@ -94,20 +93,6 @@ async function proposeAll(
       return propose(target, target.begin(beganAtMs), isNewItem, context);
     }),
   );
-}
-
-/** What would change, in noop mode. */
-function preview(one: Proposal | Result, { ports: { log }, sensitivity }: PassContext): Result {
-  if (!isProposal(one)) return one;
-  const { target, due, draft, look } = one;
-  const { dest } = target.resource;
-  log.warn({ dest }, `Noop mode enabled. ${dest} will not be modified`);
-  const change = {
-    before: look.now?.content,
-    after: draft.content,
-    isSensitive: sensitivity.isSensitive(target.resource),
-  };
-  return resultOf(target, due, 'would change', { revision: draft.revision, change });
 }
 
 /** In an atomic group, if one of the due files can't be swapped, none is. */

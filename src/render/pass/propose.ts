@@ -126,7 +126,7 @@ export async function propose(
       target.present = now !== undefined;
     }
     const isNews = (target.state.lostRevision && !lostRevision) || (target.state.lostKeys && !lostKeys);
-    if (isNews && !context.pass.noop) await saveHold(target, { lostRevision, lostKeys }, context);
+    if (isNews) await saveHold(target, { lostRevision, lostKeys }, context);
     return resultOf(target, due, status, { reason: messageOf(error), revision });
   }
 }
@@ -154,7 +154,6 @@ async function settleInSync(
   isNewItem: boolean,
   { pass, states }: PassContext,
 ): Promise<void> {
-  if (pass.noop) return;
   const { state, resource } = target;
   target.isRenewed = false;
   const { populated } = state;

@@ -5,13 +5,6 @@ import type { Reloaded } from './activate/reload.js';
 import type { PassContext } from './context.js';
 import type { Swapped } from './facts.js';
 
-/** The content of a file before and after a change; undefined if there is no file. */
-export interface Change {
-  readonly before: Buffer | undefined;
-  readonly after: Buffer | undefined;
-  readonly isSensitive: boolean;
-}
-
 /** The outcome of a pass for one target. */
 export interface Result {
   readonly target: Target;
@@ -23,8 +16,6 @@ export interface Result {
   readonly revision: number;
   /** Clock.monotonicMs() of the swap. */
   readonly swappedAtMs?: number | undefined;
-  /** What would change, in noop mode. */
-  readonly change?: Change | undefined;
   /** A swap that is reported once the service has taken the file. */
   readonly swapped?: Swapped | undefined;
   /** Milliseconds until the next attempt, if the file was postponed. */
@@ -66,7 +57,7 @@ export function undone(
 
 /** Whether a file could not be brought up to date, so that its atomic group can't be either. */
 export function isObstacle({ status }: Result): boolean {
-  return status !== 'written' && status !== 'in sync' && status !== 'would change';
+  return status !== 'written' && status !== 'in sync';
 }
 
 /** The reason for a hold, for callers that wait for the file. */

@@ -97,7 +97,7 @@ function settleFile(result: Result, isOwed: boolean, agenda: Agenda, context: Pa
     if (restMs !== undefined) retryInMs = agenda.retry(target, 0, again, restMs);
   } else {
     target.failures = 0;
-    target.phase = status === 'held' ? 'held' : status === 'would change' ? 'pending' : 'in_sync';
+    target.phase = status === 'held' ? 'held' : 'in_sync';
     if (status !== 'held') target.appliedRevision = revision;
     else if (result.postponedMs > 0) retryInMs = agenda.retry(target, 0, again, result.postponedMs);
   }

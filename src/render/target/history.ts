@@ -7,7 +7,6 @@ import type { Due, Trigger } from './due.js';
 export type PassOutcome =
   | 'in sync'
   | 'written'
-  | 'would change'
   | 'held'
   | 'failed'
   /** The service has refused these contents. */
@@ -79,7 +78,7 @@ function isRepetition(last: Pass, next: Omit<Pass, 'times' | 'cause'>): boolean 
 }
 
 function isSettled({ outcome }: Pick<Pass, 'outcome'>): boolean {
-  return outcome === 'in sync' || outcome === 'written' || outcome === 'would change';
+  return outcome === 'in sync' || outcome === 'written';
 }
 
 function hasFailed({ outcome }: Pass): boolean {

@@ -31,4 +31,19 @@ describe('confetd --diff', () => {
     expect(painted.stdout).toContain('\u001b[32m+c=three\u001b[39m\n');
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('a=1\nb=2\nc=3\nd=4\n');
   });
+
+  test('noop in confd.toml writes nothing either, logs confd’s line, and exits 1 if a file fails', async () => {
+    const directory = directoryOf();
+    writeFiles(directory, {
+      'confd.toml': 'noop = true\n',
+      'templates/bad.tmpl': '{{getv "/none"}}',
+      'conf.d/bad.toml': '[template]\nsrc = "bad.tmpl"\ndest = "bad.out"\n',
+    });
+    const { code, stdout, stderr } = await noop(directory, '--onetime', '--config-file', 'confd.toml');
+    expect([code, stdout]).toEqual([1, expect.stringContaining('+c=three\n')]);
+    expect(stderr.match(/WARNING .*/g)).toEqual([
+      `WARNING Noop mode enabled. ${directory}/app.out will not be modified`,
+    ]);
+    expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('a=1\nb=2\nc=3\nd=4\n');
+  });
 });

@@ -51,51 +51,14 @@ describe('one pass', () => {
     expect(rig.commands).toHaveLength(2);
   });
 
-  it('writes nothing with noop, runs nothing, and shows what would change', async () => {
-    const rig = new Rig().template('x', '$/a').template('y', '$/a');
-    rig.source.keys.set('/a', '1');
-    rig.files.put('/out/x', 'old\n');
-    const steps: string[] = [];
-    rig.files.fail = (step, path) => {
-      if (step !== 'read') steps.push(`${step} ${path}`);
-      return undefined;
-    };
-    const resources = [
-      resource('x', { checkCmd: 'check', reloadCmd: 'reload' }),
-      resource('y', { dest: '/made/y', createDestDirs: true }),
-    ];
-    const result = await once(rig, resources, { noop: true });
-    expect(result.ok).toBe(true);
-    expect(result.files.map(({ status }) => status)).toEqual(['would change', 'would change']);
-    expect(result.files[0]?.diff).toMatch(/^--- a\/out\/x\n\+\+\+ b\/out\/x\n@@ .* @@\n-old\n\+1\n/);
-    expect(result.files[1]?.diff).toMatch(/^--- \/dev\/null\n\+\+\+ b\/made\/y\n/);
-    expect(steps).toEqual([]);
-    expect(rig.commands).toEqual([]);
-    expect(rig.log).toContain('Noop mode enabled. /out/x will not be modified');
-  });
-
-  it('saves nothing with noop, not even that the store has lost the revision of a file', async () => {
-    const rig = await new Rig({ source: sourceOf({ '/a': 'new' }, 12) })
-      .template('x', '$/a')
-      .start(resource('x'));
-    const restored = new Rig({ source: sourceOf({ '/a': 'old' }, 5), files: rig.files.reboot('all') });
-    const before = saved(restored);
-    const result = await once(restored, [resource('x')], { noop: true }, '/state');
-    expect(result.files).toMatchObject([{ status: 'held', error: expect.stringContaining('has lost data') }]);
-    expect(saved(restored)).toEqual(before);
-  });
-
-  it('forgets nothing with noop, not even a file that is gone with its item', async () => {
+  it('forgets a file that is gone with its item', async () => {
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
     const site = resource('s', { dest: '/out/{{name}}', forEach, minEntries: 0 });
     const rig = await new Rig({ source: sourceOf({ '/s/x': '1' }) }).template('s', '#NAME').start(site);
     await rig.renderer.shutdown();
     rig.source.keys.delete('/s/x');
     await rig.files.remove('/out/x');
-    const before = saved(rig);
-    expect(before).toHaveLength(1);
-    expect((await once(rig, [site], { noop: true }, '/state')).files).toMatchObject([{ status: 'in sync' }]);
-    expect(saved(rig)).toEqual(before);
+    expect(saved(rig)).toHaveLength(1);
     await once(rig, [site], {}, '/state');
     expect(saved(rig)).toEqual([]);
   });

@@ -56,7 +56,7 @@ describe('the line of confetd render', () => {
   it('refuses flags that mean nothing here', () => {
     expect(() => line(['--onetime'])).toThrow('unknown flag: --onetime');
     expect(() => line(['--data-dir', 'x'])).toThrow('unknown flag: --data-dir');
-    expect(() => readPreviewLine(VALIDATE_FLAGS, ['--node', 'x'], {})).toThrow('unknown flag: --node');
+    expect(() => readPreviewLine(VALIDATE_FLAGS, ['--diff'], {})).toThrow('unknown flag: --diff');
   });
 
   it('help wins over all of it', () => {

@@ -20,7 +20,7 @@ test('a store that can’t be opened at first is tried again, without a line in 
   const log = { ...silentLog, error: (_fields: object, message: string) => errors.push(message) };
   const source = { type: 'etcdv3', endpoints: ['127.0.0.1:1'], tls: { caFile } } as const;
   const store = new OwnStore({ member: undefined, source, clock, log });
-  const registrations = new Registrations({ store, noop: false, runsService: false, log });
+  const registrations = new Registrations({ store, runsService: false, log });
   const register = (key: string) => {
     const position = { file: '/a.toml', line: 1, column: 1 };
     return { name: 'a', position, key, value: '1', ttl: 10, probe: undefined, checkIntervalMs: 2_000 };
