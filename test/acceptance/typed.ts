@@ -41,7 +41,8 @@ serving() {
   local address ready busy
   for _ in {1..400}; do
     ready=0 busy=
-    for address in $(ss -Hltn | awk '{ print $4 }'); do
+    # A server on localhost has two addresses, but counts once.
+    for address in $(ss -Hltn | awk '$4 !~ /::1]/ { print $4 }'); do
       case $(health "$address") in
         200) ready=$((ready + 1)) ;;
         000 | 503) busy=1 ;;

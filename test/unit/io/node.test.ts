@@ -107,6 +107,14 @@ describe('NodeDisk', () => {
   });
 });
 
+// Not with fake timers: Vitest restores each spy again after the file, which would leave the fake to later files.
+it('NodeClock passes no negative delay to Node, which would warn', () => {
+  const spy = vi.spyOn(globalThis, 'setTimeout');
+  new NodeClock().schedule(-5_000, () => {}).cancel();
+  expect(spy.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
+  spy.mockRestore();
+});
+
 describe('NodeClock', () => {
   beforeEach(() => {
     vi.useFakeTimers();
@@ -127,13 +135,6 @@ describe('NodeClock', () => {
     vi.advanceTimersByTime(1000);
     expect(ran).toEqual(['a']);
     cancelled.cancel();
-  });
-
-  it('passes no negative delay to Node, which would warn', () => {
-    const spy = vi.spyOn(globalThis, 'setTimeout');
-    clock.schedule(-5_000, () => {});
-    expect(spy.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
-    spy.mockRestore();
   });
 
   it('keeps delays longer than a Node timer takes', () => {
