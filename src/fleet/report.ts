@@ -24,7 +24,7 @@ export interface HostReport {
   /** Files that don't match the keys; the first few of `troubled`. */
   readonly files: readonly TroubledFile[];
   readonly troubled: number;
-  /** Files whose change is still to be done; the first of `pending`. Hosts of earlier versions name none. */
+  /** Files whose change is still to be done; the first of `pending`. */
   readonly waiting: readonly WaitingFile[];
   readonly pending: number;
   /** Errors of conf.d, templates and the source of the keys; the first few. */
@@ -44,8 +44,8 @@ export interface TroubledFile extends WaitingFile {
   readonly state: 'failed' | 'held';
   /** The newest change of a key that the file failed to take, if the host knows it. */
   readonly cause?: ChangeSummary | undefined;
-  /** The keys that its template may read; undefined in reports of earlier versions. */
-  readonly subtrees?: readonly string[] | undefined;
+  /** The keys that its template may read. */
+  readonly subtrees: readonly string[];
 }
 
 export interface ChangeSummary {
@@ -144,8 +144,7 @@ function short(text: string): string {
 
 /** Reads a report. Returns undefined if it isn't one, for example because a newer version has written it. */
 export function parseReport(text: string): HostReport | undefined {
-  const value = parseJson(text);
-  const report = isRecord(value) && { waiting: [], pending: 0, ...value };
+  const report = parseJson(text);
   return isReport(report) ? report : undefined;
 }
 
@@ -167,7 +166,7 @@ function isReport(value: unknown): value is HostReport {
       (one) =>
         has(one, { dest: 'string', state: 'string', revision: 'number', reason: 'string' }) &&
         (one.state === 'failed' || one.state === 'held') &&
-        (one.subtrees === undefined || isListOf(one.subtrees, (subtree) => typeof subtree === 'string')) &&
+        isListOf(one.subtrees, (subtree) => typeof subtree === 'string') &&
         (one.cause === undefined ||
           has(one.cause, { key: 'string', revision: 'number', author: 'string', at: 'number' })),
     )

@@ -7,9 +7,8 @@ import type { Hello } from '../proto/generated/peer.js';
 import { V2Counts } from '../v2/counts.js';
 import { Alarms } from './apply/alarms.js';
 import { drawId } from './directory/data-directory.js';
-import { PEER_PROTOCOL } from './directory/known-peers.js';
+import { LOG_VERSION, PEER_PROTOCOL } from './directory/known-peers.js';
 import { MemberLog } from './log/log-storage.js';
-import { LOG_VERSION } from './log/log-version.js';
 import { openRaft, readConfState } from './log/open-raft.js';
 import type { Opened } from './open-state.js';
 import { Proposals } from './proposals/proposals.js';
@@ -40,7 +39,6 @@ export function createCore(opened: Opened) {
     clusterId: own.clusterId,
     memberId: self,
     instance: own.instance,
-    tokenDigest: own.tokenDigest,
     peerUrls: [...options.peerUrls],
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,

@@ -22,7 +22,6 @@ import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Defragmentation } from './directory/defragmentation.js';
 import { keyHistory } from './history.js';
 import type { Leases } from './leases.js';
-import { DOWNGRADE_LOG_VERSION, requireLogVersion } from './log/log-version.js';
 import { type Membership, toRpcMember } from './membership/membership.js';
 import { readInParts } from './range-stream.js';
 import type { Serving } from './serving.js';
@@ -302,8 +301,7 @@ export class Member implements MemberService {
   }
 
   async downgrade(request: rpc.DowngradeRequest, author = ANONYMOUS): Promise<void> {
-    const { local, store, proposer } = this.#parts;
-    requireLogVersion(DOWNGRADE_LOG_VERSION, local, store);
+    const { proposer } = this.#parts;
     await proposer.propose({ $case: 'downgrade', value: request }, author);
   }
 

@@ -23,6 +23,8 @@ export interface PeersParts extends Serving {
   readonly knownPeers: KnownPeers;
   readonly membership: Membership;
   readonly leases: Leases;
+  /** Digest of the cluster's token, which a joining member takes over. */
+  readonly tokenDigest: Buffer;
 }
 
 /** Handles what the other members ask of this one. */
@@ -140,7 +142,7 @@ export class Peers implements PeerHost {
 
   /** The caller may be anyone, so this contains no instance, and the IDs that are still free only for a joining member. */
   #describe(about: bigint, caller: Hello | undefined): Description {
-    const { hello, options, store, local, isRemoved } = this.#parts;
+    const { hello, tokenDigest, options, store, local, isRemoved } = this.#parts;
     const members = this.#parts.members();
     const isJoining = members.some(
       (member) => !isStarted(member) && samePeerUrls(member.peerUrls, caller?.peerUrls ?? []),
@@ -153,7 +155,7 @@ export class Peers implements PeerHost {
       otherInstance: met !== undefined && met.instance !== caller?.instance,
       removed: isRemoved(about),
       version: options.reportedVersion,
-      tokenDigest: isJoining ? hello.tokenDigest : Buffer.alloc(0),
+      tokenDigest: isJoining ? tokenDigest : Buffer.alloc(0),
       applied: store.applied.index,
     };
   }
@@ -172,12 +174,10 @@ const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
     'a peer does not know this member yet. If it stays so, that peer is too far behind: remove it and add it again',
   [Refusal.OTHER_CLUSTER]:
     'a peer belongs to another cluster: compare --initial-cluster and --initial-cluster-token of both',
-  [Refusal.OTHER_TOKEN]:
-    'a peer runs an older confetd, which compares --initial-cluster-token: upgrade it, or use its token',
   [Refusal.OTHER_MEMBER]: 'somebody else listens on a peer URL: compare the peer URLs in `member list`',
   [Refusal.OTHER_PROTOCOL]: 'a peer runs an older confetd that does not understand this one: upgrade it',
   [Refusal.OLDER_VERSION]:
-    'the cluster uses users and roles, which this version of confetd does not know: upgrade this member',
+    'a peer runs a newer confetd, whose log this version cannot apply: upgrade this member',
 };
 
 const DUPLICATE =

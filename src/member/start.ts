@@ -8,7 +8,6 @@ import { Defragmentation } from './directory/defragmentation.js';
 import { KnownPeers } from './directory/known-peers.js';
 import { failureOf } from './halt.js';
 import { Leases } from './leases.js';
-import { AUTH_LOG_VERSION } from './log/log-version.js';
 import { Member } from './member.js';
 import { Membership } from './membership/membership.js';
 import { type Opened, openState } from './open-state.js';
@@ -107,8 +106,6 @@ async function run(opened: Opened): Promise<Member> {
     isAlone: serving.isAlone,
     knowsNoMembers: () =>
       directory.identity.joined && directory.peers.length === 0 && serving.members().length === 0,
-    // An older member would serve everybody: the state that it receives means nothing to it.
-    requiredLogVersion: () => (auth.isEnabled ? AUTH_LOG_VERSION : 0),
     isConnected: (id) => transport.answers(id),
     duplicate: ({ memberId, peerUrls }) => {
       const kind = { $case: 'duplicate' as const, value: { peerUrls } };
@@ -117,7 +114,8 @@ async function run(opened: Opened): Promise<Member> {
       });
     },
   });
-  const peers = new Peers({ ...serving, log: peerLog, knownPeers, membership, leases });
+  const { tokenDigest } = directory.identity;
+  const peers = new Peers({ ...serving, log: peerLog, knownPeers, membership, leases, tokenDigest });
 
   await new Promise<void>((takesPart, failed) => {
     halt.hear((reason) => {

@@ -12,7 +12,6 @@ import type * as rpc from '../proto/generated/etcd_rpc.js';
 import { chunksOf } from '../store/table-access.js';
 import type { AppliedAuthChange } from './apply/apply.js';
 import { revisionHeader } from './apply/convert.js';
-import { AUTH_LOG_VERSION, requireLogVersion } from './log/log-version.js';
 import type { RequestKind } from './log/request-codec.js';
 import type { Serving } from './serving.js';
 import type { UserService } from './types.js';
@@ -48,8 +47,7 @@ export class Users implements UserService {
   }
 
   async change(change: UserChange, author = ANONYMOUS) {
-    const { local, store, proposer, log } = this.#parts;
-    requireLogVersion(AUTH_LOG_VERSION, local, store);
+    const { proposer, log } = this.#parts;
     const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashed(change) } };
     try {
       const { header } = await proposer.propose<AppliedAuthChange>(kind, author);
@@ -142,13 +140,12 @@ function reasonOf({ message }: ConfetdError, { $case }: UserChange): string {
 }
 
 /** Passes tokens through the log, so that they are valid on all members. */
-export function tokenLog({ store, local, loop, proposer }: Serving): TokenLog {
+export function tokenLog({ loop, proposer }: Serving): TokenLog {
   return {
     get appliedIndex() {
       return loop.appliedIndex;
     },
     async grant(value) {
-      requireLogVersion(AUTH_LOG_VERSION, local, store);
       const change = { $case: 'tokenGrant', value } as const;
       return (await proposer.propose<AppliedAuthChange>({ $case: 'auth', value: { change } })).index;
     },

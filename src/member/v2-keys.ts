@@ -8,7 +8,6 @@ import { readNode } from '../v2/list.js';
 import { isPath } from '../v2/paths.js';
 import type { V2Event, V2Keys, V2Outcomes, V2Query, V2WatchSink, V2WatchSpec } from '../v2/types.js';
 import { NodeWatcher } from '../v2/watch.js';
-import { requireLogVersion, V2_LOG_VERSION } from './log/log-version.js';
 import type { Serving } from './serving.js';
 
 /** A member's keys, as etcd's v2 API shows them. */
@@ -39,9 +38,8 @@ export class MemberV2Keys implements V2Keys {
   }
 
   async change(request: V2Request, author = ANONYMOUS): Promise<V2Event> {
-    const { local, store, proposer } = this.#parts;
+    const { proposer } = this.#parts;
     checkPath(toByteString(request.path));
-    requireLogVersion(V2_LOG_VERSION, local, store);
     return await proposer.propose({ $case: 'v2', value: request }, author);
   }
 

@@ -5,7 +5,6 @@ import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
 import type { PassContext } from './pass/context.js';
 import { scopeOf } from './pass/hold.js';
-import { adoptBackups } from './pass/replace/backup.js';
 import { repairGroup } from './pass/replace/restore.js';
 import { removeStale } from './pass/replace/stage.js';
 import type { Targets } from './schedule/targets.js';
@@ -74,7 +73,6 @@ export class TargetSetup {
     const target = await createTarget(resource, compiled, this.#context.states);
     if (target.stateError !== undefined) errors.add(target.stateError, resource);
     await removeStale(resource, this.#context);
-    await adoptBackups(resource, this.#context);
     const { scope } = target.state;
     const hasOtherScope = scope !== '' && scope !== scopeOf(resource);
     target.isRenewed = hasOtherScope || this.#templates.isRenewed(resource.srcPath);

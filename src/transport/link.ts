@@ -179,7 +179,7 @@ export class Link {
         throw session.failure ?? error;
       });
       timer.cancel();
-      direct = ticket === '' ? undefined : await this.#connectDirectly(url, ticket);
+      direct = await this.#connectDirectly(url, ticket);
       // The call shows when the peer ends the stream, and the connection would only follow.
       direct?.onceClosed(() => call.cancel());
       if (!call.isOver) this.#opened(url, direct ?? call);

@@ -148,6 +148,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     state: 'failed' as const,
     revision: 1,
     reason: `Config check failed: exit 1: ${dest}: ${CERTIFICATE}`,
+    subtrees: ['/web'],
     cause,
   }));
 

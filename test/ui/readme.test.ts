@@ -33,7 +33,14 @@ test.skipIf(CHROMIUM === undefined)('the picture in README.md: who lacks a chang
   // The first revision is 1, and each put has made one.
   const revision = 5;
   const cause = { key: '/web/certificate', revision, author: 'alice through web1', at: Date.now() };
-  const refused = { dest: FILES[0], state: 'failed', revision: revision - 1, reason: REASON, cause } as const;
+  const refused = {
+    dest: FILES[0],
+    state: 'failed',
+    revision: revision - 1,
+    reason: REASON,
+    subtrees: ['/web'],
+    cause,
+  } as const;
   await report(
     daemon,
     HOSTS.map((name) => ({ name, files: FILES, revision, troubled: name === 'web3' ? [refused] : [] })),

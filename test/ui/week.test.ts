@@ -53,7 +53,13 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
     }
     await ask(daemon, 'kv/deleterange', { key: base64(REQUESTS), range_end: base64(`${REQUESTS}~`) }, token);
     await put(daemon, '/web/step', `value ${step}.`, token);
-    const failed = { dest: '/a', state: 'failed', revision: 1, reason: `broken in step ${step}.` } as const;
+    const failed = {
+      dest: '/a',
+      state: 'failed',
+      revision: 1,
+      reason: `broken in step ${step}.`,
+      subtrees: ['/web'],
+    } as const;
     const hosts = [0, 1].map((at) => ({
       name: `web${at}`,
       files: ['/a', '/b'],

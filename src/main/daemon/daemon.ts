@@ -47,7 +47,7 @@ import { clientTls, localUrl } from './tls/client-tls.js';
  * handles them itself.
  */
 export async function daemon(given: Config, takesSignals: () => void): Promise<number> {
-  const config = await withStateDirectory(given, process.env, new NodeDisk());
+  const config = withStateDirectory(given, process.env);
   const clock = new NodeClock();
   // On a terminal, show the files and any errors; otherwise log everything as JSON lines.
   const person = process.stdout.isTTY === true && process.stderr.isTTY === true;

@@ -1,7 +1,6 @@
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { codeOf } from '../../base/errors.js';
 import type { Clock } from '../../io/clock.js';
-import type { Disk } from '../../io/disk.js';
 import type { Log } from '../../io/log.js';
 import { SdNotify } from '../../io/node/sd-notify.js';
 import type { RenderEvent } from '../../render/report/events.js';
@@ -55,15 +54,13 @@ export async function isWell(rendering: Pick<Rendering, 'status'> | undefined): 
 
 /**
  * Under systemd the working directory is /, so a member's data is kept in the unit's state directory unless --data-dir
- * is set. Data that an earlier version left in the working directory is still used.
- * A daemon without a member keeps the state of its files there.
+ * is set. A daemon without a member keeps the state of its files there.
  */
-export async function withStateDirectory(
+export function withStateDirectory(
   config: Config,
   env: Readonly<Record<string, string | undefined>>,
-  disk: Pick<Disk, 'exists'>,
-): Promise<Config> {
-  const { flags, warnings } = config;
+): Config {
+  const { flags } = config;
   // systemd separates multiple directories with colons.
   const [directory = ''] = (env.STATE_DIRECTORY ?? '').split(':');
   if (directory === '') return config;
@@ -72,21 +69,5 @@ export async function withStateDirectory(
     return { ...config, flags: { ...flags, 'state-dir': stateDir } };
   }
   if (flags['data-dir'] !== '') return config;
-  const name = `${flags.name}.etcd`;
-  const [wanted, previous] = [join(directory, name), resolve(name)];
-  const using = (path: string, ...more: readonly string[]): Config => ({
-    ...config,
-    flags: { ...flags, 'data-dir': path },
-    warnings: [...warnings, ...more],
-  });
-  if (wanted === previous || !(await disk.exists(previous))) return using(wanted);
-  if (await disk.exists(wanted))
-    return using(
-      wanted,
-      `using the data in ${wanted}; ${previous} is not used: remove it, or select it with --data-dir`,
-    );
-  return using(
-    previous,
-    `using the data in ${previous}, in the working directory: stop confetd and move it to ${wanted}, which is the default under systemd`,
-  );
+  return { ...config, flags: { ...flags, 'data-dir': join(directory, `${flags.name}.etcd`) } };
 }

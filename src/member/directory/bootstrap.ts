@@ -2,7 +2,6 @@ import { ConfetdError } from '../../base/errors.js';
 import { bootstrapEntries } from '../../cluster/bootstrap.js';
 import { formatId, tokenDigest } from '../../cluster/identity.js';
 import type { Hello } from '../../proto/generated/peer.js';
-import { LOG_VERSION } from '../log/log-version.js';
 import { firstStartNeedsListener } from '../membership/peer-listener.js';
 import type { MemberOptions } from '../options.js';
 import {
@@ -14,7 +13,7 @@ import {
   refuseSecondLife,
 } from './descriptions.js';
 import { join } from './joining.js';
-import { PEER_PROTOCOL } from './known-peers.js';
+import { LOG_VERSION, PEER_PROTOCOL } from './known-peers.js';
 
 /**
  * Determines the identity of the member of a new data directory. `instance` is the random ID of that directory. Fails
@@ -31,7 +30,6 @@ export async function bootstrap(
     clusterId: 0n,
     memberId: 0n,
     instance,
-    tokenDigest: tokenDigest(options.clusterToken),
     peerUrls: [...options.peerUrls],
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
@@ -44,7 +42,11 @@ export async function bootstrap(
 }
 
 /** Starts a first member of a new cluster, unless one of the others already knows this member or another cluster. */
-async function begin({ cluster }: MemberOptions, ports: BootstrapPorts, hello: Hello): Promise<Bootstrap> {
+async function begin(
+  { clusterToken, cluster }: MemberOptions,
+  ports: BootstrapPorts,
+  hello: Hello,
+): Promise<Bootstrap> {
   const { self, clusterId, members } = cluster;
   const others = members.filter(({ id }) => id !== self.id);
   const asking = { ...hello, clusterId, memberId: self.id };
@@ -60,7 +62,7 @@ async function begin({ cluster }: MemberOptions, ports: BootstrapPorts, hello: H
     entries: bootstrapEntries(cluster),
     peers: others,
     joined: false,
-    tokenDigest: hello.tokenDigest,
+    tokenDigest: tokenDigest(clusterToken),
   };
 }
 

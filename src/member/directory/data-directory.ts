@@ -1,6 +1,5 @@
 import { dirname, resolve } from 'node:path';
 import { systemCode } from '../../base/errors.js';
-import { tokenDigest } from '../../cluster/identity.js';
 import type { Disk } from '../../io/disk.js';
 import type { Random } from '../../io/random.js';
 import type { Write } from '../../store/backend/backend.js';
@@ -10,7 +9,7 @@ import type { Wal } from '../../wal/wal.js';
 import type { MemberOptions } from '../options.js';
 import { bootstrap } from './bootstrap.js';
 import type { BootstrapPorts } from './descriptions.js';
-import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity.js';
+import { type DirectoryIdentity, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
 import { makeMember, stageOf } from './new-member.js';
 import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
@@ -56,13 +55,10 @@ export async function openDataDirectory(
   const states = await StateDirectory.open(`${directory}/member/snap`, ports);
   const { backend } = states;
   try {
-    const identity = readIdentity(directory, backend, () => ({
-      instance: drawId(ports.random),
-      tokenDigest: tokenDigest(options.clusterToken),
-    }));
+    const identity = readIdentity(directory, backend);
     const boot = Number(backend.get('meta', BOOT_ROW)?.toString() ?? 0) + 1;
     const bootRow: Write = { table: 'meta', key: BOOT_ROW, value: Buffer.from(String(boot)) };
-    await backend.write([bootRow, writeIdentity(identity)]);
+    await backend.write([bootRow]);
     const local = await LocalState.open(disk, `${directory}/member`);
     const walDirectory = await walDirectoryOf(directory, options.walDirectory, ports);
     return { walDirectory, states, identity, local, boot, peers };

@@ -30,9 +30,6 @@ interface Stored {
   readonly tokenDigest: string;
 }
 
-/** Format 1, from before clusters could have several members. */
-type StoredAlone = Pick<Stored, 'format' | 'memberId' | 'clusterId'>;
-
 export function writeIdentity(identity: DirectoryIdentity): Write {
   const { memberId, clusterId, instance, joined, tokenDigest } = identity;
   const stored: Stored = {
@@ -46,15 +43,8 @@ export function writeIdentity(identity: DirectoryIdentity): Write {
   return { table: 'meta', key: IDENTITY_ROW, value: Buffer.from(JSON.stringify(stored)) };
 }
 
-/**
- * Reads the identity from the state. For a directory of format 1, `missing` provides the missing fields, and the caller
- * must write them. Fails with `data_folder` if there is no identity or a newer version wrote it.
- */
-export function readIdentity(
-  directory: string,
-  backend: Backend,
-  missing: () => Pick<DirectoryIdentity, 'instance' | 'tokenDigest'>,
-): DirectoryIdentity {
+/** Reads the identity from the state. Fails with `data_folder` if there is none, or if it has another format. */
+export function readIdentity(directory: string, backend: Backend): DirectoryIdentity {
   const row = backend.get('meta', IDENTITY_ROW);
   if (row === undefined) {
     throw new ConfetdError(
@@ -62,17 +52,17 @@ export function readIdentity(
       `${directory}/member/snap contains no member identity: it is damaged or was not made by confetd; restore it, or give --data-dir another directory`,
     );
   }
-  const stored = JSON.parse(row.toString()) as Stored | StoredAlone;
-  if (stored.format > FORMAT) {
+  const stored = JSON.parse(row.toString()) as Stored;
+  if (stored.format !== FORMAT) {
+    const writer = stored.format > FORMAT ? 'a newer' : 'an older';
     throw new ConfetdError(
       'data_folder',
-      `the data directory ${directory} was written by a newer confetd (format ${stored.format}, this one reads up to ${FORMAT}); start that version`,
+      `the data directory ${directory} was written by ${writer} confetd (format ${stored.format}, this one reads ${FORMAT}); start that version`,
     );
   }
-  const ids = { memberId: BigInt(`0x${stored.memberId}`), clusterId: BigInt(`0x${stored.clusterId}`) };
-  if (!('instance' in stored)) return { ...ids, ...missing(), joined: false };
   return {
-    ...ids,
+    memberId: BigInt(`0x${stored.memberId}`),
+    clusterId: BigInt(`0x${stored.clusterId}`),
     instance: BigInt(`0x${stored.instance}`),
     joined: stored.joined,
     tokenDigest: Buffer.from(stored.tokenDigest, 'hex'),

@@ -6,6 +6,12 @@ import type { LocalState, Meeting, Standing } from './local-state.js';
 /** Version of the protocol between members; a member with a larger one is refused. */
 export const PEER_PROTOCOL = 1;
 
+/**
+ * Version of the kinds of entries in the log; a member with a smaller one is refused, because it would halt at an entry
+ * that it doesn't know.
+ */
+export const LOG_VERSION = 3;
+
 /** Maximum number of references in a hello. */
 const MAX_REFERENCES = 64;
 /** Strangers choose the URLs in their hellos. */
@@ -19,7 +25,7 @@ const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
   [Refusal.OTHER_CLUSTER]:
     'refused a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
   [Refusal.OLDER_VERSION]:
-    'refused a peer: it runs an older confetd without users and roles, so it would let anyone read and write. Upgrade it, or disable authentication',
+    'refused a peer: it runs an older confetd that cannot apply the log of this cluster. Upgrade it',
 };
 
 export interface KnownPeersOptions {
@@ -33,8 +39,6 @@ export interface KnownPeersOptions {
   knowsNoMembers(): boolean;
   /** For the log. */
   nameOf(id: bigint): string;
-  /** The oldest version of the log that a peer must know. */
-  requiredLogVersion(): number;
   /** Whether the process that last connected as this member still answers. */
   isConnected(id: bigint): Promise<boolean>;
   /** Called when a second process has tried to connect as a member that is already connected, and was refused. */
@@ -121,7 +125,7 @@ export class KnownPeers {
     if (standing.isRemoved(theirs.memberId)) return Refusal.REMOVED;
     if (this.#options.isAlone()) return Refusal.ALONE;
     if (!this.#belongsToCluster(theirs)) return Refusal.UNKNOWN_MEMBER;
-    if (theirs.logVersion < this.#options.requiredLogVersion()) return Refusal.OLDER_VERSION;
+    if (theirs.logVersion < LOG_VERSION) return Refusal.OLDER_VERSION;
     const known = local.meetingWith(theirs.memberId);
     if (known === undefined) return Refusal.ADMITTED;
     if (known.instance !== theirs.instance) return Refusal.OTHER_INSTANCE;
@@ -143,8 +147,8 @@ export class KnownPeers {
   }
 }
 
-function meetingOf({ instance, boot, bootId, logVersion }: Hello): Meeting {
-  return { instance, boot, bootId, logVersion };
+function meetingOf({ instance, boot, bootId }: Hello): Meeting {
+  return { instance, boot, bootId };
 }
 
 /**
@@ -152,6 +156,5 @@ function meetingOf({ instance, boot, bootId, logVersion }: Hello): Meeting {
  * taken.
  */
 function isOlder(theirs: Meeting, known: Meeting): boolean {
-  if (theirs.boot === 0) return false;
   return theirs.boot < known.boot || (theirs.boot === known.boot && theirs.bootId !== known.bootId);
 }

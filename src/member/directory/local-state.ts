@@ -16,24 +16,19 @@ export interface RevisionMark {
 export interface Meeting {
   /** Drawn when its data directory was made. */
   readonly instance: bigint;
-  /** Number of starts of that directory; 0 if not known. */
+  /** Number of starts of that directory. */
   readonly boot: number;
   /** Drawn at that start. */
   readonly bootId: bigint;
-  /** The newest version of the log that it could apply. */
-  readonly logVersion: number;
 }
 
 interface Stored {
   readonly caughtUp: boolean;
-  /** Member ID in hex → instance in hex. */
-  readonly instances: Readonly<Record<string, string>>;
-  /** Member ID in hex → its newest start. Not written by version 0.1.0. */
-  readonly boots?: Readonly<
-    Record<string, { readonly boot: number; readonly id: string; readonly logVersion?: number }>
+  /** Member ID → its newest {@link Meeting}. All IDs are in hex. */
+  readonly peers: Readonly<
+    Record<string, { readonly instance: string; readonly boot: number; readonly bootId: string }>
   >;
-  /** Not written by version 0.1.0. */
-  readonly revisionMarks?: readonly RevisionMark[];
+  readonly revisionMarks: readonly RevisionMark[];
 }
 
 /** Tells which peers may be forgotten. */
@@ -57,20 +52,16 @@ export class LocalState {
   /** Resolves when the newest content is written. */
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(
-    disk: Disk,
-    directory: string,
-    { caughtUp, instances, boots, revisionMarks = [] }: Stored,
-  ) {
+  private constructor(disk: Disk, directory: string, { caughtUp, peers, revisionMarks }: Stored) {
     this.#disk = disk;
     this.#directory = directory;
     this.#caughtUp = caughtUp;
     this.#revisionMarks = revisionMarks;
     this.#meetings = new Map(
-      Object.entries(instances).map(([id, instance]) => {
-        const { boot = 0, id: bootId = '0', logVersion = 0 } = boots?.[id] ?? {};
-        return [parseId(id), { instance: parseId(instance), boot, bootId: parseId(bootId), logVersion }];
-      }),
+      Object.entries(peers).map(([id, { instance, boot, bootId }]) => [
+        parseId(id),
+        { instance: parseId(instance), boot, bootId: parseId(bootId) },
+      ]),
     );
   }
 
@@ -81,7 +72,7 @@ export class LocalState {
     // relied on.
     await disk.syncDirectory(directory);
     if (!(await disk.exists(path)))
-      return new LocalState(disk, directory, { caughtUp: false, instances: {} });
+      return new LocalState(disk, directory, { caughtUp: false, peers: {}, revisionMarks: [] });
     try {
       return new LocalState(disk, directory, JSON.parse((await readFile(disk, path)).toString()) as Stored);
     } catch (error) {
@@ -123,13 +114,6 @@ export class LocalState {
     return [...this.#meetings.values()].map(({ instance }) => instance);
   }
 
-  /** Peers whose version of the log was older when they were last met. Some may have been removed since. */
-  metWithLogBefore(version: number): bigint[] {
-    const older: bigint[] = [];
-    for (const [id, { logVersion }] of this.#meetings) if (logVersion < version) older.push(id);
-    return older;
-  }
-
   /**
    * Records a meeting; resolves once it is durable. Rejects if the disk fails, and the previous record then stays
    * valid.
@@ -168,14 +152,12 @@ export class LocalState {
   #save(): Promise<void> {
     const before = this.#writing.catch(() => undefined);
     this.#writing = before.then(async () => {
-      const meetings = [...this.#meetings].map(([id, meeting]) => [formatId(id), meeting] as const);
       const stored: Stored = {
         caughtUp: this.#caughtUp,
-        instances: Object.fromEntries(meetings.map(([id, { instance }]) => [id, formatId(instance)])),
-        boots: Object.fromEntries(
-          meetings.map(([id, { boot, bootId, logVersion }]) => [
-            id,
-            { boot, id: formatId(bootId), logVersion },
+        peers: Object.fromEntries(
+          [...this.#meetings].map(([id, { instance, boot, bootId }]) => [
+            formatId(id),
+            { instance: formatId(instance), boot, bootId: formatId(bootId) },
           ]),
         ),
         revisionMarks: this.#revisionMarks,
@@ -191,9 +173,7 @@ export class LocalState {
 }
 
 function isSame(a: Meeting, b: Meeting): boolean {
-  return (
-    a.instance === b.instance && a.boot === b.boot && a.bootId === b.bootId && a.logVersion === b.logVersion
-  );
+  return a.instance === b.instance && a.boot === b.boot && a.bootId === b.bootId;
 }
 
 function parseId(hex: string): bigint {

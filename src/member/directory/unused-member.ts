@@ -28,10 +28,7 @@ export async function findUnusedMember(
   try {
     const { backend } = await StateDirectory.open(`${directory}/member/snap`, ports);
     try {
-      const identity = readIdentity(directory, backend, () => ({
-        instance: 0n,
-        tokenDigest: Buffer.alloc(0),
-      }));
+      const identity = readIdentity(directory, backend);
       const beganAlone = !identity.joined && identity.clusterId === clusterId([identity.memberId]);
       if (!beganAlone || isStateUsed(backend)) return undefined;
       // After a crash, the newest changes are only in the log.

@@ -61,7 +61,7 @@ export interface KeyChange {
   previousValue?:
     | Buffer
     | undefined;
-  /** Absent if it isn't known, because the change comes from an etcd snapshot or an older version. */
+  /** Absent if it isn't known, because the change comes from an etcd snapshot. */
   origin: ChangeOrigin | undefined;
 }
 

@@ -33,7 +33,6 @@ export const protobufFileName = "peer.proto";
 export enum Refusal {
   ADMITTED = 0,
   OTHER_CLUSTER = 1,
-  OTHER_TOKEN = 2,
   /** REMOVED - The caller was removed from the cluster: it must stop. */
   REMOVED = 3,
   /** OTHER_INSTANCE - The caller's ID is known with another data directory: it must stop, because it might vote twice. */
@@ -47,7 +46,7 @@ export enum Refusal {
   OLDER_COPY = 8,
   /** DUPLICATE - Another daemon with the caller's ID is connected and answers: the caller is a copy of it, and must stop. */
   DUPLICATE = 9,
-  /** OLDER_VERSION - The cluster uses something that the caller's version doesn't know. */
+  /** OLDER_VERSION - The caller can't apply all kinds of entries that the callee may write. */
   OLDER_VERSION = 10,
   /** UNKNOWN_MEMBER - The callee knows no member with the caller's ID; to be tried again, because it may be behind. */
   UNKNOWN_MEMBER = 11,
@@ -65,17 +64,15 @@ export interface Hello {
    * also what tells a member from a stranger who knows its ID, so only other members may learn it.
    */
   instance: bigint;
-  /** SHA-256 of the cluster token. Sent for members of version 0.1.0, which compare it. */
-  tokenDigest: Buffer;
   /** Where it can be reached, for a receiver that hasn't applied its addition yet. */
   peerUrls: string[];
   /** What it speaks; a receiver refuses a larger one. */
   protocol: number;
-  /** Counts the starts of the data directory; 0: a member of version 0.1.0, which doesn't say. */
+  /** Counts the starts of the data directory. */
   boot: number;
   /** Drawn at each start: tells two starts with the same count apart, of a directory and of its copy. */
   bootId: bigint;
-  /** The newest version of the log that it can apply; 0: a member from before the v2 API, which doesn't say. */
+  /** The newest version of the log that it can apply; a receiver refuses a smaller one than its own. */
   logVersion: number;
   /**
    * The instances of the members that it has met. Only members learn instances, so they show a receiver that hasn't
@@ -90,10 +87,7 @@ export interface Welcome {
   hello:
     | Hello
     | undefined;
-  /**
-   * Names this stream when the caller opens a connection that carries only its batches, without HTTP/2. Empty: the callee
-   * accepts none, as members from before this field do.
-   */
+  /** Names this stream when the caller opens a connection that carries only its batches, without HTTP/2. */
   ticket: string;
 }
 
@@ -194,7 +188,6 @@ function createBaseHello(): Hello {
     clusterId: 0n,
     memberId: 0n,
     instance: 0n,
-    tokenDigest: EMPTY,
     peerUrls: [],
     protocol: 0,
     boot: 0,
@@ -214,9 +207,6 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.instance !== 0n) {
       writer.uint32(24).uint64(message.instance);
-    }
-    if (message.tokenDigest.length !== 0) {
-      writer.uint32(34).bytes(message.tokenDigest);
     }
     for (const v of message.peerUrls) {
       writer.uint32(42).string(v!);
@@ -272,12 +262,6 @@ export const Hello: MessageFns<Hello> = {
             if (tag !== 24) throw wrongWireType(tag);
 
             message.instance = reader.uint64() as bigint;
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.tokenDigest = reader.bytes();
             continue;
           }
           case 5: {
@@ -346,7 +330,6 @@ export const Hello: MessageFns<Hello> = {
     message.clusterId = (object.clusterId !== undefined && object.clusterId !== null) ? BigInt(object.clusterId) : 0n;
     message.memberId = (object.memberId !== undefined && object.memberId !== null) ? BigInt(object.memberId) : 0n;
     message.instance = (object.instance !== undefined && object.instance !== null) ? BigInt(object.instance) : 0n;
-    message.tokenDigest = object.tokenDigest ?? EMPTY;
     message.peerUrls = object.peerUrls?.map((e) => e) || [];
     message.protocol = object.protocol ?? 0;
     message.boot = object.boot ?? 0;

@@ -99,10 +99,7 @@ export interface Message {
   reject: boolean;
   rejectHint: number;
   context: Buffer;
-  /**
-   * An append without entries that only tells a new commit index: the follower needn't confirm it. Members from before
-   * this field do.
-   */
+  /** An append without entries that only tells a new commit index: the follower needn't confirm it. */
   unanswered: boolean;
 }
 

@@ -2,7 +2,7 @@ import { isRecord } from '../../base/text/json.js';
 
 /**
  * Readers for saved JSON. Each also declares the type of what it reads. A missing or invalid value becomes a default, so
- * that a version can read what earlier ones have saved.
+ * that one such value does not make the whole file unreadable.
  */
 export type Reader<T> = (json: unknown) => T;
 

@@ -39,10 +39,7 @@ export function reachOf(
   );
   // A file whose version in use is newer has taken the change, whatever is wrong with it now.
   const lacking = ({ host: { report } }: HostView) =>
-    (report?.files ?? []).filter(
-      ({ dest, subtrees, ...file }) =>
-        file.revision < revision && (subtrees === undefined ? files.includes(dest) : uses({ subtrees })),
-    );
+    (report?.files ?? []).filter((file) => file.revision < revision && uses(file));
   // A file isn't rendered for a key that its template doesn't read, so it seems to lack such a change too.
   const failed = concerned.filter((view) =>
     lacking(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),

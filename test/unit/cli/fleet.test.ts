@@ -164,7 +164,7 @@ test('put --wait --fleet: a user who may not see other hosts is told what is mis
 });
 
 test('a host that keeps its file because a rollout was halted has not failed, and comes after the one that has', async () => {
-  const file = { dest: '/a', revision: 40 };
+  const file = { dest: '/a', revision: 40, subtrees: ['/web'] };
   const reason = 'the rollout was halted at m2; `confetctl rollout resume web` continues it';
   const hosts = {
     m1: { files: [{ ...file, state: 'held', reason }], troubled: 1 },

@@ -82,10 +82,6 @@ test('a report names 200 waiting files, and only counts very many', () => {
   expect(JSON.stringify(report(5_000)).length).toBeLessThan(31_000);
 });
 
-test('the report of an earlier version has no waiting files', () => {
-  expect(parseReport(reportWith(7))).toMatchObject({ revision: 7, waiting: [], pending: 0 });
-});
-
 test('a report has a limited size', () => {
   const failed = { state: 'failed', lastError: `begin ${'x'.repeat(100_000)} end` };
   const resources = Array.from({ length: 2_000 }, (_, at) =>
@@ -111,7 +107,16 @@ test.each([
 const pairs = (values: Readonly<Record<string, string>>) => new Map(Object.entries(values));
 
 const reportWith = (revision: number, files: readonly object[] = []) =>
-  JSON.stringify({ revision, total: 2, subtrees: [''], files, troubled: files.length, errors: [] });
+  JSON.stringify({
+    revision,
+    total: 2,
+    subtrees: [''],
+    files,
+    troubled: files.length,
+    waiting: [],
+    pending: 0,
+    errors: [],
+  });
 
 test('a host is silent without its sign of life, and keeps its last report', () => {
   const hosts = hostsIn(
@@ -134,7 +139,7 @@ test('a host is silent without its sign of life, and keeps its last report', () 
 });
 
 test('hosts with the same problem are shown together', () => {
-  const broken = { dest: '/a', state: 'failed', revision: 3, reason: 'broken' };
+  const broken = { dest: '/a', state: 'failed', revision: 3, reason: 'broken', subtrees: [''] };
   const hosts = hostsIn(
     pairs({
       ...Object.fromEntries(['1', '2', '3'].map((name) => [`/_confetd/alive/${name}`, 'a'])),
@@ -152,7 +157,8 @@ test('hosts with the same problem are shown together', () => {
 });
 
 test('hosts have the same problem although nginx prints its time and process ID', () => {
-  const broken = (reason: string) => reportWith(7, [{ dest: '/a', state: 'failed', revision: 3, reason }]);
+  const broken = (reason: string) =>
+    reportWith(7, [{ dest: '/a', state: 'failed', revision: 3, reason, subtrees: [''] }]);
   const first = '2026/12/24 04:36:46 [emerg] 47#47: unknown directive "foo"';
   const hosts = hostsIn(
     pairs({

@@ -136,24 +136,6 @@ describe('backup', () => {
     );
   });
 
-  it('moves those that earlier versions kept next to the file, and nothing else', async () => {
-    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
-    rig.files.put('/out/x', '1');
-    rig.files.put('/out/.x.bak.1', 'newer', 0o640);
-    rig.files.put('/out/.x.bak.2', 'older');
-    for (const other of ['/out/.x.bak', '/out/.x.bak.old', '/out/.y.bak.1']) rig.files.put(other, 'mine');
-    await rig.start(resource('x', { backup: 3 }), resource('y'));
-    expect(kept(rig)).toEqual(['newer', 'older', undefined]);
-    expect(rig.files.mode('/state/backup/out/x.1')).toBe(0o640);
-    expect(rig.files.paths('/out').map((path) => path.slice(5))).toEqual([
-      '.x.bak',
-      '.x.bak.old',
-      '.y.bak.1',
-      'x',
-      'y',
-    ]);
-  });
-
   it('says once that there is nowhere to keep it without a state directory, and fails if that is strict', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
     rig.files.put('/out/x', 'original');

@@ -30,7 +30,6 @@ export function helloOf(memberId: bigint, peerUrls: string[] = []): Hello {
     clusterId: 9n,
     memberId,
     instance: memberId,
-    tokenDigest: Buffer.alloc(32),
     boot: 1,
     references: [],
     bootId: 1n,

@@ -228,7 +228,6 @@ describe('a peer that does not read', () => {
 describe('the meeting of two members', () => {
   it.each([
     ['another cluster', Refusal.OTHER_CLUSTER],
-    ['another token', Refusal.OTHER_TOKEN],
     ['another data directory', Refusal.OTHER_INSTANCE],
     ['a removed member', Refusal.REMOVED],
     ['a newer protocol', Refusal.OTHER_PROTOCOL],

@@ -28,7 +28,13 @@ const host = (
     },
     ...more,
   });
-const failed = (dest: string, reason = 'broken') => ({ dest, state: 'failed' as const, revision: 3, reason });
+const failed = (dest: string, reason = 'broken') => ({
+  dest,
+  state: 'failed' as const,
+  revision: 3,
+  reason,
+  subtrees: [''],
+});
 const edited = (dest: string) => ({
   ...failed(dest, 'edited by hand, and left unchanged'),
   state: 'held' as const,

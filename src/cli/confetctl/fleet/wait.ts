@@ -90,7 +90,7 @@ async function look(host: Host, changes: NewestChanges, revision: number): Promi
   const { report } = host;
   if (report === undefined) return { host, behind: [], progress: progressOf(host, revision, []) };
   const { files, subtrees } = report;
-  const newest = await Promise.all(files.map((file) => changes.in(file.subtrees ?? subtrees)));
+  const newest = await Promise.all(files.map((file) => changes.in(file.subtrees)));
   const behind = files.filter((file, at) => file.revision < (newest[at] ?? 0));
   return { host, behind, progress: progressOf(host, await changes.in(subtrees), behind) };
 }

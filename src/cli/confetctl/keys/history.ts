@@ -72,4 +72,4 @@ async function* pagesOf(
 }
 
 const NO_HISTORY =
-  'this server records no authors of changes: it is etcd, or an older confetd; `watch --rev` shows its past changes';
+  'this server records no authors of changes: it is etcd; `watch --rev` shows its past changes';

@@ -61,7 +61,7 @@ function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
     if (newest !== undefined && newest.revision > 0)
       lines.push(field('newest key', `${newest.key}  revision ${newest.revision}`));
   }
-  // A change that fails early leaves the results of an earlier one. Older versions have recorded no revision.
+  // A change that fails early leaves the results of an earlier one.
   lines.push(...(attempts.get(revision) ?? []));
   for (const [earlier, own] of [...attempts].sort(([a], [b]) => b - a))
     if (earlier !== revision)

@@ -1,4 +1,4 @@
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
 import type { Resource } from '../../../confdir/types.js';
 import { type FileNow, withoutSetId } from '../../ports/files.js';
@@ -66,30 +66,6 @@ export function checkBackups(target: Target, context: PassContext): void {
  */
 function backupPath(stateDirectory: string, dest: string, number: number): string {
   return join(stateDirectory, 'backup', `${dest}.${number}`);
-}
-
-/** Moves backups that earlier versions kept next to the destination, as `.NAME.bak.1` and so on. */
-export async function adoptBackups({ backup, dest }: Resource, context: PassContext): Promise<void> {
-  const { files, log } = context.ports;
-  const { directory } = context.states;
-  if (backup === 0 || directory === undefined) return;
-  try {
-    const path = await files.resolve(dest);
-    for (const name of await files.list(dirname(path))) {
-      const beginning = `.${basename(path)}.bak.`;
-      const number = Number(/^\d{1,3}$/.exec(name.slice(beginning.length))?.[0]);
-      if (!name.startsWith(beginning) || Number.isNaN(number)) continue;
-      const [from, to] = [join(dirname(path), name), backupPath(directory, dest, number)];
-      const content = await files.read(from);
-      if (content === undefined || (await files.read(to)) !== undefined) continue;
-      await files.rename(await write(`${to}.tmp`, content, context), to);
-      await files.syncDirectory(dirname(to));
-      await files.remove(from);
-      log.info({ dest, from, to }, `moved a backup of ${dest} to the state directory`);
-    }
-  } catch (error) {
-    log.warn({ dest }, `can't move the backups next to ${dest} to the state directory: ${messageOf(error)}`);
-  }
 }
 
 async function write(

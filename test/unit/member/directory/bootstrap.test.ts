@@ -160,7 +160,6 @@ describe('a first member of a new cluster', () => {
       hello: { instance: INSTANCE, memberId: options.cluster.self.id, clusterId: options.cluster.clusterId },
       kind: { $case: 'describe', value: { about: options.cluster.self.id } },
     });
-    expect(first?.request.hello?.tokenDigest.equals(tokenDigest('tok'))).toBe(true);
   });
 
   test('who is starting too, or fails, counts as nobody', async () => {

@@ -1,15 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { Prng } from '../../../../src/base/prng.js';
 import { silentLog } from '../../../../src/io/log.js';
-import { KnownPeers } from '../../../../src/member/directory/known-peers.js';
+import { KnownPeers, LOG_VERSION } from '../../../../src/member/directory/known-peers.js';
 import { LocalState } from '../../../../src/member/directory/local-state.js';
 import { Hello, Refusal } from '../../../../src/proto/generated/peer.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimDisk } from '../../../sim/disk.js';
 
-const TOKEN = Buffer.from('token');
 const hello = (memberId: bigint, instance: bigint, more: Partial<Hello> = {}): Hello =>
-  Hello.fromPartial({ clusterId: 7n, memberId, instance, tokenDigest: TOKEN, protocol: 1, ...more });
+  Hello.fromPartial({ clusterId: 7n, memberId, instance, protocol: 1, logVersion: LOG_VERSION, ...more });
 
 async function host(clock = new VirtualClock(), disk?: SimDisk) {
   const used = disk ?? new SimDisk(new Prng(1), { clock });
@@ -25,7 +24,6 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
   const connected = new Set<bigint>();
   const duplicates: bigint[] = [];
   const warnings: string[] = [];
-  const required = { logVersion: 0 };
   const acquaintances = new KnownPeers({
     hello: hello(1n, 11n),
     local,
@@ -34,7 +32,6 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     isAlone: () => cluster.isAlone,
     knowsNoMembers: () => cluster.isUnknown,
     nameOf: (id) => `m${id}`,
-    requiredLogVersion: () => required.logVersion,
     isConnected: (id) => Promise.resolve(connected.has(id)),
     duplicate: ({ memberId }) => duplicates.push(memberId),
   });
@@ -47,7 +44,6 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     cluster,
     connected,
     warnings,
-    required,
     duplicates,
     references: () => acquaintances.hello.references,
     admit: (theirs: Hello) => clock.until(acquaintances.admit(theirs)),
@@ -88,18 +84,11 @@ describe('a member is admitted', () => {
     expect(await admit(hello(2n, 24n))).toBe(Refusal.ADMITTED);
   });
 
-  test('unless it is too old for what the cluster uses, and then it is to be upgraded', async () => {
-    const { admit, required, warnings } = await host();
-    expect(await admit(hello(2n, 22n, { boot: 1, logVersion: 1 }))).toBe(Refusal.ADMITTED);
-    required.logVersion = 2;
-    expect(await admit(hello(2n, 22n, { boot: 2, logVersion: 1 }))).toBe(Refusal.OLDER_VERSION);
+  test('unless its version of the log is older, and then it is to be upgraded', async () => {
+    const { admit, warnings } = await host();
+    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION - 1 }))).toBe(Refusal.OLDER_VERSION);
     expect(warnings).toEqual([expect.stringContaining('Upgrade it')]);
-    expect(await admit(hello(2n, 22n, { boot: 2, logVersion: 2 }))).toBe(Refusal.ADMITTED);
-  });
-
-  test('whatever its token: who joins needn’t know it', async () => {
-    const { admit } = await host();
-    expect(await admit(hello(2n, 22n, { tokenDigest: Buffer.from('else') }))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION + 1 }))).toBe(Refusal.ADMITTED);
   });
 
   test('at each of its starts, but not from an older copy of its data directory', async () => {
@@ -113,8 +102,7 @@ describe('a member is admitted', () => {
     const again = await host(first.clock, first.disk.losePower());
     expect(await again.admit(start(3, 8n))).toBe(Refusal.OLDER_COPY);
     expect(await again.admit(start(3, 6n))).toBe(Refusal.ADMITTED);
-    // Version 0.1.0 doesn't say.
-    expect(await again.admit(start(0, 0n))).toBe(Refusal.ADMITTED);
+    expect(await again.admit(start(0, 0n))).toBe(Refusal.OLDER_COPY);
   });
 
   test('not while another daemon is connected as the same member; that one is told', async () => {
