@@ -9,20 +9,29 @@ import { build } from 'rolldown';
  * Up to version 22, Node.js compiles a large regular expression for the first `isIPv6`, which takes 8 ms. `isIP` needs it
  * only for what isn't an IPv4 address.
  */
-const quickAddressTests = {
-  name: 'quick-address-tests',
-  transform: {
-    filter: { id: /@grpc\/grpc-js/, code: 'isIPv6' },
-    handler: (code) => ({
-      code: code.replace(/\(0, net_1\.isIPv6\)\(([\w.[\]]+)\)/g, '((0, net_1.isIP)($1) === 6)'),
-      map: null,
-    }),
-  },
-};
+function quickAddressTests() {
+  const advice = 'adapt quickAddressTests in build.mjs to this version of @grpc/grpc-js';
+  let hasMatched = false;
+  return {
+    name: 'quick-address-tests',
+    transform: {
+      filter: { id: /@grpc\/grpc-js/, code: 'isIPv6' },
+      handler(original, id) {
+        const code = original.replace(/\(0, net_1\.isIPv6\)\(([\w.[\]]+)\)/g, '((0, net_1.isIP)($1) === 6)');
+        if (/\bisIPv6\b/.test(code)) this.error(`${id} still uses isIPv6: ${advice}`);
+        hasMatched ||= code !== original;
+        return { code, map: null };
+      },
+    },
+    buildEnd(error) {
+      if (error === undefined && !hasMatched) this.error(`no call of isIPv6 was replaced: ${advice}`);
+    },
+  };
+}
 
 await build({
   cwd: import.meta.dirname,
-  plugins: [quickAddressTests],
+  plugins: [quickAddressTests()],
   input: {
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',

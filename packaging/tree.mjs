@@ -37,6 +37,8 @@ for (const { path } of files) copy(path, join(home, path));
 const { bin } = JSON.parse(readFileSync('package.json', 'utf8'));
 for (const [name, path] of Object.entries(bin)) {
   const program = readFileSync(path, 'utf8');
+  if (!program.startsWith('#!'))
+    throw new Error(`${path} must start with a #! line, which the package replaces`);
   write(join(home, path), program.replace(/^#!.*/, `#!/${home}/bin/node`), 0o755);
   mkdirSync(join(tree, 'usr/bin'), { recursive: true });
   symlinkSync(`../lib/confetd/${path}`, join(tree, 'usr/bin', name));

@@ -1,62 +1,42 @@
 // Makes src/proto/generated from the .proto files: `npm run proto`. The output is committed, so building needs neither tool.
+// With --check, it changes nothing, and fails if the output would differ from what is there.
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import { rewrite } from './rewrite.mjs';
 
+const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values;
 const here = dirname(fileURLToPath(import.meta.url));
 const out = join(here, 'generated');
-rmSync(out, { recursive: true, force: true });
 const BUF = ['-y', '-p', '@bufbuild/buf@1.74.0', '-p', 'ts-proto@2.18.0', 'buf'];
 const buf = (...args) =>
   execFileSync('npx', [...BUF, ...args], {
     cwd: here,
     stdio: ['inherit', 'pipe', 'inherit'],
     maxBuffer: 64 * 1024 * 1024,
-  }).toString();
-buf('generate');
+  });
 
-// The generated code reads and writes with src/proto/wire.ts, which is several times faster than the package for which it
-// was made.
-const REPLACED = [
-  [
-    /import \{ BinaryReader, BinaryWriter \} from "@bufbuild\/protobuf\/wire";/,
-    'import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";',
-  ],
-  [/Buffer\.alloc\(0\)/g, 'EMPTY'],
-  [/Buffer\.from\(reader\.bytes\(\)\)/g, 'reader.bytes()'],
-  [/Buffer\.from\((\w+\.encode\(value\)\.finish\(\))\)/g, '$1'],
-  // Requests don't live long, so they may refer to the packet in which they have arrived.
-  [/(requestDeserialize: [^=]+=>\s+\w+\.decode)\(value\)/g, '$1(new BinaryReader(value, true))'],
-  // Like Go's code, refuse what isn't a valid message. Otherwise a damaged put would be one without a value.
-  [
-    /if \(\(tag & 7\) === 4 \|\| tag === 0\) \{\s*break;\s*\}\s*reader\.skip\(tag & 7\);/g,
-    'reader.skip(tag);',
-  ],
-  [/(if \(tag !== \d+\)) \{\s*break;\s*\}/g, '$1 throw wrongWireType(tag);'],
-  [/(\n *)return message;(\s*\} finally)/g, '$1reader.endAt(end);$1return message;$2'],
-  [/longToNumber\(reader\.(u?int64)\(\)\)/g, 'reader.$1Number()'],
-  [/\nfunction longToNumber\([\s\S]*?\n\}\n/, ''],
-  [/\(reader as any\)\.__tsProtoDecodeDepth(?: \?\? 0)?/g, 'reader.depth'],
-  // The generator's range checks build two BigInts for every field of a hot message; what we encode is a safe integer or
-  // a bigint that came out of a 64-bit field.
-  [
-    /\n *if \((?:globalThis\.)?BigInt\.as(?:Uint|Int)N\(64, [^\n]+\) \{\s*throw new globalThis\.Error\(\s*[^\n]+?,?\s*\);\s*\}/g,
-    '',
-  ],
-  // Most numbers are small, and the writer is faster with a number than with a BigInt.
-  [/\.(u?int64)\(BigInt\(([\w.!]+)\)\)/g, '.$1($2)'],
-  [/, EMPTY, (?=wrongWireType \}(?![\s\S]*EMPTY))/, ', '],
-  [/, wrongWireType \}(?![\s\S]*wrongWireType)/, ' }'],
-];
-for (const name of readdirSync(out).filter((file) => file.endsWith('.ts'))) {
-  const path = join(out, name);
-  let text = readFileSync(path, 'utf8');
-  for (const [pattern, replacement] of REPLACED) text = text.replace(pattern, replacement);
-  writeFileSync(path, text);
+/** The name and text of each file in a directory. */
+const readFiles = (directory) =>
+  new Map(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]));
+
+function runTsProto() {
+  const scratch = mkdtempSync(join(tmpdir(), 'confetd-proto-'));
+  try {
+    buf('generate', '--output', scratch);
+    return readFiles(join(scratch, 'generated'));
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
 }
+
+/** Nothing is written until all files are complete. */
+const generated = rewrite(runTsProto());
 
 // The JSON gateway needs the names and types of all fields of the messages that clients exchange.
 const CLIENT_API = [
@@ -69,7 +49,9 @@ const CLIENT_API = [
   'render.proto',
 ];
 const REFLECTED = [...CLIENT_API, 'grpc_health.proto', 'grpc_reflection.proto'];
-const { file: files } = JSON.parse(buf('build', '--as-file-descriptor-set', '-o', '-#format=json'));
+const { file: files } = JSON.parse(
+  buf('build', '--as-file-descriptor-set', '-o', '-#format=json').toString(),
+);
 const messages = {};
 const enums = {};
 const methods = {};
@@ -124,11 +106,7 @@ function renameValues({ messageType = [], nestedType = [], enumType }) {
 
 // Server reflection sends the description of each file as a message.
 const descriptors = {};
-const set = execFileSync(
-  'npx',
-  [...BUF, 'build', '--as-file-descriptor-set', '--exclude-source-info', '-o', '-'],
-  { cwd: here, stdio: ['inherit', 'pipe', 'inherit'] },
-);
+const set = buf('build', '--as-file-descriptor-set', '--exclude-source-info', '-o', '-');
 for (const file of fromBinary(FileDescriptorSetSchema, set).file) {
   if (!REFLECTED.includes(file.name)) continue;
   renameValues(file);
@@ -147,8 +125,8 @@ const lines = (entries) =>
     .join('')}}`;
 const types = Object.values(messages).flatMap((fields) => fields.map(({ type }) => `'${type}'`));
 
-writeFileSync(
-  join(out, 'descriptors.ts'),
+generated.set(
+  'descriptors.ts',
   `// Generated by src/proto/generate.mjs from ${CLIENT_API.join(', ')}.
 
 export interface FieldDescriptor {
@@ -180,8 +158,8 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
 `,
 );
 
-writeFileSync(
-  join(out, 'reflected-files.ts'),
+generated.set(
+  'reflected-files.ts',
   `// Generated by src/proto/generate.mjs from ${REFLECTED.join(', ')}.
 
 export interface ReflectedFile {
@@ -196,3 +174,19 @@ export interface ReflectedFile {
 export const REFLECTED_FILES: Readonly<Record<string, ReflectedFile>> = ${lines(mapValues(descriptors, JSON.stringify))};
 `,
 );
+
+if (check) {
+  const existing = readFiles(out);
+  const names = new Set([...generated.keys(), ...existing.keys()]);
+  const stale = [...names].filter((name) => generated.get(name) !== existing.get(name));
+  if (stale.length > 0) {
+    console.error(
+      `src/proto/generated doesn't match the .proto files (${stale.join(', ')}): run npm run proto`,
+    );
+    process.exitCode = 1;
+  }
+} else {
+  rmSync(out, { recursive: true, force: true });
+  mkdirSync(out);
+  for (const [name, text] of generated) writeFileSync(join(out, name), text);
+}
