@@ -39,9 +39,6 @@ process.stdout.on('error', (error) => {
   process.exit(systemCode(error) === 'EPIPE' ? 0 : 1);
 });
 
-// grpc-js uses an IP address as the TLS server name, and Node would print a deprecation warning for each command.
-process.noDeprecation = true;
-
 export async function main(): Promise<void> {
   const exitCode = await runConfetctl(process.argv.slice(2), ports);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.

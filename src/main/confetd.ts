@@ -22,9 +22,6 @@ Flags can be written as -x or --x, or set with the environment variables CONFETD
 /** How long the process may continue after the daemon has closed everything. */
 const EXIT_MS = 5_000;
 
-// grpc-js uses an IP address as the TLS server name, and Node would print a deprecation warning.
-process.noDeprecation = true;
-
 /**
  * Node waits for a disk that doesn't answer, such as a network share, even in `process.exit()`: only a signal helps.
  */

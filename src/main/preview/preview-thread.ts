@@ -18,7 +18,6 @@ import type { PreviewCalls } from './previews.js';
 /** The thread that renders files with proposed values; see {@link Previews}. */
 const port = parentPort;
 if (port === null) throw new Error('preview-thread.cjs is started by the daemon as a worker thread');
-process.noDeprecation = true;
 const settings = workerData as WorkerSettings;
 const clock = new NodeClock();
 const ports = renderPorts(clock, silentLog);

@@ -7,6 +7,4 @@ import { serveRenderer } from './worker.js';
 /** The worker thread of the renderer and the hooks, connected to the main thread by this port. */
 const port = parentPort;
 if (port === null) throw new Error('thread.cjs is started by the daemon as a worker thread');
-// As in the main thread: a worker has a process object of its own.
-process.noDeprecation = true;
 serveRenderer(port, renderPorts(new NodeClock(), silentLog));

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import { getEnvironmentData, Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { withChildStartLock } from '../../../src/io/node/child-start.js';
 
@@ -33,4 +33,39 @@ test('a start that fails releases the lock', () => {
   onTestFinished(() => wait.mockRestore());
   expect(withChildStartLock(() => 'started')).toBe('started');
   expect(wait).not.toHaveBeenCalled();
+});
+
+const lock = getEnvironmentData('confetd-child-start') as Int32Array;
+
+/** Makes each wait time out at once, after `meanwhile` has done what other threads do during that time. */
+function timeOutWaits(meanwhile = () => {}) {
+  const wait = vi.spyOn(Atomics, 'wait').mockImplementation(() => {
+    meanwhile();
+    return 'timed-out';
+  });
+  onTestFinished(() => {
+    wait.mockRestore();
+    Atomics.store(lock, 0, 0);
+  });
+  return wait;
+}
+
+test('the lock of a terminated thread delays only one start', () => {
+  const wait = timeOutWaits();
+  Atomics.store(lock, 0, -1);
+  withChildStartLock(() => {});
+  withChildStartLock(() => {});
+  expect(wait).toHaveBeenCalledTimes(1);
+});
+
+test('a waiter that times out waits again if another one has taken the lock over', () => {
+  const wait = timeOutWaits(() => Atomics.compareExchange(lock, 0, -1, -3));
+  Atomics.store(lock, 0, -1);
+  expect(withChildStartLock(() => wait.mock.calls.length)).toBe(2);
+});
+
+test('a slow thread does not release the lock that a waiter has taken over', () => {
+  timeOutWaits();
+  withChildStartLock(() => Atomics.store(lock, 0, -1));
+  expect(Atomics.load(lock, 0)).toBe(-1);
 });

@@ -84,10 +84,18 @@ export function shownPath(dest: string): string {
   return cwd === '/' || path === '' || path.startsWith('..') ? dest : path;
 }
 
-/** Shortens the paths in an error from the daemon as {@link shownPath} does. */
+/**
+ * Shortens the paths in an error from the daemon as {@link shownPath} does. The working directory may also occur in the
+ * middle of a path, as in that of a backup, so it is removed only at the start of a word.
+ */
 export function shownError(error: string): string {
-  const cwd = process.cwd();
-  return cwd === '/' ? error : error.replaceAll(`${cwd}/`, '');
+  const prefix = `${process.cwd()}/`;
+  if (prefix === '//') return error;
+  return error.replaceAll(prefix, (_, at: number) => {
+    const startsWord = at === 0 || /[\s"'`(]/.test(error.charAt(at - 1));
+    const hasName = /[^\s"'`)/:,]/.test(error.charAt(at + prefix.length));
+    return startsWord && hasName ? '' : prefix;
+  });
 }
 
 export function milliseconds(ms: number): string {
