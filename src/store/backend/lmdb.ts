@@ -9,11 +9,10 @@ import { BackendFullError, HISTORY_TABLES, stateClosed, TABLES } from './backend
 import { CopyCheck } from './copy-check.js';
 import { checkLength } from './file-length.js';
 import { causeOf, fullMessage, isFull, openFailure } from './lmdb-errors.js';
+import { closeAfterFailedWrite, loadLmdb, QueueMemory, WriteStart } from './lmdb-internals.js';
 import { CODING, readRow, readRows, type Table } from './lmdb-rows.js';
 import { makeLockFile } from './lock-file.js';
-import { QueueMemory } from './queue-memory.js';
 import { removeDatabase } from './remove-database.js';
-import { WriteStart } from './write-start.js';
 
 const GIBIBYTE = 2 ** 30;
 const DATA_FILE = 'data.mdb';
@@ -71,9 +70,9 @@ export class LmdbBackend implements Backend {
     ) as Record<TableName, Table>;
   }
 
-  /** Throws `data_folder` if LMDB can't open or create the database. */
+  /** Throws `data_folder` if LMDB can't open or create the database, and `config` for an untested lmdb. */
   static async open(options: LmdbOptions): Promise<LmdbBackend> {
-    const lmdb = await import('lmdb');
+    const lmdb = await loadLmdb();
     const { openPrivately } = await import('../../io/node/private-open.js');
     try {
       await makeLockFile(options.disk, options.directory);
@@ -105,10 +104,10 @@ export class LmdbBackend implements Backend {
     const first = take(source, WHOLE_WRITES);
     if (first.length === 0) return;
     const isLong = first.length === WHOLE_WRITES;
-    const isHeld = isLong && this.#start.hold();
+    if (isLong) this.#start.hold();
     const committed = [this.#queue(first)];
     this.#state = 'writing';
-    if (isLong) await this.#queueRest(source, isHeld, committed);
+    if (isLong) await this.#queueRest(source, committed);
     try {
       const written = Promise.all([...committed, this.#root.flushed]);
       // Not awaited: a failure must be handled in the turn in which it happens.
@@ -146,9 +145,9 @@ export class LmdbBackend implements Backend {
    * Queues the rest of a long batch in slices, in the same transaction: see {@link WriteStart}. If reading the batch
    * fails, the writing thread is never started, nothing is written, and the batch never resolves.
    */
-  async #queueRest(source: Iterator<Write>, isHeld: boolean, committed: Promise<boolean>[]): Promise<void> {
+  async #queueRest(source: Iterator<Write>, committed: Promise<boolean>[]): Promise<void> {
     for (;;) {
-      if (isHeld) await setImmediate();
+      await setImmediate();
       const more = take(source, SLICE_WRITES);
       if (more.length === 0) break;
       const slice = this.#queue(more);
@@ -235,9 +234,7 @@ export class LmdbBackend implements Backend {
     await this.#backups;
     // Closing would sync again and report success for data that the first sync may have lost.
     if (this.#state === 'unsynced' || this.#state === 'writing') return;
-    // lmdb waits until all batches are flushed, including failed ones, which never are.
-    if (this.#state === 'failed') Object.assign(this.#root, { _endWrites: undefined });
-    await this.#root.close();
+    await (this.#state === 'failed' ? closeAfterFailedWrite(this.#root) : this.#root.close());
   }
 
   /**
