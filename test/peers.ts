@@ -12,7 +12,6 @@ const INSTALL = {
   nginx: 'apt-get install nginx-light',
   haproxy: 'apt-get install haproxy',
   'redis-server': 'apt-get install redis-server',
-  'zkServer.sh': 'apt-get install zookeeper',
   patroni: 'apt-get install patroni',
   postgres: 'apt-get install postgresql',
   apache2: 'apt-get install apache2',
@@ -43,8 +42,8 @@ const INSTALL = {
 
 export type PeerName = keyof typeof INSTALL;
 
-/** Where nginx, haproxy and zookeeper are installed; a user's PATH may lack these directories. */
-const SYSTEM_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/share/zookeeper/bin'];
+/** Where nginx and haproxy are installed; a user's PATH may lack these directories. */
+const SYSTEM_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 
 /** Debian has a directory for each version of PostgreSQL, and only the clients are in PATH. */
 const POSTGRESQL_VERSIONS = '/usr/lib/postgresql';

@@ -60,8 +60,7 @@ async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
     }
     case 'consul':
     case 'redis':
-    case 'vault':
-    case 'zookeeper': {
+    case 'vault': {
       const { openRemote } = await import('./remote/open.js');
       return openRemote(spec, ports, tls);
     }

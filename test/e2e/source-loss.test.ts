@@ -5,23 +5,20 @@ import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../confd-direct
 import { Rpc } from '../conformance/rpc.js';
 import { confetctl } from '../daemon.js';
 import { startEtcd } from '../etcd.js';
-import { startRedis, startZookeeper } from '../key-stores.js';
 import { peer } from '../peers.js';
+import { startRedis } from '../redis.js';
 
 describe('a source that comes back empty doesn’t empty a file', { timeout: 90_000 }, () => {
-  test.for([
-    { backend: 'redis', program: 'redis-server', start: startRedis, flags: [] },
-    { backend: 'redis', program: 'redis-server', start: startRedis, flags: ['-watch=false', '-interval=1'] },
-    { backend: 'zookeeper', program: 'zkServer.sh', start: startZookeeper, flags: [] },
-  ] as const)(
-    '$backend $flags, but a deletion does',
-    async ({ backend, program, start, flags }, { skip }) => {
-      skip(peer(program) === undefined);
-      const server = await start();
+  test
+    .skipIf(peer('redis-server') === undefined)
+    .for([{ flags: [] }, { flags: ['-watch=false', '-interval=1'] }])(
+    'redis $flags, but a deletion does',
+    async ({ flags }) => {
+      const server = await startRedis();
       onTestFinished(() => server.stop());
       await server.put('/app/a', '1');
       const directory = confdir();
-      const daemon = daemonIn(directory, [backend, '-n', server.node, '-retry-max-delay=200ms', ...flags]);
+      const daemon = daemonIn(directory, ['redis', '-n', server.node, '-retry-max-delay=200ms', ...flags]);
       await daemon.renders('a=1 \n');
       await server.kill();
       await server.restart();

@@ -5,8 +5,8 @@ import { NodeClock } from '../../src/io/node/clock.js';
 import { NodeRandom } from '../../src/io/node/random.js';
 import { openRemote } from '../../src/source/remote/open.js';
 import type { RereadSource } from '../../src/source/remote/reread.js';
-import { type Redis, startRedis } from '../key-stores.js';
 import { peer } from '../peers.js';
+import { type Redis, startRedis } from '../redis.js';
 import { Recorder } from '../unit/source/recorder.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };

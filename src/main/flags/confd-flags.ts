@@ -4,17 +4,7 @@ import { MAX_OUTPUT_BYTES, PREFIX_MODES } from '../../confdir/resource.js';
 import { COLOR_CHOICES } from '../../render/report/diff-colors.js';
 
 /** All supported backends; only `embedded` runs a member. */
-export const BACKENDS = [
-  'embedded',
-  'etcdv3',
-  'etcd',
-  'env',
-  'file',
-  'consul',
-  'redis',
-  'zookeeper',
-  'vault',
-] as const;
+export const BACKENDS = ['embedded', 'etcdv3', 'etcd', 'env', 'file', 'consul', 'redis', 'vault'] as const;
 
 /**
  * Backends of confd and its forks that are not supported. Listed so that the error says so instead of suggesting a
@@ -29,6 +19,7 @@ export const FOREIGN_BACKENDS: readonly string[] = [
   'secretsmanager',
   'ssm',
   'stackengine',
+  'zookeeper',
 ];
 
 /** How to reach the backend and log in to it. */

@@ -18,7 +18,6 @@ const DEFAULT_NODES = {
   etcd: ['http://127.0.0.1:4001', '127.0.0.1:2379'],
   consul: ['127.0.0.1:8500'],
   redis: ['127.0.0.1:6379'],
-  zookeeper: ['127.0.0.1:2181'],
   vault: ['http://127.0.0.1:8200'],
 } as const;
 
@@ -67,7 +66,6 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
   const { backend, username, password } = flags;
   const tls = tlsOf(flags);
   const nodes = nodesOf(flags, env);
-  const remote = { nodes, ...rereadingOf(flags) };
   switch (backend) {
     case 'etcd':
     case 'etcdv3': {
@@ -101,10 +99,9 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
         password: password || (flags['client-cert'] === '' ? flags['client-key'] : ''),
         separator: flags.separator,
         ...tls,
-        ...remote,
+        nodes,
+        ...rereadingOf(flags),
       };
-    case 'zookeeper':
-      return { type: 'zookeeper', ...remote };
     case 'vault':
       return vaultSpec(flags, env);
     default:

@@ -31,10 +31,6 @@ async function storeOf(spec: RemoteStore, ports: RemotePorts, tls?: LatestTls): 
       const { RedisStore } = await withPackage('@redis/client', () => import('./redis.js'));
       return new RedisStore(spec, tls);
     }
-    case 'zookeeper': {
-      const { zookeeperStore } = await withPackage('node-zookeeper-client', () => import('./zookeeper.js'));
-      return zookeeperStore(spec, clock);
-    }
     case 'vault': {
       const { VaultStore } = await import('./vault.js');
       return new VaultStore(spec, { ...ports, log }, tls);

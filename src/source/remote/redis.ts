@@ -4,7 +4,7 @@ import type { LatestTls } from '../tls.js';
 import type { Subtree } from '../types.js';
 import { RedisLink, type RedisSpec } from './redis-link.js';
 import type { KeyStore, Reading } from './reread.js';
-import { SharedLink } from './shared-link.js';
+import { orAborted } from './signals.js';
 
 /** Number of keys that one SCAN step examines, and that are read at a time. */
 const STEP = 1_000;
@@ -20,7 +20,9 @@ export class RedisStore implements KeyStore {
   readonly nodes: string;
   readonly #spec: RedisSpec;
   readonly #tls: LatestTls | undefined;
-  readonly #link = new SharedLink<RedisLink>();
+  /** Reads share this connection until one of them fails. The next read then opens another. */
+  #link: Promise<RedisLink> | undefined;
+  #disconnects = 0;
   #current = 0;
 
   constructor(spec: RedisSpec, tls?: LatestTls) {
@@ -30,20 +32,29 @@ export class RedisStore implements KeyStore {
   }
 
   get disconnects(): number {
-    return this.#link.disconnects;
+    return this.#disconnects;
   }
 
   async read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
-    const connect = (): Promise<RedisLink> => this.#connect(signal);
+    this.#link ??= this.#connect(signal);
+    const opening = this.#link;
     try {
-      return await this.#link.read(connect, (link) => this.#readFrom(link, subtrees, watch), signal);
+      return await orAborted(this.#readFrom(await opening, subtrees, watch), signal);
     } catch (error) {
+      this.#disconnects++;
+      if (this.#link === opening) this.#link = undefined;
+      opening.then(
+        (link) => link.destroy(),
+        () => undefined,
+      );
       throw signal.aborted ? error : new Error(inWords(error), { cause: error });
     }
   }
 
-  close(): Promise<void> {
-    return this.#link.close();
+  async close(): Promise<void> {
+    const link = await this.#link?.catch(() => undefined);
+    this.#link = undefined;
+    link?.destroy();
   }
 
   async #readFrom(link: RedisLink, subtrees: readonly Subtree[], watch: boolean): Promise<Reading> {

@@ -13,10 +13,6 @@ export class ChangeSignal {
     return this.#count;
   }
 
-  get failure(): Error | undefined {
-    return this.#failure;
-  }
-
   tell(): void {
     this.#count++;
     this.#events.emit('wake');

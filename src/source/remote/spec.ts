@@ -48,7 +48,6 @@ export type RemoteStore = { readonly timing?: SourceTiming } & (
       readonly separator: string;
       readonly tls?: TlsFiles;
     }
-  | { readonly type: 'zookeeper'; readonly nodes: readonly string[] }
   | {
       readonly type: 'vault';
       /** URLs. */

@@ -96,7 +96,7 @@ describe('who nobody reaches', () => {
   }
 
   const rereading = { intervalMs: 1000, watch: false };
-  it.each(['etcdv3', 'consul', 'redis', 'zookeeper', 'vault'] as const)(
+  it.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
     '%s: a refused connection is such a case',
     async (type) => {
       const node = `127.0.0.1:${await refusingPort()}`;
@@ -104,7 +104,6 @@ describe('who nobody reaches', () => {
         etcdv3: { type: 'etcdv3', endpoints: [node] },
         consul: { type: 'consul', nodes: [node], scheme: 'http', token: '', ...rereading },
         redis: { type: 'redis', nodes: [node], username: '', password: '', separator: '/', ...rereading },
-        zookeeper: { type: 'zookeeper', nodes: [node], ...rereading },
         vault: {
           type: 'vault',
           nodes: [`http://${node}`],

@@ -163,7 +163,6 @@ describe('the source', () => {
     expect(nodes('etcd')).toEqual(['http://127.0.0.1:4001', '127.0.0.1:2379']);
     expect(nodes('consul')).toEqual(['127.0.0.1:8500']);
     expect(nodes('redis')).toEqual(['127.0.0.1:6379']);
-    expect(nodes('zookeeper')).toEqual(['127.0.0.1:2181']);
     expect(nodes('vault')).toEqual(['http://127.0.0.1:8200']);
     const { flags } = read(['-backend', 'etcd']);
     expect(sourceSpec(flags, { ETCDCTL_PEERS: 'http://a:1,http://b:2' })).toMatchObject({

@@ -214,7 +214,7 @@ test('what resources and the backend’s client are told by the flags', () => {
     },
   });
   const times = ['--dial-timeout=1s', '--read-timeout=2s', '--retry-base-delay=3ms', '--retry-max-delay=4s'];
-  for (const backend of ['etcdv3', 'consul', 'redis', 'zookeeper']) {
+  for (const backend of ['etcdv3', 'consul', 'redis']) {
     const spec = sourceSpec(read([`--backend=${backend}`, ...times, '--retry-max-attempts=7']).flags, {});
     expect(spec.timing).toEqual({
       dialTimeoutMs: 1_000,

@@ -79,6 +79,8 @@ test.each([
     ['--backend=dynamodb'],
     'Invalid backend: dynamodb is not supported here: expected one of embedded, etcdv3',
   ],
+  [['--backend=zookeeper'], 'Invalid backend: zookeeper is not supported here'],
+  [['zookeeper'], 'Invalid backend: zookeeper is not supported here'],
 ])('%j is refused: %s', (argv, sentence) => {
   expect(() => read(argv)).toThrow(sentence);
 });
