@@ -87,7 +87,7 @@ async function checkFormat(database: BoltReader): Promise<void> {
   if (major < 3 || (major === 3 && minor <= 6)) return;
   throw new ConfetdError(
     'invalid_argument',
-    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.6; downgrade that etcd and save another snapshot, or copy its keys with confetctl make-mirror`,
+    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.6; downgrade that etcd and save another snapshot, or copy its keys with etcdctl make-mirror`,
   );
 }
 

@@ -48,7 +48,6 @@ const STEPS: readonly (readonly [string, string?])[] = [
   ['role get r1'],
   ['role get r1 -w json'],
   ['role get r1 -w fields'],
-  ['role get r1 -w protobuf'],
   ['role get nope'],
   ['role get'],
   ['role list'],
@@ -97,8 +96,8 @@ const STEPS: readonly (readonly [string, string?])[] = [
 describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages them', () => {
   const etcds: RealEtcd[] = [];
   /** Runs etcdctl (0) or confetctl (1), each against an etcd of its own, unless `etcd` names another. */
-  const run = (at: number, argv: readonly string[], input?: string, etcd = at): Promise<Run> => {
-    const env = { ETCDCTL_ENDPOINTS: etcds[etcd]?.endpoint ?? '' };
+  const run = (at: number, argv: readonly string[], input?: string): Promise<Run> => {
+    const env = { ETCDCTL_ENDPOINTS: etcds[at]?.endpoint ?? '' };
     return at === 0 ? program(peer('etcdctl') ?? '', argv, input, env) : confetctl(argv, input, env);
   };
   /** Without the addresses and IDs, which differ. */
@@ -122,14 +121,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
   test('the same commands have the same output and exit code', async () => {
     for (const [line, input] of STEPS) {
       const words = line.split(' ');
-      // The bytes contain the member's ID, so both ask the same one.
-      const isBinary = line.endsWith('protobuf');
-      const [theirs, ours] = await Promise.all([
-        run(0, words, input),
-        run(1, words, input, isBinary ? 0 : 1),
-      ]);
-      if (isBinary) expect({ line, ...ours }).toEqual({ line, ...theirs });
-      else expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...comparable(theirs, 0) });
+      const [theirs, ours] = await Promise.all([run(0, words, input), run(1, words, input)]);
+      expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...comparable(theirs, 0) });
     }
   });
 

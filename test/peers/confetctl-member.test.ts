@@ -4,7 +4,7 @@ import { peer, peers } from '../peers.js';
 import { Harness } from '../unit/api/harness.js';
 import { confetctl, program, type Run } from '../unit/cli/harness.js';
 
-const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'];
+const FORMATS = ['simple', 'json', 'fields', 'table'];
 
 /** What fails before anything is asked of a server, or is refused by it. */
 const FAILURES: readonly string[] = [
@@ -103,7 +103,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members
       const updated = await ctl('member', 'update', id, `--peer-urls=${other},${url}`, '-w', format);
       const promoted = await ctl('member', 'promote', id, '-w', format);
       const removed = await ctl('member', 'remove', id, '-w', format);
-      runs.push([added, updated, promoted, removed].map((run) => normalised(run, id, [url, other], format)));
+      runs.push([added, updated, promoted, removed].map((run) => normalised(run, id, [url, other])));
     }
     expect(runs[1]).toEqual(runs[0]);
   });
@@ -123,7 +123,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members
     expect(withoutTimes(mine)).toEqual(withoutTimes(theirs));
   });
 
-  test.each(['simple', 'json', 'protobuf'])('the leader moves, in format %s', async (format) => {
+  test.each(['simple', 'json'])('the leader moves, in format %s', async (format) => {
     const runs: unknown[] = [];
     for (const ctl of both) {
       endpoints = await leader();
@@ -155,12 +155,7 @@ function complaint({ stderr }: Run): string {
     .join('\n');
 }
 
-function normalised(run: Run, id: string, urls: readonly string[], format: string): Run {
-  if (format === 'protobuf') {
-    // The ID may be a byte longer, and so is what holds it: sizes without it are compared.
-    const varint = varintOf(BigInt(`0x${id}`));
-    return { ...run, stdout: String(run.stdout.replaceAll(varint, '').length), stderr: complaint(run) };
-  }
+function normalised(run: Run, id: string, urls: readonly string[]): Run {
   const decimal = BigInt(`0x${id}`).toString();
   const neutral = (text: string): string => {
     const named = text.replaceAll(id, 'ID').replaceAll(decimal, 'ID');
@@ -173,14 +168,6 @@ function normalised(run: Run, id: string, urls: readonly string[], format: strin
       .sort()
       .join('\n');
   return { exitCode: run.exitCode, stdout: order(run.stdout), stderr: complaint(run) };
-}
-
-function varintOf(value: bigint): string {
-  let text = '';
-  for (let rest = value; rest > 0n; rest >>= 7n) {
-    text += String.fromCharCode(Number(rest & 0x7fn) | (rest > 0x7fn ? 0x80 : 0));
-  }
-  return text;
 }
 
 function withoutTimes({ exitCode, stdout, stderr }: Run) {

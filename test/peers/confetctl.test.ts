@@ -4,7 +4,7 @@ import { peer, peers } from '../peers.js';
 import { confetctl, printedBefore, program, type Run, Running } from '../unit/cli/harness.js';
 import { normalised } from './normalised.js';
 
-const FORMATS = ['simple', 'fields', 'json', 'table', 'protobuf'];
+const FORMATS = ['simple', 'fields', 'json', 'table'];
 
 /** Commands that leave the store as it was. */
 const READS: readonly (readonly [string])[] = [
@@ -121,11 +121,6 @@ const FAILURES: readonly (readonly [string, string?])[] = [
   ['elect e'],
   ['elect e p -l'],
   ['elect e p q'],
-  ['make-mirror'],
-  ['make-mirror a b'],
-  ['make-mirror a --no-dest-prefix --dest-prefix b'],
-  ['check perf --load z'],
-  ['check datascale --load z'],
   ['completion'],
   ['completion x'],
   ['downgrade validate'],
@@ -165,8 +160,6 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
     const granted = await etcdctl(['lease', 'grant', '3000']);
     lease = granted.stdout.split(' ')[1] ?? '';
     await etcdctl(['put', 'l1', 'v', '--lease', lease]);
-    // Revisions of two bytes in protobuf, for both.
-    for (let n = 0; n < 140; n++) await ours(['put', 'fill', 'x']);
   });
 
   afterAll(async () => {
@@ -208,9 +201,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
       const theirs = await etcdctl(words, input);
       await reset();
       const mine = await ours(words, input);
-      // Revisions inside binary output can't be normalised.
-      const shape = format === 'protobuf' ? sizes : normalised;
-      expect(shape(mine)).toEqual(shape(theirs));
+      expect(normalised(mine)).toEqual(normalised(theirs));
       if (line === 'lease grant 100') await revokeOthers();
     });
   });
@@ -246,7 +237,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
       for (let n = 0; n < 100 && last.exitCode === 0; n++)
         last = await confetctl(['put', `big${n}`, big], '', env);
       expect(last.stderr).toContain('etcdserver: mvcc: database space exceeded');
-      for (const format of ['simple', 'json', 'protobuf', 'table']) {
+      for (const format of ['simple', 'json', 'table']) {
         const words = ['alarm', 'list', '-w', format];
         expect(normalised(await confetctl(words, '', env))).toEqual(
           normalised(await program(stock, words, '', env)),
@@ -269,7 +260,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
       '--hex watch w1',
     ];
 
-    test.each(['simple', 'fields', 'json', 'protobuf'])('history in format %s', async (format) => {
+    test.each(['simple', 'fields', 'json'])('history in format %s', async (format) => {
       const { stdout } = await etcdctl(['put', 'w1', 'v1', '-w', 'json']);
       const start = /"revision":(\d+)/.exec(stdout)?.[1] ?? '';
       await etcdctl(['put', 'w1', 'v\n"2']);
@@ -303,7 +294,3 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
     });
   });
 });
-
-function sizes({ exitCode, stdout }: Run) {
-  return { exitCode, bytes: stdout.length };
-}

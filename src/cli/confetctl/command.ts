@@ -2,7 +2,6 @@ import type { Login } from '../../client/authenticate.js';
 import type { Client } from '../../client/client.js';
 import type { Method } from '../../client/connection.js';
 import type { Effect } from '../../client/pool.js';
-import type { TlsOptions } from '../../client/tls-options.js';
 import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/format.js';
@@ -45,21 +44,16 @@ export class Invocation {
   }
 
   /** Creates a separate client. */
-  async clientOf(endpoints: readonly string[], requestTimeoutMs?: number): Promise<Client> {
+  async clientOf(
+    endpoints: readonly string[],
+    requestTimeoutMs = this.globals['command-timeout'],
+  ): Promise<Client> {
     const tls = await tlsOf(await withHostCertificate(this.globals, endpoints, this.ports), this.ports);
     // A command may have several clients, but asks for the password only once.
     if (this.globals.user !== '') {
       this.#login ??= import('./access/password.js').then(({ loginOf }) => loginOf(this.globals, this));
     }
-    return await this.clientWith(endpoints, { tls, login: await this.#login }, requestTimeoutMs);
-  }
-
-  /** Creates a client with its own credentials, such as those of another cluster. */
-  async clientWith(
-    endpoints: readonly string[],
-    { tls, login }: { readonly tls: TlsOptions; readonly login: Login | undefined },
-    requestTimeoutMs = this.globals['command-timeout'],
-  ): Promise<Client> {
+    const login = await this.#login;
     const { clock, random } = this.ports;
     if (endpoints.every((text) => text.trim() === '')) {
       throw new ExitError(EXIT.badConnection, 'no endpoint given: use --endpoints host:port');
@@ -91,8 +85,6 @@ export class Invocation {
         return (await import('../output/fields.js')).fieldsPrinter(hex);
       case 'json':
         return (await import('../output/json.js')).jsonPrinter(hex);
-      case 'protobuf':
-        return (await import('../output/protobuf.js')).protobufPrinter;
       case 'table':
         return (await import('../output/table.js')).tablePrinter;
       default:

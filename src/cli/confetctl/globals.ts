@@ -13,10 +13,10 @@ export const GLOBAL_FLAGS = {
     separator: ',',
     default: ['127.0.0.1:2379'],
   }),
-  'write-out': flag.string('output format: simple, fields, json, table, protobuf', {
+  'write-out': flag.string('output format: simple, fields, json, table', {
     short: 'w',
     default: 'simple',
-    suggestions: ['simple', 'fields', 'json', 'table', 'protobuf'],
+    suggestions: ['simple', 'fields', 'json', 'table'],
   }),
   hex: flag.boolean('show keys and values as hex'),
   'dial-timeout': flag.duration('timeout for connecting to an endpoint', { default: 2_000 }),

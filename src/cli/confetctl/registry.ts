@@ -4,7 +4,6 @@ import type { Invocation } from './command.js';
 const alarm = () => import('./cluster/alarm.js');
 const auth = () => import('./access/auth.js');
 const certs = () => import('./access/certs.js');
-const check = () => import('./cluster/check.js');
 const compaction = () => import('./keys/compaction.js');
 const completion = () => import('./completion.js');
 const controls = () => import('./render/controls.js');
@@ -22,7 +21,6 @@ const get = () => import('./keys/get.js');
 const history = () => import('./keys/history.js');
 const lease = () => import('./leases/lease.js');
 const lock = () => import('./leases/lock.js');
-const makeMirror = () => import('./cluster/make-mirror.js');
 const member = () => import('./cluster/member.js');
 const moveLeader = () => import('./cluster/move-leader.js');
 const put = () => import('./keys/put.js');
@@ -51,12 +49,6 @@ export const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
   'certs init': from(certs, 'certsInit', 'creates a CA and the certificates of a cluster'),
   'certs renew': from(certs, 'certsRenew', 'renews all these certificates'),
   'certs user': from(certs, 'certsUser', 'creates the certificate of a user'),
-  'check datascale': from(
-    check,
-    'checkDatascale',
-    'measures the memory that an endpoint needs for many keys',
-  ),
-  'check perf': from(check, 'checkPerf', 'checks whether the cluster is fast enough for a workload'),
   // etcdctl accepts abbreviations, and etcd's documentation uses this one.
   compact: from(compaction, 'compaction', 'the same as compaction'),
   compaction: from(compaction, 'compaction', 'compacts the history before a revision'),
@@ -95,7 +87,6 @@ export const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {
   'lease revoke': from(lease, 'leaseRevoke', 'revokes a lease and deletes its keys'),
   'lease timetolive': from(lease, 'leaseTimeToLive', 'shows the remaining TTL of a lease'),
   lock: from(lock, 'lock', 'holds a lock while this process or a command runs'),
-  'make-mirror': from(makeMirror, 'makeMirror', 'copies keys and their changes to another cluster'),
   'member add': from(member, 'memberAdd', 'adds a member, before it is started'),
   'member list': from(member, 'memberList', 'lists the members of the cluster'),
   'member promote': from(member, 'memberPromote', 'promotes a learner to a voting member'),

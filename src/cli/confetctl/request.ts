@@ -5,31 +5,25 @@ import { failure } from '../exit-error.js';
 import type { Message } from '../output/format.js';
 import type { Invocation } from './command.js';
 
-interface HeadedMethod<Request, Response> extends Method<Request, Response> {
-  readonly responseSerialize: (response: Response) => Buffer;
-}
-
 /** Makes a call that changes something, and prints its response, which is only a header. */
 export async function change<Request, Response extends { readonly header: ResponseHeader | undefined }>(
   invocation: Invocation,
-  method: HeadedMethod<Request, Response>,
+  method: Method<Request, Response>,
   request: Request,
   text: string,
 ): Promise<void> {
   const response = await invocation.call(method, request, 'write');
-  await show(invocation, method, response, { text, fields: '' });
+  await show(invocation, response, { text, fields: '' });
 }
 
-/** Prints the response of a method in the format of --write-out. */
-export async function show<Request, Response extends { readonly header: ResponseHeader | undefined }>(
+/** Prints a response in the format of --write-out. */
+export async function show(
   invocation: Invocation,
-  { responseSerialize }: HeadedMethod<Request, Response>,
-  response: Response,
+  { header }: { readonly header: ResponseHeader | undefined },
   parts: Pick<Message, 'text' | 'json' | 'fields'>,
 ): Promise<void> {
   const printer = await invocation.printer();
-  const message = { ...parts, header: response.header, encoded: responseSerialize(response) };
-  await invocation.print(printer.message(message));
+  await invocation.print(printer.message({ ...parts, header }));
 }
 
 /** Awaits a call that not every server has, and fails with the explanation if this one doesn't. */

@@ -36,6 +36,12 @@ const KNOWN_VARIABLES = [
   'CONFETCTL_WATCH_RANGE_END',
 ];
 
+/** The commands of etcdctl that confetctl doesn't have, by their first word. */
+const ETCDCTL_ONLY = new Map([
+  ['check', '`check perf` or `check datascale`'],
+  ['make-mirror', '`make-mirror`'],
+]);
+
 /** Runs a command line and resolves with an exit code of etcdctl. Never rejects. */
 export async function runConfetctl(argv: readonly string[], unfiltered: Ports): Promise<number> {
   const ports = withPrintableMessages(unfiltered);
@@ -85,6 +91,8 @@ async function run(argv: readonly string[], ports: Ports): Promise<void> {
     knownVariables: KNOWN_VARIABLES,
   });
   for (const warning of warnings) await ports.stderr(`warning: ${warning}\n`);
+  // Before the command runs, so that it doesn't change a key and then fail to print the response.
+  if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
   const endpoints = await endpointsOf(globals, ports.dns);
   const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, ports);
   try {
@@ -117,7 +125,16 @@ async function help(words: readonly string[], argv: readonly string[], ports: Po
   return usage(second);
 }
 
-function unknownCommand(words: readonly string[]): ConfetdError {
+function onlyInEtcdctl(feature: string): ExitError {
+  return new ExitError(
+    EXIT.badFeature,
+    `confetctl has no ${feature}: use stock etcdctl, which works with confetd`,
+  );
+}
+
+function unknownCommand(words: readonly string[]): Error {
+  const feature = ETCDCTL_ONLY.get(words[0] ?? '');
+  if (feature !== undefined) return onlyInEtcdctl(feature);
   const names = [...Object.keys(API_3.commands), ...Object.keys(API_2.commands)];
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);
   const whole = words.join(' ');

@@ -46,8 +46,6 @@ export interface Message {
   readonly json?: Readonly<Record<string, Json | undefined>>;
   /** For `fields`: the lines after the header; undefined if etcdctl doesn't support the format. */
   readonly fields?: string | undefined;
-  /** For `protobuf`. */
-  readonly encoded: Buffer;
 }
 
 /** A string is a message, whose control characters are replaced when it is written. A buffer is data, and stays raw. */

@@ -47,9 +47,18 @@ describe('without a server', () => {
     expect(exitCode).toBe(1);
   });
 
-  test('a workload that is not known', async () => {
-    const { stderr } = await confetctl(['check', 'perf', '--load=constructor']);
-    expect(stderr).toBe('Error: unknown load option constructor: expected s, m, l or xl\n');
+  test.each([
+    [['check', 'perf', '--load', 's'], '`check perf` or `check datascale`'],
+    [['check', 'datascale'], '`check perf` or `check datascale`'],
+    [['make-mirror', '--prefix', '/a', 'other:2379'], '`make-mirror`'],
+    [['help', 'make-mirror'], '`make-mirror`'],
+    [['--endpoints=127.0.0.1:1', 'put', 'k', 'v', '-w', 'protobuf'], '`-w protobuf`'],
+  ])('%j refers to etcdctl', async (argv, feature) => {
+    expect(await confetctl(argv)).toEqual({
+      exitCode: 4,
+      stdout: '',
+      stderr: `Error: confetctl has no ${feature}: use stock etcdctl, which works with confetd\n`,
+    });
   });
 
   test.each([

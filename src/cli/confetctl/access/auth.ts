@@ -9,7 +9,7 @@ export const authStatus = command({
     if (invocation.args.length > 0) throw badArguments('auth status command does not accept any arguments');
     const response = await invocation.call(AuthService.authStatus, {}, 'read');
     const { enabled, authRevision } = response;
-    await show(invocation, AuthService.authStatus, response, {
+    await show(invocation, response, {
       text: `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
       json: { enabled, authRevision },
     });

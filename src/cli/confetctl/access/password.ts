@@ -12,13 +12,12 @@ interface Asked {
 export async function loginOf(
   flags: { readonly user: string; readonly password: string },
   asked: Asked,
-  question = 'Password: ',
 ): Promise<Login | undefined> {
   const { user, password } = flags;
   if (user === '') return undefined;
   if (password !== '') return { username: user, password };
   const given = splitUser(user);
-  return { username: given.name, password: given.password ?? (await ask(asked, question)) };
+  return { username: given.name, password: given.password ?? (await ask(asked, 'Password: ')) };
 }
 
 /** Splits `name:password`. A password may contain colons. */

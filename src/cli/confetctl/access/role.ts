@@ -48,7 +48,7 @@ export function showRole(invocation: Invocation, role: string, response: AuthRol
       .map((each) => `\t${rangeText(each)}\n`)
       .join('');
   const text = `Role ${toByteString(utf8(role))}\nKV Read:\n${ranges(Type.Write)}KV Write:\n${ranges(Type.Read)}`;
-  return show(invocation, AuthService.roleGet, response, {
+  return show(invocation, response, {
     text: toBytes(text),
     json: {
       perm: perm.map(({ permType, key, rangeEnd }) => omitEmpty({ permType, key, range_end: rangeEnd })),
@@ -75,7 +75,7 @@ export const roleList = command({
     if (invocation.args.length > 0) throw badArguments('role list command requires no arguments');
     const response = await invocation.call(AuthService.roleList, {}, 'read');
     const { roles } = response;
-    await show(invocation, AuthService.roleList, response, {
+    await show(invocation, response, {
       text: roles.map((role) => `${role}\n`).join(''),
       json: { roles },
       fields: `"Roles" :${roles.map((role) => ` ${goQuote(role)}`).join('')}\n`,

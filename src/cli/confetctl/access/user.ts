@@ -82,7 +82,7 @@ export const userGet = command({
     const response = await invocation.call(AuthService.userGet, { name }, 'read');
     const { roles } = response;
     if (!flags.detail) {
-      await show(invocation, AuthService.userGet, response, {
+      await show(invocation, response, {
         text: `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join('')}\n`,
         json: { roles },
       });
@@ -102,7 +102,7 @@ export const userList = command({
     if (invocation.args.length > 0) throw badArguments('user list command requires no arguments');
     const response = await invocation.call(AuthService.userList, {}, 'read');
     const { users } = response;
-    await show(invocation, AuthService.userList, response, {
+    await show(invocation, response, {
       text: users.map((user) => `${user}\n`).join(''),
       json: { users },
     });

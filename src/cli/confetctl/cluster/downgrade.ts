@@ -23,7 +23,7 @@ async function downgrade(invocation: Invocation, action: Action, version: string
   const request = { action, version };
   const method = MaintenanceService.downgrade;
   const response = await invocation.call(method, request, action === Action.Validate ? 'read' : 'write');
-  await show(invocation, method, response, {
+  await show(invocation, response, {
     text: `Downgrade ${Action[action].toLowerCase()} success, cluster version ${response.version}\n`,
     json: { version: response.version },
   });

@@ -22,7 +22,7 @@ export const moveLeader = command({
     const client = await invocation.clientOf([leader.endpoint]);
     const text = `Leadership transferred from ${hexId(leader.id)} to ${hexId(targetID)}\n`;
     const response = await client.call(MaintenanceService.moveLeader, { targetID }, 'write');
-    await show(invocation, MaintenanceService.moveLeader, response, { text });
+    await show(invocation, response, { text });
   },
 });
 

@@ -6,21 +6,17 @@ const PAGE_KEYS = 1_000;
 /** Limit for the keys and values of one transaction; etcd refuses requests of more than 1.5 MiB. */
 const MAX_TXN_BYTES = 1024 * 1024;
 
-/**
- * Reads a range page by page, all at one revision; 0 means the newest. `range` reads one page, or returns undefined to
- * stop.
- */
+/** Reads a range page by page, all at one revision; 0 means the newest. */
 export async function* pagesOf(
-  range: (request: Parameters<Client['range']>[0]) => Promise<RangeResponse | undefined>,
+  client: Pick<Client, 'range'>,
   { key, rangeEnd }: Selection,
   revision = 0,
-): AsyncGenerator<{ readonly kvs: RangeResponse['kvs']; readonly revision: number }, void> {
+): AsyncGenerator<RangeResponse['kvs'], void> {
   let [from, at] = [key, revision];
   for (;;) {
-    const page = await range({ key: from, rangeEnd, revision: at, limit: PAGE_KEYS });
-    if (page === undefined) return;
+    const page = await client.range({ key: from, rangeEnd, revision: at, limit: PAGE_KEYS });
     at ||= page.header?.revision ?? 0;
-    yield { kvs: page.kvs, revision: at };
+    yield page.kvs;
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     from = Buffer.concat([last.key, Buffer.of(0)]);

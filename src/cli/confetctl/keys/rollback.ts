@@ -57,7 +57,7 @@ export const rollback = command({
 /** Reads all pairs of a range at one revision; 0 means the newest. */
 async function read(client: Client, range: Selection, revision: number): Promise<readonly KeyValue[]> {
   const pairs: KeyValue[] = [];
-  for await (const { kvs } of pagesOf((request) => client.range(request), range, revision)) {
+  for await (const kvs of pagesOf(client, range, revision)) {
     for (const pair of kvs) pairs.push(pair);
     if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
   }

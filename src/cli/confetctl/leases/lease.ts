@@ -34,7 +34,7 @@ export const leaseRevoke = command({
     const response = await client.leaseRevoke(id).catch((error: unknown) => {
       throw failure(`failed to revoke lease (${messageOf(error)})`);
     });
-    await show(invocation, LeaseService.leaseRevoke, response, {
+    await show(invocation, response, {
       text: `lease ${hexLease(id)} revoked\n`,
       fields: '',
     });

@@ -97,8 +97,6 @@ function formatOf(name: string, marks: Marks): Format {
       return (response) => jsonLine(statusJson(response));
     case 'fields':
       return asFields;
-    case 'protobuf':
-      throw new ExitError(EXIT.badFeature, `${name} not supported as output format`);
     default:
       throw new ExitError(EXIT.badFeature, 'unsupported output format');
   }
