@@ -1,83 +1,74 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
-import { startEtcdProgram } from '../etcd.js';
-import { etcdWithV2 } from '../peers.js';
-import { startServer } from './servers.js';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { confetctl } from '../daemon.js';
+import { type Server, startServer } from './servers.js';
 
-/** What etcd 3.4 responds to {@link STEPS}. `TEST_RECORD=1` records it again. */
-const FIXTURE = new URL('../fixtures/etcd-v2-auth.json', import.meta.url);
 const ROOT = 'root:r';
 const WEB = 'web:w';
 
-/** Verb, path below /v2, login, and a form or JSON. */
-const STEPS: readonly (readonly [string, string, string?, (object | string)?])[] = [
-  ['GET', '/auth/users'],
-  ['GET', '/auth/roles'],
-  ['PUT', '/auth/enable'],
-  ['PUT', '/auth/users/root', '', { user: 'root', password: 'r' }],
-  ['PUT', '/auth/users/root', '', { user: 'root', password: 'r' }],
-  ['PUT', '/auth/users/bad', '', { user: 'other', password: 'r' }],
-  ['PUT', '/auth/users/bad', '', 'nonsense'],
-  ['PUT', '/auth/roles/web', '', { role: 'web', permissions: { kv: { read: ['/web*'], write: ['/web*'] } } }],
-  ['PUT', '/auth/roles/web', '', { role: 'web', grant: { kv: { read: ['/x'], write: [] } } }],
-  ['PUT', '/auth/roles/web', '', { role: 'web', revoke: { kv: { read: ['/x'], write: [] } } }],
-  ['PUT', '/auth/roles/web', '', { role: 'web', revoke: { kv: { read: ['/x'], write: [] } } }],
-  ['PUT', '/auth/users/web', '', { user: 'web', password: 'w', roles: ['web'] }],
-  ['PUT', '/auth/users/web', '', { user: 'web' }],
-  ['PUT', '/auth/users/web', '', { user: 'web', password: 'w' }],
-  ['GET', '/auth/users/web'],
-  ['GET', '/auth/users/none'],
-  ['GET', '/auth/roles/web'],
-  ['GET', '/auth/roles/none'],
-  ['GET', '/auth/users'],
-  ['PUT', '/auth/enable'],
-  ['PUT', '/auth/enable'],
-  ['GET', '/auth/users'],
-  ['GET', '/auth/users', WEB],
-  ['GET', '/auth/users', ROOT],
-  ['GET', '/auth/enable'],
-  ['PUT', '/keys/web/a', 'web:bad', 'value=1'],
-  ['PUT', '/keys/web/a', WEB, 'value=1'],
-  ['PUT', '/keys/other', WEB, 'value=1'],
-  ['GET', '/keys/web?recursive=true', WEB],
-  ['GET', '/keys/?recursive=true', WEB],
-  ['GET', '/keys/other?wait=true', WEB],
-  ['DELETE', '/members/77', WEB],
-  ['DELETE', '/auth/enable'],
-  ['DELETE', '/auth/users/root', ROOT],
-  ['DELETE', '/auth/roles/root', ROOT],
-  ['DELETE', '/auth/roles/web', ROOT],
-  ['DELETE', '/auth/users/web', ROOT],
-  ['DELETE', '/auth/enable', ROOT],
-  ['DELETE', '/auth/enable', ROOT],
-];
+/** The bodies with which etcd 3.4 refuses a request for keys, and any other request. */
+const KEY_REFUSED =
+  '401 {"errorCode":110,"message":"The request requires user authentication","cause":"Insufficient credentials","index":0}';
+const REFUSED = '401 {"message":"Insufficient credentials"}';
 
-async function replay(endpoint: string): Promise<string[]> {
-  const answers: string[] = [];
-  for (const [method, path, login = '', body] of STEPS) {
-    const isForm = path.startsWith('/keys');
-    const response = await fetch(`http://${endpoint}/v2${path}`, {
-      method,
-      headers: {
-        'content-type': isForm ? 'application/x-www-form-urlencoded' : 'application/json',
-        ...(login === '' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
-      },
-      ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
-    });
-    const text = (await response.text()).trim().replace(/("\w+Index":)\d+/g, '$1N');
-    answers.push(`${method} ${path} ${login}: ${response.status} ${text}`);
-  }
-  return answers;
+let server: Server & { stop(): Promise<void> };
+
+/** Runs commands of API 3. */
+async function administer(...lines: readonly string[]): Promise<void> {
+  for (const line of lines)
+    expect(await confetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({ code: 0 });
 }
 
-test.runIf(process.env.TEST_RECORD === '1')('records etcd 3.4', async () => {
-  const etcd = await startEtcdProgram(etcdWithV2() ?? '', '--enable-v2');
-  writeFileSync(FIXTURE, `${JSON.stringify(await replay(etcd.endpoint), undefined, 2)}\n`);
-  await etcd.stop();
+/** Returns the status and the body, with N for each index. `path` is below /v2. */
+async function request(method: string, path: string, login?: string): Promise<string> {
+  const response = await fetch(`http://${server.endpoint}/v2${path}`, {
+    method,
+    headers: login === undefined ? {} : { authorization: `Basic ${btoa(login)}` },
+    ...(method === 'PUT' && { body: new URLSearchParams({ value: '1' }) }),
+  });
+  return `${response.status} ${(await response.text()).trim().replace(/("\w+Index":)\d+/g, '$1N')}`;
+}
+
+beforeAll(async () => {
+  server = await startServer('confetd');
+  await administer(
+    `user add ${ROOT}`,
+    'user grant-role root root',
+    'role add web',
+    'role grant-permission web readwrite /web --prefix',
+    `user add ${WEB}`,
+    'user grant-role web web',
+    'auth enable',
+  );
+}, 60_000);
+afterAll(() => server?.stop());
+
+test('a user of the v3 API logs in through v2, and gets the responses of etcd 3.4', async () => {
+  const node = '{"key":"/web/a","value":"1","modifiedIndex":N,"createdIndex":N}';
+  expect(await request('PUT', '/keys/web/a', WEB)).toBe(`201 {"action":"set","node":${node}}`);
+  expect(await request('GET', '/keys/web?recursive=true', WEB)).toBe(
+    `200 {"action":"get","node":{"key":"/web","dir":true,"nodes":[${node}],"modifiedIndex":N,"createdIndex":N}}`,
+  );
 });
 
-test('users and roles through the v2 API, as in etcd 3.4', async () => {
-  const server = await startServer('confetd');
-  expect(await replay(server.endpoint)).toEqual(JSON.parse(readFileSync(FIXTURE, 'utf8')));
-  await server.stop();
+test.each([
+  ['PUT', '/keys/web/a', 'web:bad', KEY_REFUSED],
+  ['PUT', '/keys/web/a', undefined, KEY_REFUSED],
+  ['PUT', '/keys/other', WEB, KEY_REFUSED],
+  ['GET', '/keys/?recursive=true', WEB, KEY_REFUSED],
+  ['GET', '/keys/other?wait=true', WEB, KEY_REFUSED],
+  ['DELETE', '/members/77', WEB, REFUSED],
+])('%s %s as %s is refused', async (method, path, login, refusal) => {
+  expect(await request(method, path, login)).toBe(refusal);
+});
+
+test('not even root disables authentication through v2', async () => {
+  expect(await request('DELETE', '/auth/enable', ROOT)).toMatch(/^410 .*v3 API/);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
+});
+
+test('requests without credentials have the permissions of the user guest', async () => {
+  expect(await request('PUT', '/keys/web/guest')).toBe(KEY_REFUSED);
+  await administer(`--user ${ROOT} user add guest --no-password`, `--user ${ROOT} user grant-role guest web`);
+  expect(await request('PUT', '/keys/web/guest')).toMatch(/^201 /);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
 });

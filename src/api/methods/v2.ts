@@ -26,7 +26,6 @@ export interface V2Methods {
   readonly isRemoved: Method<bigint, boolean>;
   readonly statistics: Method<void, MemberStatistics>;
   readonly outcomes: Method<void, V2Outcomes>;
-  readonly isAuthEnabled: Method<void, boolean>;
 }
 
 export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
@@ -74,6 +73,5 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
     isRemoved: gate.method({ ...anywhere, run: async (id) => member.isRemoved(id) }),
     statistics: gate.method({ ...anywhere, run: async () => member.statistics() }),
     outcomes: gate.method({ ...anywhere, run: async () => keys.outcomes }),
-    isAuthEnabled: gate.method({ ...anywhere, run: async () => rules.isEnabled }),
   };
 }

@@ -1,4 +1,4 @@
-import { commandUsage, findCommand, hasName, parseCommand, summaryLines } from '../command-set.js';
+import { commandUsage, findCommand, parseCommand, summaryLines } from '../command-set.js';
 import type { Ports } from '../confetctl/ports.js';
 import { ExitError, failure } from '../exit-error.js';
 import { flag } from '../flag.js';
@@ -50,7 +50,7 @@ async function run(name: string, argv: readonly string[], ports: Ports): Promise
   await command.start(new Invocation(given.rest, globals, ports), given);
 }
 
-/** The text for a command line without a command: help, the version, or a group such as `member`. */
+/** The text for a command line without a command: help, the version, or the group `member`. */
 async function help(words: readonly string[], argv: readonly string[], { program }: Ports): Promise<string> {
   const [topic, unknown] = words[0] === 'help' ? words.slice(1) : words;
   if (topic === undefined) {
@@ -60,24 +60,16 @@ async function help(words: readonly string[], argv: readonly string[], { program
   }
   const command = Object.hasOwn(API_2.commands, topic) ? await API_2.commands[topic]?.load() : undefined;
   if (command !== undefined) return commandUsage(API_2, topic, command);
-  if (unknown === undefined && hasName(API_2, topic)) return groupUsage(program, topic);
+  if (unknown === undefined && topic === 'member') return memberUsage(program);
   throw new ExitError(3, `No help topic for '${unknown ?? topic}'`);
 }
 
-/** What etcdctl says about each group of commands. */
-const GROUPS: Readonly<Record<string, string>> = {
-  auth: 'overall auth controls',
-  member: 'member add, remove and list subcommands',
-  role: 'role add, grant and revoke subcommands',
-  user: 'user add, grant and revoke subcommands',
-};
-
-/** The help of a group, such as `member`, as etcdctl prints it. */
-function groupUsage(program: string, group: string): string {
+/** The help of the group `member`, in etcdctl's layout. */
+function memberUsage(program: string): string {
   return [
-    `NAME:\n   ${program} ${group} - ${GROUPS[group]}\n\n`,
-    `USAGE:\n   ${program} ${group} command [command options] [arguments...]\n\n`,
-    `COMMANDS:\n${summaryLines(API_2, group).replaceAll(`  ${group} `, '   ')}\n`,
+    `NAME:\n   ${program} member - member add, remove and list subcommands\n\n`,
+    `USAGE:\n   ${program} member command [command options] [arguments...]\n\n`,
+    `COMMANDS:\n${summaryLines(API_2, 'member').replaceAll('  member ', '   ')}\n`,
     'OPTIONS:\n   --help, -h  show help\n   \n',
   ].join('');
 }

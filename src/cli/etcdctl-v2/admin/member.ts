@@ -2,12 +2,11 @@ import { failure } from '../../exit-error.js';
 import { goQuote } from '../../output/go-text.js';
 import { peerUrlsOf } from '../../peer-urls.js';
 import { command } from '../command.js';
-import { noArguments } from './auth.js';
 import { bodyOf, leaderOf, type Member, memberOf, membersOf } from './members.js';
 
 export const memberList = command({
   async run(invocation) {
-    noArguments(invocation);
+    if (invocation.args.length > 0) throw failure('No arguments accepted');
     const client = await invocation.client();
     const members = await membersOf(client);
     const leader = await leaderOf(client);

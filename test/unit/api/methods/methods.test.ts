@@ -152,12 +152,13 @@ test('every route of the v2 API goes through the table', async () => {
         const hasBody = verb === 'PUT' || verb === 'POST';
         const response = await fetch(`http://127.0.0.1:${port}${path}${suffix}`, {
           method: verb,
-          ...(hasBody ? { body: '{"peerURLs":["http://127.0.0.1:1"],"user":"1","role":"1"}' } : {}),
+          ...(hasBody ? { body: '{"peerURLs":["http://127.0.0.1:1"]}' } : {}),
           headers: { 'Content-Type': 'application/json' },
         });
         expect(response.ok, `${verb} ${path}${suffix}`).toBe(false);
       }
-      expect(asked, `${verb} ${path}`).not.toEqual([]);
+      // /v2/auth refuses every request, and so calls no method.
+      expect(asked.length > 0, `${verb} ${path}`).toBe(path !== '/v2/auth/');
     }
   }
 });
@@ -169,7 +170,7 @@ test('without credentials, clients can only ask about the state of the service',
     Object.entries(rows).flatMap(([name, row]) => (row.permission === 'none' ? [`${group} ${name}`] : [])),
   );
   expect(open).toEqual([
-    ...['isRemoved', 'statistics', 'outcomes', 'isAuthEnabled'].map((name) => `V2 ${name}`),
+    ...['isRemoved', 'statistics', 'outcomes'].map((name) => `V2 ${name}`),
     ...Object.keys(paths).map((path) => `paths ${path}`),
   ]);
 });

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../src/base/errors.js';
 import { etcdError } from '../../../../src/base/etcd-errors.js';
 import type { V2Request } from '../../../../src/proto/generated/member.js';
@@ -155,23 +155,11 @@ describe("etcd's v2 API", () => {
     expect(await ask('/stats/leader')).toEqual([403, { message: 'not current leader' }]);
   });
 
-  it('says that authentication is off', async () => {
-    expect(await ask('/auth/enable')).toEqual([200, { enabled: false }]);
-    expect(await ask('/auth/enable', { method: 'DELETE' })).toEqual([
-      409,
-      { message: 'auth: already disabled' },
-    ]);
-  });
-
-  it('does not disable authentication on a HEAD request', async () => {
-    const { rules, users } = harness.member;
-    rules.set('root', []);
-    const change = vi.spyOn(users, 'change').mockResolvedValue({ header: undefined });
-    vi.spyOn(users, 'users').mockResolvedValue({ header: undefined, users: [] });
-    const head = { method: 'HEAD', headers: { Authorization: `Basic ${btoa('root:secret')}` } };
-    expect(await ask('/auth/enable', head)).toEqual([200, '']);
-    expect(change).not.toHaveBeenCalled();
-    expect(await ask('/auth/users', head)).toEqual([200, '']);
-    expect(await ask('/auth/roles/root', head)).toEqual([200, '']);
+  it.each([
+    ['GET', '/auth/users'],
+    ['PUT', '/auth/roles/web'],
+    ['DELETE', '/auth/enable'],
+  ])('refuses %s %s, and refers to the v3 commands', async (method, path) => {
+    expect(await ask(path, { method })).toEqual([410, { message: expect.stringContaining('ETCDCTL_API=3') }]);
   });
 });

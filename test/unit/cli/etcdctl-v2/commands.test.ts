@@ -108,6 +108,23 @@ test('commands that only etcd has say what to do', async () => {
   expect((await confetctl(['import'])).stderr).toContain('`set`');
 });
 
+test.each(['user add bob:b', 'role grant --path /a --read web', 'auth enable'])(
+  '%s refers to API 3',
+  async (line) => {
+    const argv = line.split(' ');
+    expect(await confetctl(argv, '', API_2)).toEqual({
+      exitCode: 1,
+      stdout: '',
+      stderr: expect.stringContaining(`CONFETCTL_API=3 confetctl ${argv[0]} --help`),
+    });
+    const advised = await confetctl([argv[0] ?? '', '--help'], '', { ...API_2, CONFETCTL_API: '3' });
+    expect(advised).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining(`Commands:\n  ${argv[0]} `),
+    });
+  },
+);
+
 test('watch prints the first change to a key, or all until it is interrupted', async () => {
   const changes = [
     event('set', { dir: true, modifiedIndex: 11 }),
