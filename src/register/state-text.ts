@@ -18,11 +18,11 @@ function textOf({ status, reason }: RegistrationState): string {
     case 'registered':
       return 'registered';
     case 'starting':
-      return reason === '' ? 'starting' : `not registered until its check succeeds: ${reason}`;
+      return reason === '' ? 'starting' : `not registered until its probe succeeds: ${reason}`;
     case 'unhealthy':
-      return `removed because its check fails: ${reason}`;
+      return `removed because its probe fails: ${reason}`;
     case 'remaining':
-      return `its check fails, but the key remains until the store removes it or its lease expires: ${reason}`;
+      return `its probe fails, but the key remains until the store removes it or its lease expires: ${reason}`;
     case 'taken':
       return `not registered: ${reason}`;
     case 'unreachable':

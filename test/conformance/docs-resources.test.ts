@@ -304,6 +304,7 @@ describe('defaults', () => {
       ['template.prefix_mode', '`"replace"`'],
       ['hook.prefix_mode', '`"replace"`'],
       ['register.prefix_mode', '`"replace"`'],
+      ['register.probe', 'unset'],
       ['wait.max', 'four times `min`'],
       ['template.prune', '`true`'],
       ['root.group', 'none'],
@@ -312,9 +313,7 @@ describe('defaults', () => {
       ['hook.timeout', '`"60s"`'],
       ['root.register', 'none'],
       ['register.ttl', '`"10s"`'],
-      ['register.check', 'unset'],
-      ['register.check_cmd', 'unset'],
-      ['register.check_interval', '`"2s"`'],
+      ['register.probe_interval', '`"2s"`'],
     ]);
     const [register] = (await loaded(fileWith('register'))).generation.registers;
     expect(register).toMatchObject({ key: '/a', ttl: 10, probe: undefined, checkIntervalMs: 2_000 });

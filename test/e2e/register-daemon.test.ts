@@ -24,7 +24,7 @@ beforeAll(async () => {
 afterAll(() => web.close());
 
 const register = (key: string, ttl = '3s'): string =>
-  `[[register]]\nkey = "${key}"\nvalue = "127.0.0.1:${port}"\nttl = "${ttl}"\ncheck = "http://127.0.0.1:${port}/"\n`;
+  `[[register]]\nkey = "${key}"\nvalue = "127.0.0.1:${port}"\nttl = "${ttl}"\nprobe = { http = "http://127.0.0.1:${port}/" }\n`;
 
 test('a member registers its services, also with authentication; conf.d and the checks are followed', async () => {
   const directory = scratch();

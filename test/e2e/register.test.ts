@@ -49,7 +49,7 @@ describe('registered web servers', () => {
     const child = spawnConfetctl(
       [
         ...['--endpoints', daemon.endpoint, 'register', `/services/web/${name}`, `127.0.0.1:${port}`],
-        ...['--ttl', `${ttl}s`, '--check', `http://127.0.0.1:${port}/`],
+        ...['--ttl', `${ttl}s`, '--probe-http', `http://127.0.0.1:${port}/`],
         ...['--', process.execPath, 'server.mjs', `${port}`, `${name}.saved`],
       ],
       { cwd: directory },

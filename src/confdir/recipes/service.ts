@@ -5,7 +5,7 @@ import { type Environment, fromEnvironment } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
 import { type FilledRecipe, fillRecipe } from './fill.js';
 import { fillCommand, fillText, type Values } from './placeholders.js';
-import { readProbe } from './probe.js';
+import { readProbe, textsWithEnvironment } from './probe.js';
 import type { Recipes } from './recipes.js';
 import type { Recipe } from './types.js';
 
@@ -22,10 +22,7 @@ export interface ServiceSurroundings {
 /** Reads `service` and `probe`. */
 export function readService(fields: Fields, around: ServiceSurroundings): FilledRecipe | undefined {
   const { cwd, env } = around;
-  const probe = readProbe(fields, {
-    text: (table, key) => fromEnvironment(table, key, table.name(key), env),
-    serviceCommand: (table, key) => table.command(key),
-  });
+  const probe = readProbe(fields, textsWithEnvironment(env));
   if (!fields.has('service')) {
     if (fields.has('probe'))
       fields.error('probe', 'probe requires a service: write service = "nginx", or use verify_cmd instead');

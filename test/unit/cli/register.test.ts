@@ -8,9 +8,10 @@ test.each([
   [['register', '/a', 'b', 'c'], 'register needs a key and a value'],
   [['register', '', 'b'], 'register needs a key and a value'],
   [['register', '/a', 'b', '--ttl', '10ms'], '--ttl must be at least 1s'],
-  [['register', '/a', 'b', '--check', 'localhost:80'], '--check "localhost:80": expected http://…'],
-  [['register', '/a', 'b', '--check', 'tcp://localhost'], 'expected http://…, https://… or tcp://HOST:PORT'],
-  [['register', '/a', 'b', '--check-interval', '0'], '--check-interval must be at least 100ms'],
+  [['register', '/a', 'b', '--probe-http', 'localhost:80'], '--probe-http is "localhost:80": expected a URL'],
+  [['register', '/a', 'b', '--probe-tcp', 'localhost'], '--probe-tcp is "localhost": expected HOST:PORT'],
+  [['register', '/a', 'b', '--probe-timeout', '0'], '--probe-timeout must be positive'],
+  [['register', '/a', 'b', '--probe-interval', '0'], '--probe-interval must be at least 100ms'],
   [['register', '/a', 'b', '--drain=-1s'], '--drain must not be negative'],
 ])('%j is refused', async (argv, message) => {
   const { exitCode, stderr } = await confetctl(argv);

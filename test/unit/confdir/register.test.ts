@@ -25,7 +25,7 @@ describe('a registration', () => {
     ]);
   });
 
-  it('takes the environment, the name of the host and the prefix, and checks in several ways', async () => {
+  it('takes the environment, the name of the host and the prefix, and has the probe of a resource', async () => {
     await write(
       'web.toml',
       `[[register]]
@@ -33,14 +33,13 @@ prefix = "/prod"
 key = "services/web/\${HOSTNAME}"
 value = "\${ADDRESS}:8001"
 ttl = "4500ms"
-check = "http://127.0.0.1:8001/health"
-check_cmd = ["test", "-e", "/run/ready"]
-check_interval = 3
+probe = { http = "http://\${ADDRESS}:8001/health", command = ["test", "-e", "/run/ready"], timeout = 4 }
+probe_interval = 3
 
 [[register]]
 key = "/b"
 value = "x"
-check = "tcp://[::1]:8001"
+probe = { tcp = "[::1]:8001" }
 `,
     );
     const { registers, problems } = await load(root, { env: { ADDRESS: '10.0.0.5' } });
@@ -52,13 +51,13 @@ check = "tcp://[::1]:8001"
         ttl: 5,
         checkIntervalMs: 3_000,
         probe: {
-          http: 'http://127.0.0.1:8001/health',
+          http: 'http://10.0.0.5:8001/health',
           tcp: undefined,
           command: ['test', '-e', '/run/ready'],
-          timeoutMs: 3_000,
+          timeoutMs: 4_000,
         },
       },
-      { name: 'web#2', probe: { http: undefined, tcp: '[::1]:8001', command: undefined } },
+      { name: 'web#2', probe: { http: undefined, tcp: '[::1]:8001', command: undefined, timeoutMs: 2_000 } },
     ]);
     expect((await load(root, { env: { ADDRESS: 'x', HOSTNAME: 'a' } })).registers[0]?.key).toBe(
       '/prod/services/web/a',
@@ -69,8 +68,8 @@ check = "tcp://[::1]:8001"
     ['', ['1:1 error key is missing: write key =', '1:1 error value is missing: write value =']],
     ['key = "/a"\nvalue = ""', ['3:9 error value is empty']],
     [
-      'key = "/a"\nvalue = "b"\ncheck = "localhost:80"',
-      ['4:9 error check = "localhost:80": expected "http://…"'],
+      'key = "/a"\nvalue = "b"\nprobe = { http = "localhost:80" }',
+      ['4:18 error http is "localhost:80": expected a URL'],
     ],
     ['key = "/a"\nvalue = "b"\nttl = 0', ['4:7 error ttl is 0']],
     ['key = "/a"\nvalue = "b"\ninterval = 1', ['4:1 error unknown key interval']],

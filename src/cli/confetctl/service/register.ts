@@ -5,7 +5,7 @@ import { ProcessLeases } from '../../../register/process-leases.js';
 import { Registration } from '../../../register/registration.js';
 import { remainsText, stateText } from '../../../register/state-text.js';
 import { registerStore, remoteKeys } from '../../../register/store.js';
-import { probeTarget } from '../../../service/probe-target.js';
+import { PROBE_ADDRESSES } from '../../../service/probe-address.js';
 import type { Probe } from '../../../service/types.js';
 import { ExitError } from '../../exit-error.js';
 import { flag } from '../../flag.js';
@@ -15,9 +15,11 @@ import { StopRequests } from './stop-requests.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
-  check: flag.string('http://…, https://… or tcp://HOST:PORT that must answer'),
-  'check-cmd': flag.string('command for /bin/sh that must exit with 0'),
-  'check-interval': flag.seconds('time between two checks, and time limit of each, which is at most 2s', 2),
+  'probe-http': flag.string('URL that must return a status from 200 to 399'),
+  'probe-tcp': flag.string('HOST:PORT that must accept a connection'),
+  'probe-command': flag.string('command for /bin/sh that must exit with 0'),
+  'probe-timeout': flag.seconds('time limit for one probe', 2),
+  'probe-interval': flag.seconds('time between two probes', 2),
   drain: flag.seconds('minimum time between removing the key and stopping the command', 2),
 };
 
@@ -32,7 +34,7 @@ const REQUESTS_PER_TTL = 5;
 export const register = command({
   synopsis: '[flags] <key> <value> [-- cmd args…]',
   description:
-    'Keeps the key in the store while the command runs and the check succeeds; 3 failures remove it until the check\n' +
+    'Keeps the key in the store while the command runs and the probe succeeds; 3 failures remove it until the probe\n' +
     'succeeds again. If the store can’t be reached, it tries again until it can.\n' +
     'SIGTERM and Ctrl-C remove the key, wait until the load balancers have been reloaded, and only then reach the\n' +
     'command; a second one ends the wait. Other signals reach it at once. The exit code is that of the command.',
@@ -60,7 +62,7 @@ export const register = command({
     const tell = (text: string): void => void ports.stderr(`${key}: ${text}\n`);
     const { clock, random } = ports;
     const registration = new Registration(
-      { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['check-interval'] },
+      { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
         store: registerStore(remoteKeys(client)),
         leases: new ProcessLeases(services.process, random.uint32()),
@@ -93,17 +95,23 @@ export const register = command({
 
 /** Fails with a message that names the flag. */
 function settingsOf(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Probe | undefined } {
-  const { ttl, check, 'check-cmd': command, 'check-interval': timeoutMs, drain } = flags;
+  const { ttl, drain, 'probe-timeout': timeoutMs } = flags;
   if (ttl < 1_000) throw badArguments('--ttl must be at least 1s');
-  if (timeoutMs < 100) throw badArguments('--check-interval must be at least 100ms');
+  if (flags['probe-interval'] < 100) throw badArguments('--probe-interval must be at least 100ms');
+  if (timeoutMs <= 0) throw badArguments('--probe-timeout must be positive');
   if (drain < 0) throw badArguments('--drain must not be negative');
-  const target = check === '' ? { http: undefined, tcp: undefined } : probeTarget(check);
-  if (target === undefined)
-    throw badArguments(
-      `--check ${JSON.stringify(check)}: expected http://…, https://… or tcp://HOST:PORT; for a command, use --check-cmd`,
-    );
-  const probe = { ...target, command: command === '' ? undefined : command, timeoutMs };
-  return { ttl: Math.ceil(ttl / 1_000), probe: check === '' && command === '' ? undefined : probe };
+  const parts = {
+    http: flags['probe-http'] || undefined,
+    tcp: flags['probe-tcp'] || undefined,
+    command: flags['probe-command'] || undefined,
+  };
+  for (const [key, isValid, expected] of PROBE_ADDRESSES) {
+    const text = parts[key];
+    if (text !== undefined && !isValid(text))
+      throw badArguments(`--probe-${key} is ${JSON.stringify(text)}: expected ${expected}`);
+  }
+  const hasProbe = Object.values(parts).some((part) => part !== undefined);
+  return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...parts, timeoutMs } : undefined };
 }
 
 function endText(end: ExecEnd): string {
