@@ -7,7 +7,7 @@ import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from '
 
 const ROOT = resolve(import.meta.dirname, '..');
 export const CONFETD = join(ROOT, 'bin/confetd.cjs');
-const CONFETCTL = join(ROOT, 'bin/confetctl.cjs');
+export const CONFETCTL = join(ROOT, 'bin/confetctl.cjs');
 
 const directories: string[] = [];
 

@@ -4,13 +4,8 @@ import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
 export const HOSTS = `${RESERVED_DIRECTORY}hosts/`;
 /** `files/NAME` lists the files of a host. Separate from the report, because it is longer and rarely changes. */
 export const FILES = `${RESERVED_DIRECTORY}files/`;
-/**
- * `alive/NAME` exists as long as the host's confetd runs and reaches the store: it has a lease. Its value is the host's
- * public key.
- */
+/** `alive/NAME` exists as long as the host's confetd runs and reaches the store: it has a lease. */
 export const ALIVE = `${RESERVED_DIRECTORY}alive/`;
-/** `requests/NAME/ID` is a request of a member to a host, and then its result. It has a lease, so it expires. */
-export const REQUESTS = `${RESERVED_DIRECTORY}requests/`;
 
 /** What to do if the store refuses these keys. */
 export const NEEDED_PERMISSION = `this host's user needs the permission readwrite ${RESERVED_DIRECTORY} --prefix`;

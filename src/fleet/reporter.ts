@@ -11,8 +11,6 @@ import { ALIVE, FILES, HOSTS, NEEDED_PERMISSION } from './keys.js';
 import { filesOf, gistOf, reportOf } from './report.js';
 
 export interface ReporterPorts {
-  /** The public key of this host, with which others recognize its answers. */
-  readonly publicKey: string;
   readonly store: RegisterStore;
   /** What the host's renderer has done. */
   readonly status: () => Promise<RenderStatusResponse>;
@@ -49,6 +47,8 @@ export class FleetReporter {
   /** Number of hosts that are known to have the same name. */
   #namesakes = 0;
   readonly #ports: ReporterPorts;
+  /** The value of the `alive` key. It is random, because a registration takes over a key that has its own value. */
+  readonly #instanceId: string;
   /** Clock.monotonicMs() of the first report. */
   readonly #startMs: number;
   #presence: Registration | undefined;
@@ -68,12 +68,18 @@ export class FleetReporter {
   constructor(name: string, ports: ReporterPorts) {
     this.#name = name;
     this.#ports = ports;
+    this.#instanceId = String(ports.random.uint32());
     this.#startMs = ports.clock.monotonicMs() + FIRST_MS;
   }
 
   /** Unique in the cluster. */
   get name(): string {
     return this.#name;
+  }
+
+  /** The name, or '' while this host doesn't hold it: the report under it may then be that of another host. */
+  get reportedAs(): string {
+    return this.#presence?.state.status === 'registered' ? this.#name : '';
   }
 
   /** Called when the state of the host's files has changed, or when a newer revision is settled. */
@@ -119,11 +125,10 @@ export class FleetReporter {
 
   /** Returns the time until the next report. */
   async #report(): Promise<number> {
-    const { isAlone, status, store, clock, random, leases, publicKey } = this.#ports;
+    const { isAlone, status, store, clock, random, leases } = this.#ports;
     if (await isAlone()) return ALONE_MS;
     this.#presence ??= new Registration(
-      // The value also tells two daemons apart that have the same name.
-      { key: ALIVE + this.#name, value: publicKey, ttl: TTL, check: undefined, checkIntervalMs: 0 },
+      { key: ALIVE + this.#name, value: this.#instanceId, ttl: TTL, check: undefined, checkIntervalMs: 0 },
       { store, leases, clock, random, onChange: (state) => this.#presenceChanged(state) },
     );
     if (this.#presence.state.status !== 'registered') return INTERVAL_MS;

@@ -4,10 +4,11 @@ import { RangeRequest } from '../proto/generated/etcd_rpc.js';
 import { type KeysAndLeases, registerStore } from '../register/store.js';
 import type { RegisterStore } from '../register/types.js';
 import { rangesOf } from '../source/ranges.js';
-import type { RequestStore } from './requests.js';
 
 /** The store's part in rollouts. */
-export interface TurnStore extends RegisterStore, Pick<RequestStore, 'watch'> {
+export interface TurnStore extends RegisterStore {
+  /** Reports new values of the keys that begin with `prefix`, from now on. */
+  watch(prefix: string, changed: (key: string, value: string) => void): { close(): void };
   /**
    * Whether the subtrees have the same keys at `revision` as at `seen`, where their number is `count`. Fails with
    * `out_of_range` if one of the revisions is compacted.
@@ -20,7 +21,7 @@ export interface KnownKeys {
   readonly count: number;
 }
 
-export function turnStore(api: Pick<RequestStore, 'watch'> & KeysAndLeases): TurnStore {
+export function turnStore(api: Pick<TurnStore, 'watch'> & KeysAndLeases): TurnStore {
   return {
     ...registerStore(api),
     watch: (prefix, changed) => api.watch(prefix, changed),

@@ -1,10 +1,10 @@
 import type { Clock, Timer } from '../io/clock.js';
 import type { Random } from '../io/random.js';
-import type { RequestStore } from './requests.js';
 import { parseRollout, ROLLOUTS, type RolloutRecord } from './rollout-record.js';
+import type { TurnStore } from './turn-store.js';
 
 export interface WaitingPorts {
-  readonly store: Pick<RequestStore, 'watch'>;
+  readonly store: Pick<TurnStore, 'watch'>;
   readonly clock: Clock;
   readonly random: Random;
 }

@@ -34,12 +34,16 @@ export const changes = signal<readonly Change[] | undefined>(undefined);
 /** The time by the clock of the serving host. Texts that depend on it follow every few seconds. */
 export const now = signal(hostTime());
 
+const reported = computed(() => hostsIn(reports.value).map(viewOf));
 export const hosts = computed((): readonly HostView[] => {
-  const reported = hostsIn(reports.value).map(viewOf);
-  if (reported.length > 0) return reported;
+  if (reported.value.length > 0) return reported.value;
   const { value: status } = local;
   return status === undefined ? [] : [localView(cluster.value?.name ?? '', status)];
 });
+/** Whether one of `hosts` is the serving host. The page can call only that one; of the others, it has the reports. */
+export function isServingHost(name: string): boolean {
+  return reported.value.length === 0 || (name !== '' && name === local.value?.reportedAs);
+}
 export const rollouts = computed(() => rolloutsIn(reports.value));
 export const problems = computed(() => problemsOf(hosts.value));
 const isRolling = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));

@@ -121,14 +121,7 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/election/observe': [{ name: b64('/vault') }, { name: b64('') }],
   '/election/resign': [{ leader: LEADER }],
   '/render/wait': [{ timeout_ms: '1' }, { timeout_ms: '1', revision: '1', ...KEY }],
-  '/render/why': [
-    { resource: 'private', limit: 10 },
-    { resource: 'private', limit: 10, host: 'a' },
-  ],
-  '/render/pause': [{}, { host: 'a' }],
-  '/render/resume': [{}, { host: 'a' }],
-  '/render/accept': [{}, { host: 'a' }],
-  '/render/retry': [{}, { host: 'a' }],
+  '/render/why': [{ resource: 'private', limit: 10 }],
   '/render/preview': [
     { keys: [{ ...KEY, value: b64('x') }] },
     { keys: [{ key: b64('/web/a'), value: b64('ault/key') }] },

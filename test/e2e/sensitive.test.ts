@@ -188,10 +188,8 @@ command = "cat; exit 3"
     expect(await why(file, '--reveal')).toContain(`5 | ${MARKER}-directive on;`);
   });
 
-  test('nothing is revealed to another host, or through a proxy', async () => {
+  test('nothing is revealed through a proxy', async () => {
     const refused = '--reveal is for root';
-    const far = ['render', 'why', '--host', 'other', '--reveal', file];
-    expect(said(await daemon.confetctl(...far))).toContain(refused);
     expect(await post(`http://${proxyEndpoint}/v3/render/why`, { dest: file, reveal: true })).toContain(
       refused,
     );

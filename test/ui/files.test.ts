@@ -1,24 +1,25 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../child.js';
-import { Daemon, scratch, spawnConfetd, writeFiles } from '../daemon.js';
+import { type Child, run } from '../child.js';
+import { CONFETCTL, claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../daemon.js';
 import { CHROMIUM, openPage, PATIENCE, useBrowser } from './browser.js';
 import { put } from './fleet.js';
 import { PATIENT, signedIn } from './signed-in.js';
 
 useBrowser();
 
-/** A host whose files take the value `odd` only after a file `solved` exists. */
-function confdirOf(): string {
+/** A host whose files take the value `odd` only after a file `solved` exists. Their names begin with `prefix`. */
+function confdirOf(prefix = ''): string {
   const directory = scratch();
   const resource = (name: string, more: string) => `[template]
 src = "${name}.tmpl"
-dest = "${directory}/${name}.conf"
+dest = "${directory}/${prefix}${name}.conf"
 keys = ["/${name}"]
 ${more}
 `;
-  const check = `if grep -q odd {{.src}} && [ ! -e ${directory}/solved ]; then echo '<b>odd</b> is unknown'; exit 1; fi`;
+  const check = `if grep -q odd '{{.src}}' && [ ! -e ${directory}/solved ]; then echo '<b>odd</b> is unknown'; exit 1; fi`;
   writeFiles(directory, {
     'templates/web.tmpl': '# Web\nvalue {{getv "/web" ""}}\n',
     'templates/note.tmpl': 'note {{getv "/note" ""}}\n',
@@ -28,16 +29,24 @@ ${more}
   return directory;
 }
 
-describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
+/** Part of a file name that a shell would split and run if it weren't quoted. */
+const UNSAFE = 'a $(touch marker) ';
+
+describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
   let daemon: Daemon;
   let other: Child;
-  /** Of the other host, which has no member. */
+  /** The member has no --name, so it reports under a name that isn't that of the member. */
+  const serving = hostname();
   let directory: string;
+  /** The other host has no member. */
+  let otherDirectory: string;
+  let otherUrl: string;
   const asRoot = (...words: readonly string[]) =>
     daemon.confetctl(...PATIENT, '--user', 'root:secret', ...words);
 
   beforeAll(async () => {
-    daemon = await Daemon.start({ args: ['--name', 'm1', '--confdir', confdirOf()] });
+    directory = confdirOf();
+    daemon = await Daemon.start({ args: ['--confdir', directory] });
     for (const words of [
       ['put', '/web', '<i>even</i>'],
       ['put', '/note', '1'],
@@ -51,9 +60,11 @@ describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
       ['auth', 'enable'],
     ])
       expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
-    directory = confdirOf();
+    otherDirectory = confdirOf(UNSAFE);
+    otherUrl = `http://127.0.0.1:${await claimPort()}`;
     other = spawnConfetd([
-      ...['--name', 'web2', '--confdir', directory, '--state-dir', join(directory, 'state')],
+      ...['--name', 'web2', '--confdir', otherDirectory, '--state-dir', join(otherDirectory, 'state')],
+      ...['--listen-client-urls', otherUrl],
       ...['--backend', 'etcdv3', '--node', daemon.url],
       ...['--basic-auth', '--username', 'host', '--password', 'pass'],
     ]);
@@ -63,17 +74,23 @@ describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
     await daemon.stop();
   });
 
-  test('are explained, tried again, put back and resumed on the page', async () => {
+  test('files of the serving host are explained, tried again, put back and resumed on the page', async () => {
     await using opened = await signedIn(daemon, 'root', 'secret');
     const { page } = opened;
     await page.getByRole('heading', { name: 'All 4 files are in sync on 2 hosts' }).waitFor();
     expect(await asRoot('put', '/web', '<i>odd</i>')).toMatchObject({ code: 0 });
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
 
+    // The problem names a file of each host, and the button is only for that of the serving host.
+    await page.getByRole('button', { name: `Try again on ${serving}` }).click();
+    const result = page.getByRole('status').filter({ hasText: 'It failed again' });
+    expect(await result.textContent()).toBe(`It failed again on ${serving}.`);
+    await page.getByRole('figure', { name: 'Try again on web2:' }).waitFor();
+
     const file = join(directory, 'web.conf');
-    await page.getByRole('link', { name: 'web2' }).first().click();
+    await page.getByRole('link', { name: serving, exact: true }).first().click();
     await page.getByRole('link', { name: file }).last().click();
-    await page.getByRole('heading', { name: `${file} on web2` }).waitFor();
+    await page.getByRole('heading', { name: `${file} on ${serving}` }).waitFor();
     const change = page.getByLabel('What the change would do');
     await change.waitFor();
     expect(await change.locator('del, ins, span').allTextContents()).toEqual([
@@ -91,7 +108,10 @@ describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
       .waitFor();
 
     await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByRole('status').filter({ hasText: 'It failed again on web2.' }).waitFor();
+    await page
+      .getByRole('status')
+      .filter({ hasText: `It failed again on ${serving}.` })
+      .waitFor();
     writeFileSync(join(directory, 'solved'), '');
     await page.getByRole('button', { name: 'Try again' }).click();
     await page.getByRole('heading', { name: 'In sync' }).waitFor();
@@ -99,7 +119,7 @@ describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
 
     const note = join(directory, 'note.conf');
     writeFileSync(note, 'mine\n');
-    await page.goto(`${daemon.url}/ui#file=web2${note}`);
+    await page.goto(`${daemon.url}/ui#file=${serving}${note}`);
     // The host looks for such edits every few seconds.
     await page.getByRole('heading', { name: 'Edited by hand' }).waitFor();
     await page.getByRole('link', { name: 'Hosts' }).first().click();
@@ -111,30 +131,40 @@ describe.skipIf(CHROMIUM === undefined)('the files of another host', () => {
     await page.getByRole('heading', { name: 'In sync' }).waitFor();
     expect(readFileSync(note, 'utf8')).toBe('note 1\n');
 
-    expect(await asRoot('render', 'pause', '--host', 'web2', note)).toMatchObject({ code: 0 });
+    expect(await asRoot('render', 'pause', note)).toMatchObject({ code: 0 });
     await page.getByRole('button', { name: 'Resume' }).click();
     await page.getByRole('heading', { name: 'In sync' }).waitFor();
   }, 120_000);
 
-  test('can’t be changed by whoever may only read their keys, nor by a key of his own', async () => {
-    const file = join(directory, 'web.conf');
-    const asHost = [...PATIENT, '--user', 'host:pass'];
-    const refused = await daemon.confetctl(...asHost, 'render', 'pause', '--host', 'web2', file);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('permission denied') });
-    const forged = JSON.stringify({
-      state: 'asked',
-      request: { call: 'pause', arguments: [file, 0], isByUser: true },
-    });
-    expect(await daemon.confetctl(...asHost, 'put', '/_confetd/requests/web2/1', forged)).toMatchObject({
-      code: 0,
-    });
-    // A later request is answered, and so the host has seen this one.
-    expect(await daemon.confetctl(...asHost, 'render', 'why', '--host', 'web2', file)).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining('in sync'),
-    });
-    const left = await daemon.confetctl(...asHost, 'get', '--print-value-only', '/_confetd/requests/web2/1');
-    expect(left.stdout).toBe(`${forged}\n`);
+  test('a file of another host has its reported state, and commands that work when pasted there', async () => {
+    await using opened = await signedIn(daemon, 'root', 'secret');
+    const { page } = opened;
+    const calls: string[] = [];
+    page.on('request', (request) => calls.push(request.url()));
+    const commandIn = (name: string) => page.getByRole('figure', { name }).locator('pre').innerText();
+    const paste = async (text: string) => {
+      const confetctl = `confetctl() { "$NODE" "$CONFETCTL" --endpoints ${otherUrl} "$@"; }`;
+      const env = { ...process.env, NODE: process.execPath, CONFETCTL };
+      return await run('sh', ['-c', `${confetctl}\n${text}`], { cwd: otherDirectory, env });
+    };
+    expect(await asRoot('put', '/web', 'odd again')).toMatchObject({ code: 0 });
+    const file = join(otherDirectory, `${UNSAFE}web.conf`);
+    await page.getByRole('link', { name: file }).click();
+    await page.getByRole('heading', { name: `${file} on web2` }).waitFor();
+    await page.getByRole('heading', { name: 'Failed' }).waitFor();
+    await page.getByText('<b>odd</b> is unknown').waitFor();
+    expect(await page.getByRole('button', { name: 'Try again' }).count()).toBe(0);
+    const why = await commandIn('Run on web2:');
+    const retry = await commandIn('Try again on web2:');
+    expect(await paste(why)).toMatchObject({ code: 0, stdout: expect.stringContaining(file) });
+
+    writeFileSync(join(otherDirectory, 'solved'), '');
+    expect(await paste(retry)).toMatchObject({ code: 0 });
+    await page.getByRole('heading', { name: 'In sync' }).waitFor();
+    expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue odd again\n');
+    expect(existsSync(join(otherDirectory, 'marker'))).toBe(false);
+    // The serving host would answer about its own file of that name.
+    expect(calls.filter((url) => url.endsWith('/render/why'))).toEqual([]);
   }, 60_000);
 });
 

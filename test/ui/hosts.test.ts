@@ -188,7 +188,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
       .toBe(1);
   });
 
-  test('that don’t answer are named on the page of a file, with the state that they have reported', async () => {
+  test('are named on the page of a file, with the state that they have reported', async () => {
     await using opened = await openPage(`${daemon.url}/ui#file=web3${refused[0]?.dest}`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
@@ -196,7 +196,9 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     const others = page.getByRole('navigation', { name: 'The same file on other hosts' });
     expect(await others.getByRole('link').count()).toBe(16);
     expect(await others.getByRole('link', { name: 'web4 failed' }).count()).toBe(1);
-    await page.getByRole('alert').filter({ hasText: 'Web3 has not answered within 8 s' }).waitFor();
+    await page.getByText(`confetctl render why ${refused[0]?.dest}`).waitFor();
+    await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);
+    await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
   });
 
   test('can be reached by the arrow keys, while Tab stops only at exceptions', async () => {

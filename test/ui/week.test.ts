@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { REQUESTS } from '../../src/fleet/keys.js';
+import { RESERVED_DIRECTORY } from '../../src/base/reserved-keys.js';
 import { Daemon, scratch } from '../daemon.js';
 import { CHROMIUM, PATIENCE, useBrowser } from './browser.js';
 import { ask, put, report } from './fleet.js';
@@ -43,15 +43,21 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
   });
   afterAll(() => daemon.stop());
 
-  /** Keys that are new each time, requests to hosts that come and go, and a failure on another host. */
+  /** Keys that are new each time, reserved keys that come and go, and a failure on another host. */
   async function change(step: number): Promise<string> {
-    for (const directory of ['/web/', REQUESTS]) {
+    const transient = `${RESERVED_DIRECTORY}transient/`;
+    for (const directory of ['/web/', transient]) {
       const success = Array.from({ length: KEYS }, (_, at) => ({
         request_put: { key: base64(`${directory}${step}/${at}`), value: VALUE },
       }));
       await ask(daemon, 'kv/txn', { success }, token);
     }
-    await ask(daemon, 'kv/deleterange', { key: base64(REQUESTS), range_end: base64(`${REQUESTS}~`) }, token);
+    await ask(
+      daemon,
+      'kv/deleterange',
+      { key: base64(transient), range_end: base64(`${transient}~`) },
+      token,
+    );
     await put(daemon, '/web/step', `value ${step}.`, token);
     const failed = {
       dest: '/a',

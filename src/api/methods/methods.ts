@@ -37,7 +37,7 @@ import { leaseMethods } from './lease.js';
 import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
 import { MemberGate } from './method.js';
 import { memberPaths, type PathMethods } from './paths.js';
-import { type OtherHosts, type RenderMethods, renderMethods } from './render/render.js';
+import { type RenderMethods, renderMethods } from './render/render.js';
 import type { RenderControl } from './render/render-control.js';
 import { memberRenderGate } from './render/render-gates.js';
 import type { ServiceMethods } from './service-methods.js';
@@ -80,8 +80,6 @@ export interface MethodParts {
   readonly limits?: Partial<ApiLimits>;
   /** Without it, the Render service responds with UNIMPLEMENTED. */
   readonly render?: RenderControl;
-  /** The renderers of other hosts; without it, the Render service knows only this one. */
-  readonly otherHosts?: OtherHosts;
   /** Without it, Maintenance.Snapshot responds with UNIMPLEMENTED. */
   readonly snapshots?: Pick<Snapshots, 'open'>;
   /** Served at /metrics; without it, that path doesn't exist. */
@@ -235,10 +233,7 @@ export function methodsOf(parts: MethodParts): Methods {
     },
     Health: healthMethods(gate),
     V2: v2Methods(member, gate),
-    Render:
-      render === undefined
-        ? undefined
-        : renderMethods(render, memberRenderGate(gate, member), parts.otherHosts),
+    Render: render === undefined ? undefined : renderMethods(render, memberRenderGate(gate, member)),
     paths: memberPaths(parts),
     limits,
     headers,

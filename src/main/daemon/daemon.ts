@@ -161,6 +161,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         diffs: person,
         warnings: () => [...conflicts(), ...exposure.warnings()],
         registrations,
+        reportedAs: () => reports?.reportedAs ?? '',
         turns,
         onEvent: (event) => {
           show(event);

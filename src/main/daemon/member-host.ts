@@ -25,8 +25,6 @@ import type { Member } from '../../member/member.js';
 import { startMember } from '../../member/start.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { BcryptWorker } from '../passwords/bcrypt-worker.js';
-import { nameOfHost } from '../registering/fleet-turns.js';
-import { otherHosts } from '../registering/other-hosts.js';
 import { exportInWorker } from '../snapshots/export.js';
 import { lmdbStates } from '../wiring/lmdb-states.js';
 import type { BrowserPolicies } from './browser-policy.js';
@@ -197,7 +195,7 @@ export async function startMemberHost(
         keepaliveTimeoutMs: flags['grpc-keepalive-timeout'],
         maxConcurrentStreams: flags['max-concurrent-streams'],
         progressIntervalMs: flags['experimental-watch-progress-notify-interval'] || 600_000,
-        ...(render && { render, otherHosts: otherHosts(nameOfHost(flags), render, member, clock) }),
+        ...(render && { render }),
       });
       for (const url of flags['listen-client-urls'])
         exposure.add('clients', url, await clients.listen(url, instead));

@@ -1,15 +1,12 @@
-import type { FileControl, RenderControl } from '../../api/methods/render/render-control.js';
+import type { RenderControl } from '../../api/methods/render/render-control.js';
 import { BY_MEMBER } from '../../auth/types.js';
 import { prefixEnd, toBytes } from '../../base/bytes.js';
 import { ALIVE } from '../../fleet/keys.js';
 import { FleetReporter } from '../../fleet/reporter.js';
-import { RequestServer } from '../../fleet/requests.js';
-import { Sealer } from '../../fleet/sealed.js';
 import type { Log } from '../../io/log.js';
 import type { MemberService } from '../../member/types.js';
 import { MemberListRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderEvent } from '../../render/report/events.js';
-import { perform } from './other-hosts.js';
 import type { OwnStore } from './own-store.js';
 
 export interface FleetReportsOptions {
@@ -17,16 +14,15 @@ export interface FleetReportsOptions {
   readonly name: string;
   readonly store: OwnStore;
   readonly member: MemberService | undefined;
-  readonly render: FileControl & Pick<RenderControl, 'status'>;
+  readonly render: Pick<RenderControl, 'status'>;
   readonly log: Log;
 }
 
-/** Reports to the other hosts what this host's renderer has done, and takes their requests to it. */
+/** Reports to the other hosts what this host's renderer has done. */
 export class FleetReports {
   readonly #options: FleetReportsOptions;
   #isOpen = false;
   #reporter: FleetReporter | undefined;
-  #requests: RequestServer | undefined;
   #revision = 0;
   #closed = false;
 
@@ -39,6 +35,11 @@ export class FleetReports {
     return this.#reporter?.name ?? this.#options.name;
   }
 
+  /** See {@link FleetReporter.reportedAs}. */
+  get reportedAs(): string {
+    return this.#reporter?.reportedAs ?? '';
+  }
+
   take(event: RenderEvent): void {
     if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
     if (!this.#isOpen) void this.#open();
@@ -48,7 +49,6 @@ export class FleetReports {
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#requests?.close();
     await this.#reporter?.close();
   }
 
@@ -57,20 +57,13 @@ export class FleetReports {
     const { store, name, member, render, log } = this.#options;
     const ports = await store.open();
     if (ports === undefined || this.#closed) return;
-    const sealer = new Sealer();
     this.#reporter = new FleetReporter(name, {
       ...ports,
-      publicKey: sealer.publicKey,
       status: () => render.status(),
       isAlone: async () => member !== undefined && (await isAlone(member)),
       log,
     });
     this.#reporter.changed(this.#revision);
-    this.#requests = new RequestServer(name, {
-      store: ports.store,
-      sealer,
-      perform: (request) => perform(render, request, member !== undefined),
-    });
   }
 }
 

@@ -3,22 +3,18 @@ import { byteStringToUtf8, prefixEnd, toBytes, utf8ToByteString } from '../../ba
 import { bytesOf, byteText } from '../../base/text/byte-text.js';
 import type { Client } from '../../client/client.js';
 import type { Watching } from '../../client/watch.js';
-import type { RequestStore } from '../../fleet/requests.js';
 import { type TurnStore, turnStore } from '../../fleet/turn-store.js';
 import type { TurnPorts } from '../../fleet/turns.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import { NodeRandom } from '../../io/node/random.js';
 import type { MemberService } from '../../member/types.js';
 import { Event_EventType } from '../../proto/generated/etcd_kv.js';
-import { ChangesRequest, type ChangesResponse, HistoryService } from '../../proto/generated/history.js';
 import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
 import { type KeysAndLeases, remoteKeys } from '../../register/store.js';
 import type { Watcher } from '../../store/types.js';
 
 /** What the daemon's own keys need from the store. */
-export interface OwnKeys extends KeysAndLeases, Pick<RequestStore, 'watch'> {
-  changes(request: ChangesRequest): Promise<ChangesResponse>;
-}
+export type OwnKeys = KeysAndLeases & Pick<TurnStore, 'watch'>;
 
 /** The member itself is the author, so this needs no user if authentication is on. */
 export function memberKeys(member: MemberService): OwnKeys {
@@ -28,7 +24,6 @@ export function memberKeys(member: MemberService): OwnKeys {
     leaseGrant: (request) => member.leaseGrant(request, BY_MEMBER),
     leaseRevoke: (request) => member.leaseRevoke(request, BY_MEMBER),
     leaseKeepAlive: (id) => member.leaseKeepAlive(id),
-    changes: (request) => member.changes(request, BY_MEMBER),
     watch(prefix, changed) {
       const key = utf8ToByteString(prefix);
       const spec = { key, end: prefixEnd(key), startRevision: 0, noPut: false, noDelete: true };
@@ -54,7 +49,6 @@ const RETRY_MS = 30_000;
 export function clientKeys(client: Client, clock: Clock): OwnKeys {
   return {
     ...remoteKeys(client),
-    changes: (request) => client.call(HistoryService.changes, request, 'read'),
     watch(prefix, changed) {
       const range = { key: bytesOf(prefix), rangeEnd: toBytes(prefixEnd(utf8ToByteString(prefix))) };
       let watching: Watching | undefined;
@@ -86,18 +80,9 @@ export function clientKeys(client: Client, clock: Clock): OwnKeys {
   };
 }
 
-/** What registrations, reports, turns and requests between hosts all work with. */
-export interface OwnPorts extends TurnPorts {
-  readonly store: TurnStore & RequestStore;
-}
-
-export function ownPorts(keys: OwnKeys, clock: Clock): OwnPorts {
-  const isByMember = async (key: string, revision: number) => {
-    const request = ChangesRequest.fromPartial({ key: bytesOf(key), revision, limit: 1 });
-    const [change] = (await keys.changes(request)).changes;
-    return change?.revision === revision && change.origin?.byMember === true;
-  };
+/** What registrations, reports and rollouts all work with. */
+export function ownPorts(keys: OwnKeys, clock: Clock): TurnPorts {
   const random = new NodeRandom();
   const leases = new ProcessLeases(thisProcess(), random.uint32());
-  return { store: { ...turnStore(keys), isByMember }, leases, clock, random };
+  return { store: turnStore(keys), leases, clock, random };
 }

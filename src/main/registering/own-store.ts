@@ -1,13 +1,14 @@
 import { messageOf } from '../../base/errors.js';
 import { backoffMs } from '../../client/backoff.js';
 import { Client } from '../../client/client.js';
+import type { TurnPorts } from '../../fleet/turns.js';
 import { type Clock, sleep } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
 import { NodeRandom } from '../../io/node/random.js';
 import type { MemberService } from '../../member/types.js';
 import type { SourceSpec } from '../../source/spec.js';
 import { openTls } from '../../source/tls.js';
-import { clientKeys, memberKeys, type OwnPorts, ownPorts } from './own-keys.js';
+import { clientKeys, memberKeys, ownPorts } from './own-keys.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_MS = 2_000;
@@ -29,7 +30,7 @@ export class OwnStore {
   readonly #options: OwnStoreOptions;
   readonly #random = new NodeRandom();
   readonly #stop = new AbortController();
-  #opening: Promise<OwnPorts | undefined> | undefined;
+  #opening: Promise<TurnPorts | undefined> | undefined;
   #client: Client | undefined;
 
   constructor(options: OwnStoreOptions) {
@@ -46,7 +47,7 @@ export class OwnStore {
    * Opens the store, and tries again if that fails, for example because a certificate can't be read yet. Resolves with
    * undefined if there is none, or if it is closed before.
    */
-  open(): Promise<OwnPorts | undefined> {
+  open(): Promise<TurnPorts | undefined> {
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -57,7 +58,7 @@ export class OwnStore {
     this.#client?.close();
   }
 
-  async #open(): Promise<OwnPorts | undefined> {
+  async #open(): Promise<TurnPorts | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#stop;
     if (member !== undefined) return ownPorts(memberKeys(member), clock);

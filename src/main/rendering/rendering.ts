@@ -42,6 +42,8 @@ export interface RenderingOptions extends Omit<RenderHostOptions, 'onRegisters' 
   readonly warnings?: () => string[];
   /** Keeps the keys that conf.d registers. */
   readonly registrations?: Pick<Registrations, 'set' | 'status'>;
+  /** The name under which this host reports to the cluster; '' if it doesn't. */
+  readonly reportedAs?: () => string;
   readonly thread?: () => Thread;
 }
 
@@ -104,11 +106,12 @@ export class Rendering implements RenderControl {
 
   async status(): Promise<RenderStatusResponse> {
     const status = await this.#current().call('status');
-    const { warnings, registrations } = this.#options;
+    const { warnings, registrations, reportedAs } = this.#options;
     return {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
       registrations: registrations?.status() ?? [],
+      reportedAs: reportedAs?.() ?? '',
     };
   }
 

@@ -568,8 +568,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dest","number":1,"type":"string"},
     {"name":"resource","number":2,"type":"string"},
     {"name":"limit","number":3,"type":"int32"},
-    {"name":"host","number":4,"type":"string"},
-    {"name":"reveal","number":5,"type":"bool"},
+    {"name":"reveal","number":4,"type":"bool"},
   ],
   "confetdpb.RenderWhyResponse": [
     {"name":"status","number":1,"type":"message","typeName":"confetdpb.ResourceStatus"},
@@ -654,26 +653,22 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderPauseRequest": [
     {"name":"dest","number":1,"type":"string"},
     {"name":"for_ms","jsonName":"forMs","number":2,"type":"int64"},
-    {"name":"host","number":3,"type":"string"},
   ],
   "confetdpb.RenderPauseResponse": [
   ],
   "confetdpb.RenderResumeRequest": [
     {"name":"dest","number":1,"type":"string"},
-    {"name":"host","number":2,"type":"string"},
   ],
   "confetdpb.RenderResumeResponse": [
   ],
   "confetdpb.RenderAcceptRequest": [
     {"name":"dest","number":1,"type":"string"},
-    {"name":"host","number":2,"type":"string"},
   ],
   "confetdpb.RenderAcceptResponse": [
     {"name":"dests","number":1,"type":"string","repeated":true},
   ],
   "confetdpb.RenderRetryRequest": [
     {"name":"dest","number":1,"type":"string"},
-    {"name":"host","number":2,"type":"string"},
   ],
   "confetdpb.RenderRetryResponse": [
     {"name":"dests","number":1,"type":"string","repeated":true},
@@ -696,6 +691,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"registrations","number":13,"type":"message","typeName":"confetdpb.RegistrationStatus","repeated":true},
     {"name":"hidden","number":14,"type":"int32"},
     {"name":"sensitive_subtrees","jsonName":"sensitiveSubtrees","number":15,"type":"string","repeated":true},
+    {"name":"reported_as","jsonName":"reportedAs","number":16,"type":"string"},
   ],
   "confetdpb.RegistrationStatus": [
     {"name":"key","number":1,"type":"string"},

@@ -63,8 +63,6 @@ export interface RenderWhyRequest {
   resource: string;
   /** Of each list, so many at most; 0: only the counts. */
   limit: number;
-  /** The name of another host, which is asked through the store; empty: this one. */
-  host: string;
   /** Includes what is sensitive. Refused unless the caller is root or the daemon's account, on the daemon's host. */
   reveal: boolean;
 }
@@ -214,8 +212,6 @@ export interface RenderPauseRequest {
   dest: string;
   /** 0: until it is resumed. */
   forMs: number;
-  /** As in RenderWhyRequest. */
-  host: string;
 }
 
 export interface RenderPauseResponse {
@@ -224,8 +220,6 @@ export interface RenderPauseResponse {
 export interface RenderResumeRequest {
   /** Empty: every pause. */
   dest: string;
-  /** As in RenderWhyRequest. */
-  host: string;
 }
 
 export interface RenderResumeResponse {
@@ -234,8 +228,6 @@ export interface RenderResumeResponse {
 export interface RenderAcceptRequest {
   /** Empty: every file that is held because of its source. */
   dest: string;
-  /** As in RenderWhyRequest. */
-  host: string;
 }
 
 export interface RenderAcceptResponse {
@@ -246,8 +238,6 @@ export interface RenderAcceptResponse {
 export interface RenderRetryRequest {
   /** Empty: every file that has failed. */
   dest: string;
-  /** As in RenderWhyRequest. */
-  host: string;
 }
 
 export interface RenderRetryResponse {
@@ -284,6 +274,8 @@ export interface RenderStatusResponse {
   hidden: number;
   /** The keys that sensitive files and hooks may read; '' is every key. */
   sensitiveSubtrees: string[];
+  /** The name of this host in `confetctl fleet status`; empty: it doesn't report now. */
+  reportedAs: string;
 }
 
 export interface RegistrationStatus {
@@ -744,7 +736,7 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
 };
 
 function createBaseRenderWhyRequest(): RenderWhyRequest {
-  return { dest: "", resource: "", limit: 0, host: "", reveal: false };
+  return { dest: "", resource: "", limit: 0, reveal: false };
 }
 
 export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
@@ -758,11 +750,8 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     if (message.limit !== 0) {
       writer.uint32(24).int32(message.limit);
     }
-    if (message.host !== "") {
-      writer.uint32(34).string(message.host);
-    }
     if (message.reveal !== false) {
-      writer.uint32(40).bool(message.reveal);
+      writer.uint32(32).bool(message.reveal);
     }
     return writer;
   },
@@ -799,13 +788,7 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
             continue;
           }
           case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.host = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) throw wrongWireType(tag);
+            if (tag !== 32) throw wrongWireType(tag);
 
             message.reveal = reader.bool();
             continue;
@@ -828,7 +811,6 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     message.dest = object.dest ?? "";
     message.resource = object.resource ?? "";
     message.limit = object.limit ?? 0;
-    message.host = object.host ?? "";
     message.reveal = object.reveal ?? false;
     return message;
   },
@@ -1928,7 +1910,7 @@ export const RenderPass: MessageFns<RenderPass> = {
 };
 
 function createBaseRenderPauseRequest(): RenderPauseRequest {
-  return { dest: "", forMs: 0, host: "" };
+  return { dest: "", forMs: 0 };
 }
 
 export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
@@ -1938,9 +1920,6 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
     }
     if (message.forMs !== 0) {
       writer.uint32(16).int64(message.forMs);
-    }
-    if (message.host !== "") {
-      writer.uint32(26).string(message.host);
     }
     return writer;
   },
@@ -1970,12 +1949,6 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
             message.forMs = reader.int64Number();
             continue;
           }
-          case 3: {
-            if (tag !== 26) throw wrongWireType(tag);
-
-            message.host = reader.string();
-            continue;
-          }
         }
         reader.skip(tag);
       }
@@ -1993,7 +1966,6 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
     const message = createBaseRenderPauseRequest();
     message.dest = object.dest ?? "";
     message.forMs = object.forMs ?? 0;
-    message.host = object.host ?? "";
     return message;
   },
 };
@@ -2040,16 +2012,13 @@ export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
 };
 
 function createBaseRenderResumeRequest(): RenderResumeRequest {
-  return { dest: "", host: "" };
+  return { dest: "" };
 }
 
 export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
   encode(message: RenderResumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
-    }
-    if (message.host !== "") {
-      writer.uint32(18).string(message.host);
     }
     return writer;
   },
@@ -2073,12 +2042,6 @@ export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
             message.dest = reader.string();
             continue;
           }
-          case 2: {
-            if (tag !== 18) throw wrongWireType(tag);
-
-            message.host = reader.string();
-            continue;
-          }
         }
         reader.skip(tag);
       }
@@ -2095,7 +2058,6 @@ export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
   fromPartial<I extends Exact<DeepPartial<RenderResumeRequest>, I>>(object: I): RenderResumeRequest {
     const message = createBaseRenderResumeRequest();
     message.dest = object.dest ?? "";
-    message.host = object.host ?? "";
     return message;
   },
 };
@@ -2142,16 +2104,13 @@ export const RenderResumeResponse: MessageFns<RenderResumeResponse> = {
 };
 
 function createBaseRenderAcceptRequest(): RenderAcceptRequest {
-  return { dest: "", host: "" };
+  return { dest: "" };
 }
 
 export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
   encode(message: RenderAcceptRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
-    }
-    if (message.host !== "") {
-      writer.uint32(18).string(message.host);
     }
     return writer;
   },
@@ -2175,12 +2134,6 @@ export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
             message.dest = reader.string();
             continue;
           }
-          case 2: {
-            if (tag !== 18) throw wrongWireType(tag);
-
-            message.host = reader.string();
-            continue;
-          }
         }
         reader.skip(tag);
       }
@@ -2197,7 +2150,6 @@ export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
   fromPartial<I extends Exact<DeepPartial<RenderAcceptRequest>, I>>(object: I): RenderAcceptRequest {
     const message = createBaseRenderAcceptRequest();
     message.dest = object.dest ?? "";
-    message.host = object.host ?? "";
     return message;
   },
 };
@@ -2254,16 +2206,13 @@ export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
 };
 
 function createBaseRenderRetryRequest(): RenderRetryRequest {
-  return { dest: "", host: "" };
+  return { dest: "" };
 }
 
 export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
   encode(message: RenderRetryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
-    }
-    if (message.host !== "") {
-      writer.uint32(18).string(message.host);
     }
     return writer;
   },
@@ -2287,12 +2236,6 @@ export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
             message.dest = reader.string();
             continue;
           }
-          case 2: {
-            if (tag !== 18) throw wrongWireType(tag);
-
-            message.host = reader.string();
-            continue;
-          }
         }
         reader.skip(tag);
       }
@@ -2309,7 +2252,6 @@ export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
   fromPartial<I extends Exact<DeepPartial<RenderRetryRequest>, I>>(object: I): RenderRetryRequest {
     const message = createBaseRenderRetryRequest();
     message.dest = object.dest ?? "";
-    message.host = object.host ?? "";
     return message;
   },
 };
@@ -2423,6 +2365,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     registrations: [],
     hidden: 0,
     sensitiveSubtrees: [],
+    reportedAs: "",
   };
 }
 
@@ -2472,6 +2415,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.sensitiveSubtrees) {
       writer.uint32(122).string(v!);
+    }
+    if (message.reportedAs !== "") {
+      writer.uint32(130).string(message.reportedAs);
     }
     return writer;
   },
@@ -2579,6 +2525,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.sensitiveSubtrees.push(reader.string());
             continue;
           }
+          case 16: {
+            if (tag !== 130) throw wrongWireType(tag);
+
+            message.reportedAs = reader.string();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -2609,6 +2561,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.registrations = object.registrations?.map((e) => RegistrationStatus.fromPartial(e)) || [];
     message.hidden = object.hidden ?? 0;
     message.sensitiveSubtrees = object.sensitiveSubtrees?.map((e) => e) || [];
+    message.reportedAs = object.reportedAs ?? "";
     return message;
   },
 };

@@ -224,6 +224,7 @@ export class Report {
       // The daemon adds what it has to say about itself.
       warnings: this.#parts.adoption.warnings.map(({ message }) => message),
       registrations: [],
+      reportedAs: '',
       hidden: 0,
     };
   }

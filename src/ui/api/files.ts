@@ -9,29 +9,24 @@ export type FileDetails = Json<RenderWhyResponse>;
 /** Entries in each list of what a file is made from. */
 const MAX_LISTED = 20;
 
-/** Asks a host about one of its files; '' is the serving host. */
-export function fileDetails(host: string, dest: string, limit = MAX_LISTED): Promise<FileDetails> {
-  return call<RenderWhyResponse>('/render/why', { host, dest, limit });
+/** Asks the serving host about one of its files. */
+export function fileDetails(dest: string, limit = MAX_LISTED): Promise<FileDetails> {
+  return call<RenderWhyResponse>('/render/why', { dest, limit });
 }
 
 /** What can be done about a file that isn't in sync, by the name of the method. */
 export type Remedy = 'retry' | 'accept' | 'resume';
 
-/** How often, and how many times, to look whether a host has finished. */
+/** How often, and how many times, to look whether the host has finished. */
 const LOOK_MS = 700;
 const MAX_LOOKS = 20;
 
-/** Has a host do something about a file. Resolves with what it has come to; undefined if that takes longer. */
-export async function remedy(
-  host: string,
-  dest: string,
-  what: Remedy,
-  all = false,
-): Promise<Pass | undefined> {
-  const [before] = (await fileDetails(host, dest, 0)).passes ?? [];
-  await call(`/render/${what}`, { host, dest: all ? '' : dest });
+/** Has the serving host do something about a file. Resolves with what it has come to; undefined if that takes longer. */
+export async function remedy(dest: string, what: Remedy, all = false): Promise<Pass | undefined> {
+  const [before] = (await fileDetails(dest, 0)).passes ?? [];
+  await call(`/render/${what}`, { dest: all ? '' : dest });
   for (let look = 1; look <= MAX_LOOKS; look++) {
-    const { passes = [], status } = await fileDetails(host, dest, 0);
+    const { passes = [], status } = await fileDetails(dest, 0);
     const [last] = passes;
     if (last !== undefined && last.at !== before?.at && !status?.pending?.startsWith('render')) return last;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));

@@ -11,6 +11,8 @@ import { call, type Json } from './gateway.js';
 /** What the renderer of the serving host has done. */
 export interface LocalStatus extends ReportedStatus {
   readonly revision: number;
+  /** Its name among the hosts that report; '' if it isn't one of them. */
+  readonly reportedAs: string;
 }
 
 /** An integer of the gateway's JSON. */
@@ -20,6 +22,7 @@ export async function renderStatus(): Promise<LocalStatus> {
   const status = await call<RenderStatusResponse>('/render/status');
   return {
     revision: number(status.source_revision),
+    reportedAs: status.reported_as ?? '',
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],

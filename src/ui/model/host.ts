@@ -8,8 +8,6 @@ import { type Mark, markOf } from './marks.js';
 /** What the page shows of a host. */
 export interface HostView {
   readonly host: Host;
-  /** Its name for requests about its files; '' is the serving host, which needs none if it writes no reports. */
-  readonly address: string;
   /** Some of its files are waiting. */
   readonly isBehind: boolean;
   /** The state of each file that isn't in sync. */
@@ -20,7 +18,6 @@ export function viewOf(host: Host): HostView {
   const { files = [], waiting = [] } = host.report ?? {};
   return {
     host,
-    address: host.name,
     isBehind: host.isAlive && waiting.length > 0,
     marks: new Map([
       ...waiting.map(({ dest }) => [dest, 'wait'] as const),
@@ -32,7 +29,7 @@ export function viewOf(host: Host): HostView {
 /** A single member writes no reports, so the page makes one from the status of its renderer. */
 export function localView(name: string, status: LocalStatus): HostView {
   const report = reportOf(status, status.revision);
-  return { ...viewOf({ name, isAlive: true, report, files: filesOf(status) }), address: '' };
+  return viewOf({ name, isAlive: true, report, files: filesOf(status) });
 }
 
 /** The mark of a host as a whole; undefined if it has applied everything. */

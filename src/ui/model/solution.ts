@@ -1,7 +1,8 @@
+import { shellOperand } from '../../base/text/shell-quote.js';
 import type { Remedy } from '../api/files.js';
 import type { Mark } from './marks.js';
 
-/** What a button does about a file that isn't in sync. */
+/** What a button or a command does about a file that isn't in sync. */
 export interface Solution {
   readonly what: Remedy;
   readonly label: string;
@@ -17,4 +18,15 @@ export function solutionFor(mark: Mark, reason: string): Solution | undefined {
   if (command === 'accept') return { what: 'accept', label: 'Write it nevertheless', isForAll: false };
   if (command === 'resume') return { what: 'resume', label: 'Resume', isForAll: isForAll !== undefined };
   return undefined;
+}
+
+/** With more commands, the list would hide the rest of the page. */
+const MAX_COMMANDS = 3;
+
+/** The shell commands that apply a solution to files, on their host. Paths come from reports, which are untrusted. */
+export function commandsFor({ what, isForAll }: Solution, dests: readonly string[]): readonly string[] {
+  if (isForAll || (what === 'retry' && dests.length > 1)) return [`confetctl render ${what}`];
+  // The status names the command for each file.
+  if (dests.length > MAX_COMMANDS) return ['confetctl render status'];
+  return dests.map((dest) => `confetctl render ${what} ${shellOperand(dest)}`);
 }

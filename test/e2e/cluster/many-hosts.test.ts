@@ -73,7 +73,6 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
   for (const [at, name] of names.entries()) {
     const source = sourceOf(Object.fromEntries(files.map((file) => [`/${name}/${file}`, 'old'])));
     const reporter: FleetReporter = new FleetReporter(name, {
-      publicKey: name,
       store: counted,
       status: async () => rig.renderer.status(),
       isAlone: async () => false,

@@ -1,7 +1,7 @@
 import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/base/bytes.js';
 import { ConfetdError } from '../../../src/base/errors.js';
 import type { Prng } from '../../../src/base/prng.js';
-import type { RequestStore } from '../../../src/fleet/requests.js';
+import type { TurnStore } from '../../../src/fleet/turn-store.js';
 import type { Member } from '../../../src/member/member.js';
 import type { KeysAndLeases } from '../../../src/register/store.js';
 import { Caller, type Reply } from '../clients/caller.js';
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 2_000;
 const MAX_DELAY_MS = 5;
 
 /** The cluster's API as one process of a host outside of the cluster sees it. */
-export class ClusterApi implements KeysAndLeases, Pick<RequestStore, 'watch'> {
+export class ClusterApi implements KeysAndLeases, Pick<TurnStore, 'watch'> {
   readonly #world: World;
   readonly #process: ProcessClock;
   readonly #prng: Prng;
@@ -38,7 +38,7 @@ export class ClusterApi implements KeysAndLeases, Pick<RequestStore, 'watch'> {
     this.#call((member) => member.leaseRevoke(request));
   leaseKeepAlive: KeysAndLeases['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
 
-  watch: RequestStore['watch'] = (prefix, changed) => {
+  watch: TurnStore['watch'] = (prefix, changed) => {
     const key = utf8ToByteString(prefix);
     return this.follow({
       range: { key, end: prefixEnd(key) },

@@ -30,6 +30,7 @@ test('a daemon without a member answers for its renderer, and for nothing else',
           registrations: [],
           hidden: 0,
           sensitiveSubtrees: [],
+          reportedAs: '',
         }),
       why: () => Promise.reject(new Error('not used')),
       wait: () => Promise.resolve({ files: [], latencyMs: 1, timedOut: false, errors: [], warnings: [] }),
@@ -53,16 +54,16 @@ test('a daemon without a member answers for its renderer, and for nothing else',
   const client = new Client({ endpoints: [`127.0.0.1:${port}`], clock, random: new NodeRandom() });
   try {
     expect((await client.renderStatus()).sourceRevision).toBe(7);
-    await client.call(RenderService.pause, { dest: '/a', forMs: 5, host: '' }, 'write');
-    await client.call(RenderService.resume, { dest: '', host: '' }, 'write');
-    expect(await client.call(RenderService.accept, { dest: '/b', host: '' }, 'write')).toEqual({
+    await client.call(RenderService.pause, { dest: '/a', forMs: 5 }, 'write');
+    await client.call(RenderService.resume, { dest: '' }, 'write');
+    expect(await client.call(RenderService.accept, { dest: '/b' }, 'write')).toEqual({
       dests: ['/b'],
     });
-    expect(await client.call(RenderService.retry, { dest: '/c', host: '' }, 'write')).toEqual({
+    expect(await client.call(RenderService.retry, { dest: '/c' }, 'write')).toEqual({
       dests: ['/c'],
     });
     expect(orders).toEqual(['pause /a 5', 'resume ', 'accept /b', 'retry /c']);
-    const negative = client.call(RenderService.pause, { dest: '', forMs: -1, host: '' }, 'write');
+    const negative = client.call(RenderService.pause, { dest: '', forMs: -1 }, 'write');
     await expect(negative).rejects.toMatchObject({ code: 'invalid_argument' });
     await expect(client.put({ key: Buffer.from('a') })).rejects.toMatchObject({ code: 'unimplemented' });
     const page = await fetch(`http://127.0.0.1:${port}/`, { headers: { accept: 'text/html' } });

@@ -174,6 +174,15 @@ test('a host that keeps its file because a rollout was halted has not failed, an
   expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
 });
 
+test('fleet why prints the commands to run on the host of a file, with names quoted for a shell', async () => {
+  const file = { dest: '/a b;$(touch marker)', state: 'failed', revision: 1, reason: 'bad' } as const;
+  const { stdout } = await fleet({ m1: { files: [file], troubled: 1 }, '--m 2!': {} }, 'fleet', 'why');
+  expect(stdout).toContain(
+    "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
+  );
+  expect(stdout).toContain("`confetctl fleet forget -- '--m 2'`");
+});
+
 test('fleet wait: a host that can’t get the change says why', async () => {
   const m2 = { revision: 0, errors: ['permission denied'] };
   const { stdout, stderr } = await fleet({ m1: {}, m2 }, 'fleet', 'wait', '--timeout', '0s');

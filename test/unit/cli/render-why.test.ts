@@ -53,9 +53,7 @@ async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[])
 describe('render why', () => {
   test('asks for a path from this directory, and for a name', async () => {
     const { asked } = await why({}, 'web', '--limit', '7');
-    expect(asked).toEqual([
-      { dest: `${process.cwd()}/web`, resource: 'web', limit: 7, host: '', reveal: false },
-    ]);
+    expect(asked).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
   });
 
   test('says why a file is held, and how far it is behind', async () => {

@@ -22,7 +22,6 @@ beforeEach(() => {
 
 function start(name: string, host = 1, more: Partial<ReporterPorts> = {}): FleetReporter {
   return new FleetReporter(name, {
-    publicKey: `key ${host}`,
     store,
     status: async () => status,
     isAlone: async () => isAlone,
@@ -132,7 +131,10 @@ test('hosts of the same name are shown with a number', async () => {
   await clock.advance(7_000);
   const second = start('web1', 2);
   second.changed(9);
-  await clock.advance(30_000);
+  await clock.advance(10_000);
+  expect([first.reportedAs, second.reportedAs]).toEqual(['web1', '']);
+  await clock.advance(20_000);
+  expect(second.reportedAs).toBe('web1~2');
   const third = start('web1', 3);
   third.changed(7);
   await clock.advance(60_000);

@@ -26,7 +26,6 @@ const host = (
     },
     files: [],
   },
-  address: name,
   isBehind,
   marks: new Map(),
 });

@@ -6,13 +6,14 @@ import type {
   RenderWhyResponse,
 } from '../../../proto/generated/render.js';
 
-/** What can be asked about files, and done with them; also on other hosts. */
-export interface FileControl {
+/** The interface of the daemon's renderer for the API; the renderer itself runs in a worker. */
+export interface RenderControl {
+  status(): Promise<RenderStatusResponse>;
   /**
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
-   * entries.
+   * entries. `reveal` includes what is sensitive.
    */
-  why(dest: string, resource: string, limit: number): Promise<RenderWhyResponse>;
+  why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
   /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
   pause(dest: string, forMs: number): Promise<void>;
   /** Ends the pause of a file, or of all files for ''. */
@@ -24,13 +25,6 @@ export interface FileControl {
   accept(dest: string): Promise<readonly string[]>;
   /** Tries a file again now, or all that have failed for ''. Returns the files that are tried. */
   retry(dest: string): Promise<readonly string[]>;
-}
-
-/** The interface of the daemon's renderer for the API; the renderer itself runs in a worker. */
-export interface RenderControl extends FileControl {
-  status(): Promise<RenderStatusResponse>;
-  /** `reveal` includes what is sensitive, which other hosts can't ask for. */
-  why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
   /**
    * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`
    * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any. With `reveal`, the

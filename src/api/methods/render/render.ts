@@ -6,7 +6,7 @@ import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../
 import type { Method, UnaryRow } from '../method.js';
 import type { ServiceMethods } from '../service-methods.js';
 import { isRootOrOwnAccount } from './own-account.js';
-import type { FileControl, RenderControl } from './render-control.js';
+import type { RenderControl } from './render-control.js';
 
 /** Keys in one preview; as many as etcd allows in a transaction by default. */
 const MAX_PROPOSED = 128;
@@ -29,27 +29,12 @@ export interface RenderGate {
   knowsCallers(): boolean;
 }
 
-/** Finds the renderer of another host by its name. */
-export type OtherHosts = (name: string) => FileControl;
-
-const NO_OTHERS: OtherHosts = () => {
-  throw new ConfetdError(
-    'failed_precondition',
-    'confetd: only members of the cluster can ask other hosts: name one with --endpoints',
-  );
-};
-
 /**
  * A file belongs to those who may access its keys: whoever may read them may see what is made from them, and whoever may
  * write them may also pause it. Responses leave out the files of others, except the names of those that a change
  * concerns.
  */
-export function renderMethods(
-  render: RenderControl,
-  gate: RenderGate,
-  others: OtherHosts = NO_OTHERS,
-): RenderMethods {
-  const on = (host: string): FileControl => (host === '' ? render : others(host));
+export function renderMethods(render: RenderControl, gate: RenderGate): RenderMethods {
   const sees = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
     gate.allows(author, subtrees, 'read');
   const seesAll = (author: Author): boolean => gate.allows(author, [''], 'read');
@@ -66,16 +51,11 @@ export function renderMethods(
     });
   };
 
-  /** Returns the renderer of the host if the author may change what it does. `dest` is empty for all files. */
-  const toChange = async (
-    author: Author,
-    { host, dest }: { readonly host: string; readonly dest: string },
-  ): Promise<FileControl> => {
-    const control = on(host);
-    if (gate.allows(author, [''], 'write')) return control;
-    const subtrees = dest === '' ? [] : await subtreesOf(control, dest);
+  /** Rejects unless the author may change what the renderer does with a file. `dest` is empty for all files. */
+  const authorizeChange = async (author: Author, dest: string): Promise<void> => {
+    if (gate.allows(author, [''], 'write')) return;
+    const subtrees = dest === '' ? [] : await subtreesOf(render, dest);
     if (!gate.allows(author, subtrees, 'write')) throw etcdError('permissionDenied');
-    return control;
   };
 
   return {
@@ -111,18 +91,15 @@ export function renderMethods(
     why: gate.method({
       permission: 'user',
       check: ({ limit }) => notNegative('limit', limit),
-      run: async ({ dest, resource, limit, host, reveal }, author, caller) => {
+      run: async ({ dest, resource, limit, reveal }, author, caller) => {
         if (reveal) {
-          if (on(host) !== render || !(await mayReveal(author, caller)))
-            throw new ConfetdError('permission_denied', NO_REVEAL);
+          if (!(await mayReveal(author, caller))) throw new ConfetdError('permission_denied', NO_REVEAL);
           return await render.why(dest, resource, limit, true);
         }
-        const explained = await on(host)
-          .why(dest, resource, limit)
-          .catch((error: unknown) => {
-            // Whoever doesn't see all files isn't told which ones there are.
-            throw seesAll(author) ? error : etcdError('permissionDenied');
-          });
+        const explained = await render.why(dest, resource, limit).catch((error: unknown) => {
+          // Whoever doesn't see all files isn't told which ones there are.
+          throw seesAll(author) ? error : etcdError('permissionDenied');
+        });
         if (!sees(author, explained)) throw etcdError('permissionDenied');
         return explained.diffIsPrivate && !gate.knowsCallers() ? { ...explained, diff: '' } : explained;
       },
@@ -130,30 +107,32 @@ export function renderMethods(
     pause: gate.method({
       permission: 'user',
       check: ({ forMs }) => notNegative('for_ms', forMs),
-      run: async (request, author) => {
-        await (await toChange(author, request)).pause(request.dest, request.forMs);
+      run: async ({ dest, forMs }, author) => {
+        await authorizeChange(author, dest);
+        await render.pause(dest, forMs);
         return {};
       },
     }),
     resume: gate.method({
       permission: 'user',
-      run: async (request, author) => {
-        await (await toChange(author, request)).resume(request.dest);
+      run: async ({ dest }, author) => {
+        await authorizeChange(author, dest);
+        await render.resume(dest);
         return {};
       },
     }),
     accept: gate.method({
       permission: 'user',
-      run: async (request, author) => {
-        const control = await toChange(author, request);
-        return { dests: [...(await control.accept(request.dest))] };
+      run: async ({ dest }, author) => {
+        await authorizeChange(author, dest);
+        return { dests: [...(await render.accept(dest))] };
       },
     }),
     retry: gate.method({
       permission: 'user',
-      run: async (request, author) => {
-        const control = await toChange(author, request);
-        return { dests: [...(await control.retry(request.dest))] };
+      run: async ({ dest }, author) => {
+        await authorizeChange(author, dest);
+        return { dests: [...(await render.retry(dest))] };
       },
     }),
     preview: gate.method({
@@ -193,10 +172,10 @@ function checkPreview({ keys, revision }: RenderPreviewRequest): void {
     throw new ConfetdError('invalid_argument', `confetd: a preview has at most ${MAX_PROPOSED} keys`);
 }
 
-/** Empty if the host has no such file. */
-async function subtreesOf(control: FileControl, dest: string): Promise<readonly string[]> {
+/** Empty if there is no such file. */
+async function subtreesOf(render: RenderControl, dest: string): Promise<readonly string[]> {
   try {
-    return (await control.why(dest, '', 0)).subtrees;
+    return (await render.why(dest, '', 0)).subtrees;
   } catch (error) {
     if (codeOf(error) === 'not_found') return [];
     throw error;

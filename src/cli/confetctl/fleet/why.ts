@@ -1,5 +1,5 @@
 import { printableLine } from '../../../base/text/printable.js';
-import { shellQuote } from '../../../base/text/shell-quote.js';
+import { shellOperand } from '../../../base/text/shell-quote.js';
 import { type Host, type Trouble, troublesOf } from '../../../fleet/hosts.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
@@ -33,7 +33,7 @@ export const fleetWhy = command({
 function text(troubles: readonly Trouble[], silent: readonly Host[], about: string | undefined): string {
   const gone = silent.map(
     ({ name }) =>
-      `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellQuote(name)}\`\n`,
+      `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
   );
   // Files are often held because of a failure on another host.
   const sorted = troubles.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
@@ -50,7 +50,7 @@ function describe(trouble: Trouble): string {
   const { dest, state, reason, hosts } = trouble;
   const what = dest === undefined ? 'the configuration has an error' : `${dest} ${HAPPENED[state]}`;
   const lines = reason.split('\n').map((line) => `    ${line}`);
-  return [`${what} on ${few(hosts)}`, ...lines, `  ${advice(trouble)}`]
+  return [`${what} on ${few(hosts)}`, ...lines, `  ${advice(trouble)}`, ...commands(trouble)]
     .map((line) => `${printableLine(line)}\n`)
     .join('');
 }
@@ -63,6 +63,16 @@ function advice({ dest, state, hosts, others }: Trouble): string {
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${few(hosts)}`;
   return 'to do: no host accepts the change, so correct or undo it: see `confetctl history` and `confetctl rollback`';
+}
+
+/** Only the host of a file can explain it or try it again. The reason of a held file names the command that releases it. */
+function commands({ dest, state, hosts }: Trouble): readonly string[] {
+  if (dest === undefined || state === 'waiting') return [];
+  const verbs = state === 'failed' ? ['why', 'retry'] : ['why'];
+  return [
+    `  run on ${few(hosts)}:`,
+    ...verbs.map((verb) => `    confetctl render ${verb} ${shellOperand(dest)}`),
+  ];
 }
 
 function json(troubles: readonly Trouble[], silent: readonly Host[]): string {

@@ -2,7 +2,7 @@ import { formatDuration } from '../../../base/duration.js';
 import { RenderService } from '../../../proto/generated/render.js';
 import { flag } from '../../flag.js';
 import { badArguments, command } from '../command.js';
-import { askRenderer, destOf, HOST } from './dest.js';
+import { askRenderer, destOf } from './dest.js';
 import { shownPath } from './rendered-files.js';
 
 export const renderAccept = command({
@@ -10,13 +10,11 @@ export const renderAccept = command({
   description:
     'Renders a file from the current source although it is held, because the source is another cluster, is older than\n' +
     'the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").',
-  flags: { ...HOST, all: flag.boolean('every file that is held because of its source') },
-  async run(invocation, { all, host }) {
+  flags: { all: flag.boolean('every file that is held because of its source') },
+  async run(invocation, { all }) {
     const dest = destOf(invocation, 'render accept');
     if (all === (dest !== undefined)) throw badArguments('render accept needs the path of a file, or --all');
-    const { dests } = await askRenderer(
-      invocation.call(RenderService.accept, { dest: dest ?? '', host }, 'write'),
-    );
+    const { dests } = await askRenderer(invocation.call(RenderService.accept, { dest: dest ?? '' }, 'write'));
     const accepted = dest === undefined ? dests : [dest];
     await invocation.print(
       accepted.length === 0
@@ -30,15 +28,13 @@ export const renderRetry = command({
   synopsis: '[DEST]',
   description:
     'Tries one file again now, or every file that has failed, even if its service has refused the same contents before.',
-  flags: HOST,
-  async run(invocation, { host }) {
+  async run(invocation) {
     const dest = destOf(invocation, 'render retry') ?? '';
-    const { dests } = await askRenderer(invocation.call(RenderService.retry, { dest, host }, 'write'));
-    const status = `confetctl ${host === '' ? 'render' : 'fleet'} status`;
+    const { dests } = await askRenderer(invocation.call(RenderService.retry, { dest }, 'write'));
     await invocation.print(
       dests.length === 0
         ? 'no file has failed\n'
-        : dests.map((one) => `${shownPath(one)} is tried again: see ${status}\n`).join(''),
+        : dests.map((one) => `${shownPath(one)} is tried again: see confetctl render status\n`).join(''),
     );
   },
 });
@@ -48,13 +44,12 @@ export const renderPause = command({
   description:
     'Pauses rendering of one file or of all files: nothing is written or reloaded, and manual edits are kept. The pause persists across restarts of the daemon.',
   flags: {
-    ...HOST,
     for: flag.seconds('resume automatically after this time; 0 means only with `render resume`'),
   },
   async run(invocation, flags) {
     const dest = destOf(invocation, 'render pause');
     if (flags.for < 0) throw badArguments('--for must not be negative');
-    const request = { dest: dest ?? '', forMs: Math.ceil(flags.for), host: flags.host };
+    const request = { dest: dest ?? '', forMs: Math.ceil(flags.for) };
     await askRenderer(invocation.call(RenderService.pause, request, 'write'));
     const until = flags.for === 0 ? 'until it is resumed' : `for ${formatDuration(flags.for)}`;
     await invocation.print(`${dest ?? 'every file'} is paused ${until}\n`);
@@ -64,10 +59,9 @@ export const renderPause = command({
 export const renderResume = command({
   synopsis: '[DEST]',
   description: 'Ends the pause of one file, or all pauses, and renders what has changed meanwhile.',
-  flags: HOST,
-  async run(invocation, { host }) {
+  async run(invocation) {
     const dest = destOf(invocation, 'render resume');
-    await askRenderer(invocation.call(RenderService.resume, { dest: dest ?? '', host }, 'write'));
+    await askRenderer(invocation.call(RenderService.resume, { dest: dest ?? '' }, 'write'));
     await invocation.print(`${dest ?? 'every file'} is rendered again\n`);
   },
 });

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import { flag } from '../../flag.js';
 import { badArguments, type Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
 
@@ -13,11 +12,6 @@ export function destOf({ args }: Pick<Invocation, 'args'>, name: string): string
   if (dest === '') throw badArguments(`${name}: the file's path is empty`);
   return dest === undefined ? undefined : resolve(dest);
 }
-
-/** For commands that work on other hosts too. */
-export const HOST = {
-  host: flag.string('name of another host, as in `fleet status`'),
-};
 
 export const NO_RENDERER =
   'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a renderer (127.0.0.1:2389 for confetd-render.service)';

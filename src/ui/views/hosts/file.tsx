@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals';
+import { shellOperand } from '../../../base/text/shell-quote.js';
 import { selects } from '../../../source/ranges.js';
 import { type FileDetails, fileDetails } from '../../api/files.js';
 import { number } from '../../api/messages.js';
@@ -8,7 +9,7 @@ import type { HostView } from '../../model/host.js';
 import { WORDS } from '../../model/marks.js';
 import { capital } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
-import { changes, hosts, problems } from '../../state.js';
+import { changes, hosts, isServingHost, problems } from '../../state.js';
 import { Diff } from '../diff.js';
 import { PRIVATE, SENSITIVE } from '../keys/effect.js';
 import { useLoaded } from '../loaded.js';
@@ -16,6 +17,7 @@ import { Marked, Sign } from '../mark.js';
 import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
 import { Cause } from './cause.js';
+import { Commands } from './commands.js';
 import { MadeFrom } from './made-from.js';
 import { Passes } from './passes.js';
 import { Remedy } from './remedy.js';
@@ -41,10 +43,12 @@ export function File({ name, dest }: FileProps) {
         </h1>
         <Others name={name} dest={dest} />
       </section>
-      {view.host.isAlive ? (
+      {!view.host.isAlive ? (
+        <p>{name} has stopped reporting, so nobody knows what this file is now.</p>
+      ) : isServingHost(name) ? (
         <Details view={view} dest={dest} />
       ) : (
-        <p>{name} has stopped reporting, so nobody knows what this file is now.</p>
+        <Reported view={view} dest={dest} />
       )}
     </>
   );
@@ -92,18 +96,51 @@ function Others({ name, dest }: FileProps) {
   );
 }
 
-function Details({ view, dest }: { readonly view: HostView; readonly dest: string }) {
-  const { address } = view;
+interface HostFileProps {
+  readonly view: HostView;
+  readonly dest: string;
+}
+
+/** A file of another host: what that host has reported, and the command that tells the rest. */
+function Reported({ view: { host, marks }, dest }: HostFileProps) {
+  const { name, report, files } = host;
+  // A report has room for only so many files, so one that it doesn't mention may not be in sync.
+  const isComplete =
+    report !== undefined && report.troubled + report.pending <= report.files.length + report.waiting.length;
+  const isKnown = marks.has(dest) || (isComplete && files.includes(dest));
+  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
+  return (
+    <div class="cols">
+      <div>
+        {isKnown ? (
+          <State name={name} dest={dest} waiting={waiting} />
+        ) : (
+          <p>The report of {name} doesn’t say what state this file is in.</p>
+        )}
+      </div>
+      <aside>
+        <section>
+          <h2>Details</h2>
+          <p>Only {name} knows which keys and templates the file is made from, and its history.</p>
+          <Commands purpose="Run" hosts={[name]} commands={[`confetctl render why ${shellOperand(dest)}`]} />
+        </section>
+      </aside>
+    </div>
+  );
+}
+
+/** A file of the serving host, which is asked about it. */
+function Details({ view, dest }: HostFileProps) {
   const { name, report } = view.host;
   const attempts = useSignal(0);
-  // Asked again when the host has done something, not for each revision: the question itself makes some.
+  // Asked again when the host has done something, not for each revision.
   const newest =
     changes.value?.find(({ key }) => selects(report?.subtrees ?? [], decoded(key) ?? ''))?.revision ?? 0;
   const hasApplied = (report?.revision ?? 0) >= newest;
   const trouble = JSON.stringify(report?.files.find((file) => file.dest === dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
   const inputs = [newest, hasApplied, trouble, waiting, attempts.value];
-  const { value: details, failure } = useLoaded(() => fileDetails(address, dest), inputs);
+  const { value: details, failure } = useLoaded(() => fileDetails(dest), inputs);
   const again = () => {
     attempts.value++;
   };
@@ -133,10 +170,10 @@ function Details({ view, dest }: { readonly view: HostView; readonly dest: strin
 }
 
 interface StateProps extends FileProps {
-  readonly details: FileDetails | undefined;
+  readonly details?: FileDetails | undefined;
   /** Why the file waits, if its host has reported that. */
   readonly waiting: string | undefined;
-  readonly again: () => void;
+  readonly again?: () => void;
 }
 
 function State({ name, dest, details, waiting, again }: StateProps) {

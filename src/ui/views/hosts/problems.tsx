@@ -1,4 +1,4 @@
-import { shellQuote } from '../../../base/text/shell-quote.js';
+import { shellOperand } from '../../../base/text/shell-quote.js';
 import { ALIVE } from '../../../fleet/keys.js';
 import { fileDetails } from '../../api/files.js';
 import { changesOf } from '../../api/messages.js';
@@ -7,7 +7,7 @@ import { linesOf, reversed } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
 import { few, happened, type Problem } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
-import { hosts } from '../../state.js';
+import { isServingHost } from '../../state.js';
 import { Diff } from '../diff.js';
 import { useLoaded } from '../loaded.js';
 import { Sign } from '../mark.js';
@@ -65,7 +65,7 @@ function One({ problem }: { readonly problem: Problem }) {
         </span>
       </h3>
       <div>
-        {mark === 'hand' && file !== undefined ? (
+        {mark === 'hand' && file !== undefined && isServingHost(file.host) ? (
           <Edit {...file} reason={output} />
         ) : (
           <pre class="out">
@@ -87,10 +87,9 @@ function One({ problem }: { readonly problem: Problem }) {
   );
 }
 
-/** What somebody has changed in a file by hand; what the host has reported, if it can't be asked. */
+/** What somebody has changed by hand in a file of the serving host; the reported reason if there is no diff. */
 function Edit({ host, dest, reason }: { readonly [Name in 'host' | 'dest' | 'reason']: string }) {
-  const address = hosts.value.find((view) => view.host.name === host)?.address ?? host;
-  const { value: details, failure } = useLoaded(() => fileDetails(address, dest, 0), [reason]);
+  const { value: details, failure } = useLoaded(() => fileDetails(dest, 0), [reason]);
   if (details === undefined && failure === '') return <p class="soft">Asking {host} …</p>;
   if (details?.status?.state !== 'held' || !details.diff) return <pre class="out">{shownOutput(reason)}</pre>;
   return (
@@ -135,7 +134,7 @@ function Silent({ views }: { readonly views: readonly HostView[] }) {
         <p>
           See whether the {names.length === 1 ? 'host and its' : 'hosts and their'} confetd run. To remove a
           host that no longer exists, run confetctl fleet forget{' '}
-          {names.length === 1 ? shellQuote(names[0] ?? '') : 'HOST'}.
+          {names.length === 1 ? shellOperand(names[0] ?? '') : 'HOST'}.
         </p>
       </div>
     </article>

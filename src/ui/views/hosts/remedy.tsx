@@ -2,47 +2,56 @@ import { useSignal } from '@preact/signals';
 import { remedy } from '../../api/files.js';
 import { encoded } from '../../model/bytes.js';
 import { adviceFor, type Problem } from '../../model/problems.js';
-import { type Solution, solutionFor } from '../../model/solution.js';
-import { connection, hosts, session } from '../../state.js';
+import { commandsFor, type Solution, solutionFor } from '../../model/solution.js';
+import { connection, hosts, isServingHost, session } from '../../state.js';
 import { useAction } from '../action.js';
 import { UndoButton } from '../keys/undo.js';
 import { messageOf } from '../message-of.js';
+import { Commands } from './commands.js';
 
 /** More requests at once would take long. */
 const MAX_FILES = 50;
 
 interface RemedyProps {
   readonly problem: Problem;
-  /** The files that the button is for, on these hosts; those of the problem, unless given. */
+  /** The files that the remedy is for, on these hosts; those of the problem, unless given. */
   readonly of?: Pick<Problem, 'dests' | 'hosts'>;
-  /** Called when the hosts have done it. */
-  readonly done?: () => void;
+  /** Called when the serving host has done it. */
+  readonly done?: (() => void) | undefined;
 }
 
-/** What to do about a problem, with buttons for what is possible from here, and what the hosts have come to. */
+/** What to do about a problem, with a button for the serving host and commands for the others. */
 export function Remedy({ problem, of = problem, done }: RemedyProps) {
   const { mark, output, cause } = problem;
   const result = useSignal('');
-  const files = of.hosts.flatMap((name) => of.dests.map((dest) => ({ name, dest })));
-  const mayTry = session.value?.rights.canWrite === true && files.length > 0 && files.length <= MAX_FILES;
-  const solution = mayTry ? solutionFor(mark, output) : undefined;
+  const solution = of.dests.length > 0 ? solutionFor(mark, output) : undefined;
+  const serving = of.hosts.find(isServingHost);
+  const others = of.hosts.filter((name) => name !== serving);
+  // Hosts with the same problem may have it with different files.
+  const marks = hosts.value.find(({ host }) => host.name === serving)?.marks;
+  const ownDests = of.dests.filter((dest) => marks?.get(dest) === mark);
+  const mayTry = session.value?.rights.canWrite === true && ownDests.length <= MAX_FILES;
+  const hasButton = solution !== undefined && ownDests.length > 0 && mayTry;
   const { isBusy, run } = useAction(async (chosen: Solution) => {
     result.value = '';
-    const results = await Promise.all(files.map(({ name, dest }) => attempt(name, dest, chosen)));
+    const results = await Promise.all(ownDests.map((dest) => attempt(serving ?? '', dest, chosen)));
     result.value = [...new Set(results)].join(' ');
     done?.();
   });
   return (
     <>
       <p>{adviceFor(problem)}</p>
+      {solution !== undefined && others.length > 0 && (
+        <Commands purpose={solution.label} hosts={others} commands={commandsFor(solution, of.dests)} />
+      )}
       <p class="row">
-        {solution !== undefined && (
+        {hasButton && (
           <button
             type="button"
             disabled={isBusy || connection.value.state !== 'live'}
             onClick={() => run(solution)}
           >
-            {solution.label}
+            {others.length > 0 ? `${solution.label} on ${serving}` : solution.label}
           </button>
         )}
         {cause !== undefined && mark !== 'hand' && (
@@ -50,7 +59,7 @@ export function Remedy({ problem, of = problem, done }: RemedyProps) {
         )}
         {isBusy && <span class="soft">Waiting for the result …</span>}
       </p>
-      {solution !== undefined && <p role="status">{result.value}</p>}
+      {hasButton && <p role="status">{result.value}</p>}
     </>
   );
 }
@@ -62,9 +71,8 @@ const AGAIN: Readonly<Record<string, string>> = {
 };
 
 async function attempt(name: string, dest: string, { what, isForAll }: Solution): Promise<string> {
-  const address = hosts.value.find(({ host }) => host.name === name)?.address ?? name;
   try {
-    const pass = await remedy(address, dest, what, isForAll);
+    const pass = await remedy(dest, what, isForAll);
     if (pass === undefined) return `${name} is still working on it.`;
     return `${AGAIN[pass.outcome ?? ''] ?? 'The file is up to date'} on ${name}.`;
   } catch (error) {

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { RenderControl } from '../../../../src/api/methods/render/render-control.js';
 import { type Author, BY_MEMBER } from '../../../../src/auth/types.js';
 import { silentLog } from '../../../../src/io/log.js';
 import { FleetReports } from '../../../../src/main/registering/fleet-reports.js';
@@ -25,13 +24,12 @@ test('a single member reports to hosts without one, also if authentication is en
     leaseKeepAlive: async () => 15,
     leaseRevoke: async () => ({}),
     txn: async () => ({ succeeded: true }),
-    watch: () => ({ cancel() {} }),
   } as unknown as MemberService;
   const reports = new FleetReports({
     name: 'm1',
     store: new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog }),
     member,
-    render: { status: async () => RenderStatusResponse.fromPartial({}) } as RenderControl,
+    render: { status: async () => RenderStatusResponse.fromPartial({}) },
     log: silentLog,
   });
   reports.take({ type: 'settled', revision: 5 });

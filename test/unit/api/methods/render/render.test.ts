@@ -91,40 +91,24 @@ describe('in a cluster with users', () => {
       ],
     });
     await expect(
-      methods.why({ dest: '/etc/db', resource: '', limit: 1, host: '', reveal: false }, as('web')),
+      methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, as('web')),
     ).rejects.toThrow(DENIED);
-    await methods.why({ dest: '/etc/web', resource: '', limit: 1, host: '', reveal: false }, as('web'));
+    await methods.why({ dest: '/etc/web', resource: '', limit: 1, reveal: false }, as('web'));
   });
 
-  test('other hosts are asked with the same permissions', async () => {
-    const asked: string[] = [];
-    const other: RenderControl = {
-      ...render,
-      retry: async (dest) => {
-        asked.push(dest);
-        return [dest];
-      },
-    };
-    const gate = memberRenderGate(new MemberGate(member, new NodeClock(), 1_000), member);
-    const { why, retry } = renderMethods(render, gate, (name) => {
-      expect(name).toBe('web2');
-      return other;
-    });
-    await why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2', reveal: false }, as('web'));
-    await expect(
-      why({ dest: '/etc/db', resource: '', limit: 1, host: 'web2', reveal: false }, as('web')),
-    ).rejects.toThrow(DENIED);
-    await retry({ dest: '/etc/web', host: 'web2' }, as('web'));
-    for (const dest of ['/etc/db', '/etc/unknown', ''])
-      await expect(retry({ dest, host: 'web2' }, as('web')), dest).rejects.toThrow(DENIED);
-    expect(asked).toEqual(['/etc/web']);
+  test('users resume, accept and retry only the files whose keys they may write', async () => {
+    for (const method of [methods.resume, methods.accept, methods.retry]) {
+      await method({ dest: '/etc/web' }, as('web'));
+      for (const dest of ['/etc/db', '/etc/unknown', ''])
+        await expect(method({ dest }, as('web')), dest).rejects.toThrow(DENIED);
+    }
   });
 
   test('users pause the files whose keys they may write', async () => {
-    await methods.pause({ dest: '/etc/web', forMs: 0, host: '' }, as('web'));
+    await methods.pause({ dest: '/etc/web', forMs: 0 }, as('web'));
     for (const dest of ['/etc/db', '/etc/all', '/etc/none', ''])
-      await expect(methods.pause({ dest, forMs: 0, host: '' }, as('web')), dest).rejects.toThrow(DENIED);
-    await methods.pause({ dest: '', forMs: 0, host: '' }, as('root'));
+      await expect(methods.pause({ dest, forMs: 0 }, as('web')), dest).rejects.toThrow(DENIED);
+    await methods.pause({ dest: '', forMs: 0 }, as('root'));
     expect(paused).toEqual(['/etc/web', '']);
   });
 
@@ -187,10 +171,10 @@ describe('in a cluster with users', () => {
 test('without a member, only the host itself changes what is rendered', async () => {
   const methods = renderMethods(render, localRenderGate(false));
   expect((await methods.status({}, NOBODY)).resources).toHaveLength(4);
-  await expect(methods.pause({ dest: '/etc/web', forMs: 0, host: '' }, NOBODY)).rejects.toThrow(
+  await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, NOBODY)).rejects.toThrow(
     'run the command there',
   );
-  await methods.pause({ dest: '/etc/web', forMs: 0, host: '' }, { ...NOBODY, address: '127.0.0.1' });
+  await methods.pause({ dest: '/etc/web', forMs: 0 }, { ...NOBODY, address: '127.0.0.1' });
   expect(paused).toEqual(['/etc/web']);
 });
 
@@ -198,9 +182,9 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   const { status, why, wait, pause } = renderMethods(render, localRenderGate(true));
   const remote = { ...NOBODY, address: '10.0.0.1' };
   expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
-  await expect(
-    why({ dest: '/etc/db', resource: '', limit: 1, host: '', reveal: false }, remote),
-  ).rejects.toThrow(DENIED);
+  await expect(why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, remote)).rejects.toThrow(
+    DENIED,
+  );
   const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
   expect(errors.join()).not.toContain('exit 1');
   const local = (account: number | undefined) => ({
@@ -210,7 +194,7 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   });
   for (const caller of [local(54_321), local(undefined), { ...local(0), address: '10.0.0.1' }]) {
     expect((await status({}, caller)).resources).toEqual([]);
-    await expect(pause({ dest: '/etc/web', forMs: 0, host: '' }, caller)).rejects.toThrow(
+    await expect(pause({ dest: '/etc/web', forMs: 0 }, caller)).rejects.toThrow(
       'only root or its own account',
     );
   }
@@ -232,7 +216,7 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
-    const request = { dest: '/etc/web', resource: '', limit: 1, host: '', reveal: false };
+    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false };
     return (await renderMethods(control, localRenderGate(false)).why(request, { ...NOBODY, address })).diff;
   };
   expect(await explain(false, '10.0.0.1')).toBe(diff);
@@ -245,13 +229,6 @@ test('without a member, nobody can read files through a preview', async () => {
   const { preview } = renderMethods(render, localRenderGate(false));
   const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
   await expect(preview(request, { ...NOBODY, address: '127.0.0.1' })).rejects.toThrow('it requires users');
-});
-
-test('only members ask other hosts', async () => {
-  const { why } = renderMethods(render, localRenderGate(false));
-  await expect(
-    why({ dest: '/etc/web', resource: '', limit: 1, host: 'web2', reveal: false }, NOBODY),
-  ).rejects.toThrow('only members of the cluster can ask other hosts');
 });
 
 test('health checks learn which files are not ready, but not why', async () => {
