@@ -175,7 +175,13 @@ test('a host that keeps its file because a rollout was halted has not failed, an
 });
 
 test('fleet why prints the commands to run on the host of a file, with names quoted for a shell', async () => {
-  const file = { dest: '/a b;$(touch marker)', state: 'failed', revision: 1, reason: 'bad' } as const;
+  const file = {
+    dest: '/a b;$(touch marker)',
+    state: 'failed',
+    revision: 1,
+    reason: 'bad',
+    subtrees: [],
+  } as const;
   const { stdout } = await fleet({ m1: { files: [file], troubled: 1 }, '--m 2!': {} }, 'fleet', 'why');
   expect(stdout).toContain(
     "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
