@@ -190,7 +190,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
 
   describe.each(FORMATS)('in format %s', (format) => {
     test.concurrent.each(READS)('%s', async (line) => {
-      const words = [...wordsOf(line), '-w', format];
+      // On a busy machine, commands that start together can take longer than their default time limits.
+      const words = [...wordsOf(line), '-w', format, '--dial-timeout=30s', '--command-timeout=30s'];
       const [theirs, mine] = await Promise.all([etcdctl(words), ours(words)]);
       expect(normalised(mine)).toEqual(normalised(theirs));
     });
