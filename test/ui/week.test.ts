@@ -114,6 +114,8 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
         await page.getByLabel('User').fill(root.name);
         await page.getByLabel('Password').fill(root.password);
         await page.keyboard.press('Enter');
+        // If the clock jumped ahead before the response, the sign-in would time out.
+        await page.getByLabel('Password').waitFor({ state: 'detached' });
       },
       4: () => page.evaluate("void dispatchEvent(new Event('online'))"),
     };

@@ -121,5 +121,5 @@ test('says what etcd lacks', async () => {
   const { stderr, exitCode } = await confetctl(['history', '/a', '--endpoints', server.endpoint]);
   server.stop();
   expect(exitCode).toBe(1);
-  expect(stderr).toMatch(/^Error: this server records no authors of changes: it is etcd, .*\n$/);
+  expect(stderr).toMatch(/^Error: this server records no authors of changes: it is etcd; .*\n$/);
 });
