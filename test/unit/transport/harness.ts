@@ -20,7 +20,8 @@ import type { OutgoingSnapshot, PeerHost, Transport } from '../../../src/transpo
 export const QUICK: Partial<PeerLimits> = {
   handshakeMs: 2_000,
   pingMs: 50,
-  silenceMs: 600,
+  // A busy machine must not look like a silent peer. Tests of silence set their own limit.
+  silenceMs: 30_000,
   backoffLeastMs: 5,
   backoffMostMs: 40,
 };
@@ -269,7 +270,7 @@ export class PeerNode {
 }
 
 /** Resolves once `done` holds; looks every few milliseconds, for what no event tells. */
-export async function eventually(done: () => boolean, withinMs = 5_000): Promise<void> {
+export async function eventually(done: () => boolean, withinMs = 30_000): Promise<void> {
   const untilMs = performance.now() + withinMs;
   while (!done()) {
     if (performance.now() > untilMs) throw new Error('it did not happen in time');

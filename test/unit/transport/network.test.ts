@@ -161,7 +161,7 @@ describe('a direct connection', () => {
   });
 
   it('is replaced when it is silent, although HTTP/2 works', async () => {
-    const [one, two] = await pair();
+    const [one, two] = await pair({ limits: { silenceMs: 600 } });
     await eventually(() => one.transport.activeSince(2n) !== undefined);
     // Twenty pings of five bytes take longer than the silence that is tolerated.
     await eventually(() => two.network.traffic.of(1n).receivedBytes >= 100);
@@ -198,7 +198,7 @@ describe('a peer that does not read', () => {
   });
 
   it('after it was connected is noticed by its silence, and its queue is bounded', async () => {
-    const one = await start(1n, { limits: { queueBytes: 3_000_000 } });
+    const one = await start(1n, { limits: { queueBytes: 3_000_000, silenceMs: 600 } });
     const two = await start(2n);
     // A link in between that stops carrying anything, and says nothing of it.
     const pairs: { socket: Socket; onward: Socket }[] = [];
