@@ -128,10 +128,16 @@ export class HttpNodes {
   #observe(socket: Socket, agent: HttpAgent): void {
     if (this.#sockets.has(socket)) return;
     this.#sockets.add(socket);
-    const closedByNode = (): void => {
-      if (Object.values(agent.freeSockets).some((idle) => idle?.includes(socket))) this.#disconnects++;
+    const isIdle = (): boolean => Object.values(agent.freeSockets).some((idle) => idle?.includes(socket));
+    const onClose = (): void => {
+      if (isIdle()) this.#disconnects++;
     };
-    socket.prependListener('end', closedByNode).prependListener('error', closedByNode);
+    // From version 22 on, Node.js emits only `close` for an idle connection that the server has ended.
+    for (const event of ['end', 'error', 'close']) socket.prependListener(event, onClose);
+    // An idle connection that times out is closed by the agent, which says nothing about the server.
+    socket.prependListener('timeout', () => {
+      if (isIdle()) socket.off('close', onClose);
+    });
   }
 
   /** What is wrong with a certificate, if that is why a request has failed. */
