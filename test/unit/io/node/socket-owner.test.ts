@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { socketOwner } from '../../../../src/io/node/socket-owner.js';
+import { claimPort } from '../../../daemon.js';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
@@ -60,15 +61,16 @@ describe.runIf(process.platform === 'linux')('the account of a local client', ()
   test('is not that of a later client that uses the same port', async () => {
     const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
     await once(server, 'listening');
-    const to = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+    // An ephemeral port may be shared with other connections, and then can't be bound again.
+    const from = { localAddress: '127.0.0.3', localPort: await claimPort() };
+    const to = { host: '127.0.0.1', port: (server.address() as AddressInfo).port, ...from };
     const first = connect(to);
     const [[old]] = (await Promise.all([once(server, 'connection'), once(first, 'connect')])) as [
       [Socket],
       unknown,
     ];
-    const localPort = old.remotePort ?? 0;
     await once(first.resetAndDestroy(), 'close');
-    const second = connect({ ...to, localPort });
+    const second = connect(to);
     const [current] = (await once(server, 'connection')) as [Socket];
     expect([old.destroyed, socketOwner(old).kind, socketOwner(current)]).toEqual([false, 'unknown', OWN]);
     for (const socket of [old, current, second]) socket.destroy();
