@@ -22,7 +22,7 @@ export interface Http2Limits {
 export const STREAM_WINDOW = 256 * 1024;
 export const CONNECTION_WINDOW = 4 * 1024 * 1024;
 
-/** Of the host, or of the container if that has less. */
+/** The memory of the host, or of the container if that has less. */
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
 /** The intervals are etcd's. */

@@ -33,7 +33,7 @@ export type RemoteStore = { readonly timing?: SourceTiming } & (
       readonly token: string;
       /** A file whose content, unless it is empty, replaces `token`. */
       readonly tokenFile?: string;
-      /** Of Consul Enterprise. */
+      /** Only Consul Enterprise has namespaces and partitions. */
       readonly namespace?: string;
       readonly partition?: string;
       readonly basicAuth?: Login;
