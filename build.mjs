@@ -29,6 +29,10 @@ function quickAddressTests() {
   };
 }
 
+// No module of src/ does anything when it is imported. So an import from an index.ts loads the modules that have the
+// imported names, and not all that the index lists.
+const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/, sideEffects: false }] };
+
 await build({
   cwd: import.meta.dirname,
   plugins: [quickAddressTests()],
@@ -46,6 +50,9 @@ await build({
   // the MIT licence, which is installed with them. packaging/tree.mjs names them, too.
   external: /^(?!@grpc\/grpc-js|@js-sdsl\/ordered-map|prom-client|@opentelemetry\/api|tdigest|bintrees)[^./]/,
   platform: 'node',
+  treeshake,
+  // The check takes each line of an index.ts for an import. test/e2e/render/onetime-start.test.ts sees what is loaded.
+  checks: { ineffectiveDynamicImport: false },
   output: {
     // Node.js loads CommonJS faster, and version 20 can keep only its compiled code: see bin/compile-cache-node20.cjs.
     format: 'cjs',
@@ -64,7 +71,11 @@ await build({
     // in a file before it. Threads load only `base`.
     codeSplitting: {
       groups: [
-        { name: 'base', test: /src\/(base\/|io\/clock|client\/backoff|io\/node\/server-name)/, priority: 3 },
+        {
+          name: 'base',
+          test: /src\/lib\/([\w-]+\.ts|text\/|flags\/|io\/(clock|log)|node\/server-name)|src\/cli\/progress/,
+          priority: 3,
+        },
         { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },
         { name: 'client', test: /src\/(client\/(client|tls-options)|cli\/output\/simple)\.ts$/, priority: 1 },
       ],
@@ -77,9 +88,9 @@ await build({
   input: { page: 'src/ui/page.tsx' },
   platform: 'browser',
   tsconfig: 'src/ui/tsconfig.json',
-  // Some modules that the page shares with the daemon also have functions for Node.
-  external: /^node:/,
-  treeshake: { moduleSideEffects: [{ external: true, sideEffects: false }] },
+  // The modules that the page shares with the daemon also have functions for Node.js, which the page doesn't use.
+  external: /^(?!@?preact|diff$)[^./]/,
+  treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });
 const [source, target] = ['src/ui', 'dist/ui'].map((path) => join(import.meta.dirname, path));

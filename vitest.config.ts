@@ -14,20 +14,20 @@ const UNIT = 'test/unit/**/*.test.ts';
 /** Unit tests that try thousands of crashes, histories or broken inputs. `npm test` leaves them to CI and `test:all`. */
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,histories,store-model}.test.ts',
-  'test/unit/member/{durability,kill-then-power,long-entries,directory/state-directory}.test.ts',
-  'test/unit/{render/groups,store/backend/copy-check,store/backend/full-disk,io/directory-lock}.test.ts',
+  'test/unit/store/member/{durability,kill-then-power,long-entries,directory/state-directory}.test.ts',
+  'test/unit/{render/engine/groups,store/mvcc/backend/copy-check,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
 ];
 
 /** The files that take longest. */
 const SLOW = [
-  '/test/unit/render/service-crash.test.ts',
+  '/test/unit/render/engine/service-crash.test.ts',
   '/test/e2e/samples.test.ts',
   '/test/e2e/cluster/',
-  '/test/e2e/package.test.ts',
-  '/test/e2e/register.test.ts',
-  '/test/acceptance/',
+  '/test/e2e/daemon/package.test.ts',
+  '/test/e2e/fleet/register.test.ts',
+  '/test/compat/tutorials/',
   '/test/sim/',
-  '/test/conformance/http2/fuzz.test.ts',
+  '/test/compat/http2/fuzz.test.ts',
 ];
 
 /** Starts with the slowest files, so that no worker is left with one at the end while the others are idle. */
@@ -42,7 +42,7 @@ class SlowFirst extends BaseSequencer {
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowFirst },
-    alias: { 'fast-check': fileURLToPath(new URL('test/runner/fast-check.ts', import.meta.url)) },
+    alias: { 'fast-check': fileURLToPath(new URL('test/support/runner/fast-check.ts', import.meta.url)) },
     // Bounds for what hangs, not for what is slow: the machine may be busy.
     testTimeout: 60_000,
     hookTimeout: 60_000,
@@ -50,7 +50,7 @@ export default defineConfig({
     pool: 'forks',
     // Many tests make much garbage.
     execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
-    setupFiles: ['test/runner/before-file.ts'],
+    setupFiles: ['test/support/runner/before-file.ts'],
     // As many processes as workers for all files, which halves the time of the unit tests. A module that files share must
     // register no hooks when it is imported: that happens once per process.
     isolate: false,
@@ -69,8 +69,8 @@ export default defineConfig({
           exclude: [UNIT],
           testTimeout: 120_000,
           hookTimeout: 120_000,
-          globalSetup: 'test/runner/reference.ts',
-          setupFiles: ['test/runner/after-file.ts'],
+          globalSetup: 'test/support/runner/reference.ts',
+          setupFiles: ['test/support/runner/after-file.ts'],
         },
       },
     ],

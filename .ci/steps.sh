@@ -52,11 +52,11 @@ install_peers() {
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
   fi
   local built
-  built=$(test/peers/build.sh)
+  built=$(test/support/peers/build.sh)
   echo "$built"
   PATH="${built##* is in }:$PATH"
-  test/peers/hashicorp.sh
-  TEST_NODES=$(test/peers/nodes.sh)
+  test/support/peers/hashicorp.sh
+  TEST_NODES=$(test/support/peers/nodes.sh)
   export TEST_NODES
 }
 

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { FrameReader } from '../src/api/http2/frame-reader.js';
+import { framed } from '../src/lib/grpc-framing.js';
+import { FrameReader } from '../src/server/http2/frame-reader.js';
 import {
   DEFAULT_WINDOW,
   FLAG,
@@ -11,10 +12,9 @@ import {
   MAX_WINDOW,
   PREFACE,
   SETTING,
-} from '../src/api/http2/frames.js';
-import { HeaderDecoder, TABLE_BYTES } from '../src/api/http2/hpack/decoder.js';
-import { HeaderEncoder } from '../src/api/http2/hpack/encoder.js';
-import { framed } from '../src/base/grpc-framing.js';
+} from '../src/server/http2/frames.js';
+import { HeaderDecoder, TABLE_BYTES } from '../src/server/http2/hpack/decoder.js';
+import { HeaderEncoder } from '../src/server/http2/hpack/encoder.js';
 
 /** Receives the events of a call. A message's bytes are valid only until `message` returns. */
 export interface CallEvents {

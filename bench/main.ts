@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { etcdVersion } from '../test/peers.js';
+import { etcdVersion } from '../test/support/peers.js';
 import { cluster } from './cluster/cluster.js';
 import { puts } from './cluster/puts.js';
 import { writePage } from './page/page.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { peer as pathOf } from '../test/peers.js';
+import { peer as pathOf } from '../test/support/peers.js';
 import { keepTrackOf, makeDirectory, removeDirectory } from './children.js';
 import { LoadClient } from './grpc-load.js';
 import { PATHS, range } from './messages.js';

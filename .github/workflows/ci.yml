@@ -40,8 +40,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: test/peers/go.mod
-          cache-dependency-path: test/peers/go.sum
+          go-version-file: test/support/peers/go.mod
+          cache-dependency-path: test/support/peers/go.sum
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

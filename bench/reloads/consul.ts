@@ -1,4 +1,4 @@
-import { benchPeer } from '../../test/peers.js';
+import { benchPeer } from '../../test/support/peers.js';
 import { makeDirectory, removeDirectory } from '../children.js';
 import { freePort } from '../servers.js';
 import { sleep } from '../wait.js';

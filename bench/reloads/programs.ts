@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { benchPeer } from '../../test/peers.js';
+import { benchPeer } from '../../test/support/peers.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
 import { Server, versionOf } from '../servers.js';
@@ -154,7 +154,7 @@ template {
 const INSTALLED = {
   confd: ['confd-0.16', 'confd', 'its release 0.16.0 belongs there'],
   fork: ['confd-0.41', 'confd', 'release 0.41.1 of github.com/abtreece/confd belongs there'],
-  consulTemplate: ['consul', 'consul-template', 'test/peers/consul.sh builds it'],
+  consulTemplate: ['consul', 'consul-template', 'test/support/peers/consul.sh builds it'],
 } as const;
 
 /** confetd first. Throws if one isn't installed, because a table without it would say less. */

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { peer } from '../../test/peers.js';
+import { peer } from '../../test/support/peers.js';
 import { makeDirectory, removeDirectory } from '../children.js';
 import { freePort } from '../servers.js';
 import { ProcessGroup } from './process-group.js';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { peer } from '../../test/peers.js';
+import { peer } from '../../test/support/peers.js';
 import type { Bench } from '../plan.js';
 import { below, type Figure, median } from '../report.js';
 import { type Kind, root, Server } from '../servers.js';

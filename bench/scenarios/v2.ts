@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { etcdWithV2 } from '../../test/peers.js';
+import { etcdWithV2 } from '../../test/support/peers.js';
 import type { Bench } from '../plan.js';
 import { atLeast, type Figure } from '../report.js';
 import { Server, versionOf } from '../servers.js';

@@ -1,7 +1,12 @@
-import type { FlagSet } from './flag.js';
-import { type FlagValues, flagOf, type GivenFlags, parseFlags } from './flags.js';
-import { settle } from './settings.js';
-import { flagLines } from './usage.js';
+import type { FlagSet } from '../lib/flags/index.js';
+import {
+  type FlagValues,
+  flagLines,
+  flagOf,
+  type GivenFlags,
+  parseFlags,
+  settle,
+} from '../lib/flags/index.js';
 
 /** The commands of a program, by name (one or two words), and the flags that they share. */
 export interface CommandSet<Entry extends { readonly summary: string } = { readonly summary: string }> {

@@ -1,5 +1,5 @@
-import { ConfetdError, messageOf } from '../base/errors.js';
-import type { Dns, SrvTarget } from '../io/dns.js';
+import { ConfetdError, messageOf } from '../lib/index.js';
+import type { Dns, SrvTarget } from '../lib/io/index.js';
 
 export interface SrvFlags {
   readonly 'discovery-srv': string;

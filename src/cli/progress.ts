@@ -1,7 +1,6 @@
-import { printableLine } from '../base/text/printable.js';
-import { someOf } from '../base/text/shorten.js';
-import type { Clock, Timer } from '../io/clock.js';
-import { type Log, logTo } from '../io/log.js';
+import type { Clock, Timer } from '../lib/io/index.js';
+import { type Log, logTo } from '../lib/io/index.js';
+import { printableLine, someOf } from '../lib/text/index.js';
 
 /** The terminal stream, usually standard error, on which a status line may be shown. */
 export interface StatusStream {

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../base/errors.js';
+import { ConfetdError } from '../lib/index.js';
 
 /** Credentials of an etcd user. */
 export interface Login {

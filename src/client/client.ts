@@ -1,4 +1,4 @@
-import { unlessAborted } from '../io/clock.js';
+import { unlessAborted } from '../lib/io/index.js';
 import {
   AlarmRequest,
   type AlarmResponse,

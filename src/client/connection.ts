@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError } from '@grpc/grpc-js';
-import { ConfetdError } from '../base/errors.js';
-import type { Clock } from '../io/clock.js';
+import { ConfetdError } from '../lib/index.js';
+import type { Clock } from '../lib/io/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
 import { isAuthenticationOff, isTokenRefused, type Login } from './authenticate.js';
 import type { Endpoint } from './endpoint.js';

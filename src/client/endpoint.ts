@@ -1,4 +1,4 @@
-import { ConfetdError } from '../base/errors.js';
+import { ConfetdError } from '../lib/index.js';
 
 /** The address at which a member serves clients. */
 export interface Endpoint {

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOfStatus, type ErrorCode } from '../base/errors.js';
+import { ConfetdError, codeOfStatus, type ErrorCode } from '../lib/index.js';
 
 /**
  * Converts the error of a call to a {@link ConfetdError} with the server's own message, or one that names the endpoint.

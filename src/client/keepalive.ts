@@ -1,7 +1,6 @@
-import { ConfetdError, messageOf } from '../base/errors.js';
-import { sleep, type Timer } from '../io/clock.js';
+import { backoffMs, ConfetdError, messageOf } from '../lib/index.js';
+import { sleep, type Timer } from '../lib/io/index.js';
 import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/etcd_rpc.js';
-import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
 import type { Pool } from './pool.js';

@@ -1,8 +1,7 @@
-import { ConfetdError, codeOf } from '../base/errors.js';
-import { type Clock, sleep } from '../io/clock.js';
-import type { Random } from '../io/random.js';
+import { backoffMs, ConfetdError, codeOf } from '../lib/index.js';
+import type { Random } from '../lib/io/index.js';
+import { type Clock, sleep } from '../lib/io/index.js';
 import type { Login } from './authenticate.js';
-import { backoffMs } from './backoff.js';
 import {
   type CallOptions,
   Connection,

@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { messageOf, systemCode } from '../base/errors.js';
-import type { Clock } from '../io/clock.js';
-import { alternativeNames } from '../io/node/pem.js';
-import { serverName } from '../io/node/server-name.js';
+import { messageOf, systemCode } from '../lib/index.js';
+import type { Clock } from '../lib/io/index.js';
+import { alternativeNames, serverName } from '../lib/node/index.js';
 import type { TlsOptions } from './tls-options.js';
 
 /** How long a server may take to refuse a client's certificate, which it does after its own part of the handshake. */

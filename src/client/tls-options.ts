@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls';
-import { ConfetdError, messageOf } from '../base/errors.js';
-import { certificateIn, certificateWithKey, type PemFile } from '../io/node/pem.js';
+import { ConfetdError, messageOf } from '../lib/index.js';
+import { certificateIn, certificateWithKey, type PemFile } from '../lib/node/index.js';
 
 /** Contents of PEM files. */
 export interface TlsOptions {

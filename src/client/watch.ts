@@ -1,8 +1,6 @@
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { ConfetdError, messageOf } from '../base/errors.js';
-import { etcdMessage } from '../base/etcd-errors.js';
-import { isSameHistory } from '../base/store-history.js';
-import { sleep } from '../io/clock.js';
+import { backoffMs, ConfetdError, etcdMessage, isSameHistory, messageOf } from '../lib/index.js';
+import { sleep } from '../lib/io/index.js';
 import {
   KVService,
   RangeRequest,
@@ -11,7 +9,6 @@ import {
   type WatchResponse,
   WatchService,
 } from '../proto/generated/etcd_rpc.js';
-import { backoffMs } from './backoff.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
 import type { Pool } from './pool.js';

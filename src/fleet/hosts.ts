@@ -1,4 +1,4 @@
-import { withoutVolatile } from '../base/text/volatile.js';
+import { withoutVolatile } from '../lib/text/index.js';
 import { ALIVE, FILES, HOSTS } from './keys.js';
 import { type HostReport, parseFiles, parseReport, type TroubledFile } from './report.js';
 

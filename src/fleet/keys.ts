@@ -1,4 +1,4 @@
-import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
+import { RESERVED_DIRECTORY } from '../lib/index.js';
 
 /** `hosts/NAME` has the last report of a host, and outlives it. */
 export const HOSTS = `${RESERVED_DIRECTORY}hosts/`;

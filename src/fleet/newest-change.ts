@@ -1,8 +1,7 @@
-import { type KeyRange, toBytes } from '../base/bytes.js';
-import { withoutReserved } from '../base/reserved-keys.js';
-import type { Client } from '../client/client.js';
+import type { Client } from '../client/index.js';
+import { type KeyRange, toBytes, withoutReserved } from '../lib/index.js';
 import { ChangesRequest, HistoryService } from '../proto/generated/history.js';
-import { rangesOf } from '../source/ranges.js';
+import { rangesOf } from '../render/backends/index.js';
 
 /** Finds out which change a host must have seen to be up to date with a revision. */
 export class NewestChanges {

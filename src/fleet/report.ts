@@ -1,5 +1,4 @@
-import { isRecord, parseJson } from '../base/text/json.js';
-import { withoutVolatile } from '../base/text/volatile.js';
+import { isRecord, parseJson, withoutVolatile } from '../lib/text/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/render.js';
 
 /** The part of a host's status that is reported. */

@@ -1,13 +1,10 @@
-import { ConfetdError } from '../base/errors.js';
-import { backoffMs } from '../client/backoff.js';
-import type { Clock, Timer } from '../io/clock.js';
-import type { Log } from '../io/log.js';
-import type { Random } from '../io/random.js';
+import { backoffMs, ConfetdError } from '../lib/index.js';
+import type { Clock, Log, Random, Timer } from '../lib/io/index.js';
 import type { RenderStatusResponse } from '../proto/generated/render.js';
-import type { ProcessLeases } from '../register/process-leases.js';
-import { Registration } from '../register/registration.js';
-import type { RegisterStore, RegistrationState } from '../register/types.js';
 import { ALIVE, FILES, HOSTS, NEEDED_PERMISSION } from './keys.js';
+import type { ProcessLeases } from './registration/process-leases.js';
+import { Registration } from './registration/registration.js';
+import type { RegisterStore, RegistrationState } from './registration/types.js';
 import { filesOf, gistOf, reportOf } from './report.js';
 
 export interface ReporterPorts {

@@ -1,4 +1,4 @@
-import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
+import { RESERVED_DIRECTORY } from '../lib/index.js';
 
 /** The state of a rollout, which all hosts share. */
 export interface RolloutRecord {

@@ -1,9 +1,8 @@
-import { toBytes } from '../base/bytes.js';
-import { withoutReserved } from '../base/reserved-keys.js';
+import { toBytes, withoutReserved } from '../lib/index.js';
 import { RangeRequest } from '../proto/generated/etcd_rpc.js';
-import { type KeysAndLeases, registerStore } from '../register/store.js';
-import type { RegisterStore } from '../register/types.js';
-import { rangesOf } from '../source/ranges.js';
+import { rangesOf } from '../render/backends/index.js';
+import { type KeysAndLeases, registerStore } from './registration/store.js';
+import type { RegisterStore } from './registration/types.js';
 
 /** The store's part in rollouts. */
 export interface TurnStore extends RegisterStore {

@@ -1,12 +1,11 @@
-import { codeOf, messageOf } from '../base/errors.js';
-import { backoffMs } from '../client/backoff.js';
-import { type Clock, sleep, within } from '../io/clock.js';
-import type { Random } from '../io/random.js';
-import type { ProcessLeases } from '../register/process-leases.js';
+import { backoffMs, codeOf, messageOf } from '../lib/index.js';
+import type { Random } from '../lib/io/index.js';
+import { type Clock, sleep, within } from '../lib/io/index.js';
+import type { Admission, RolloutTurns, TurnRequest } from '../render/index.js';
 import { ALIVE, NEEDED_PERMISSION } from './keys.js';
+import type { ProcessLeases } from './registration/process-leases.js';
 import { type RolloutRecord, turnKey, updateRollout } from './rollout-record.js';
 import type { TurnStore } from './turn-store.js';
-import type { Admission, RolloutTurns, TurnRequest } from './types.js';
 import { Waiting } from './waiting.js';
 
 export interface TurnPorts {

@@ -1,5 +1,4 @@
-import type { Clock, Timer } from '../io/clock.js';
-import type { Random } from '../io/random.js';
+import type { Clock, Random, Timer } from '../lib/io/index.js';
 import { parseRollout, ROLLOUTS, type RolloutRecord } from './rollout-record.js';
 import type { TurnStore } from './turn-store.js';
 

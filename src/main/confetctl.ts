@@ -1,13 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
-import { systemCode } from '../base/errors.js';
-import type { ChildEnd, Ports } from '../cli/confetctl/ports.js';
-import { runConfetctl } from '../cli/confetctl/run.js';
-import type { Output } from '../cli/output/format.js';
-import { NodeClock } from '../io/node/clock.js';
-import { nodeDns } from '../io/node/dns.js';
-import { NodeRandom } from '../io/node/random.js';
+import type { ChildEnd, Output, Ports } from '../cli/index.js';
+import { runConfetctl } from '../cli/index.js';
+import { systemCode } from '../lib/index.js';
+import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
 import { interruptible } from './interruptible.js';
 
 const clock = new NodeClock();
@@ -27,7 +24,8 @@ const ports: Ports = {
   status: interruptible(process.stderr),
   readFile: (path) => readFile(path),
   snapshots: async () => (await import('./snapshots/files.js')).snapshotFiles,
-  serviceHost: async () => (await import('../service/linux/host.js')).linuxHost(clock),
+  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+  serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
   certificates: async () => (await import('./certificates/files.js')).certificateFiles,
   services: async () => (await import('./registering/service-ports.js')).servicePorts,
   execute,

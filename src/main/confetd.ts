@@ -1,8 +1,8 @@
 import { isatty } from 'node:tty';
-import { codeOf, messageOf } from '../base/errors.js';
-import { flagLines } from '../cli/usage.js';
-import { packageVersion } from '../cli/version.js';
-import { writeStderr, writeStdout } from '../io/node/stdio.js';
+import { packageVersion } from '../cli/index.js';
+import { flagLines } from '../lib/flags/index.js';
+import { codeOf, messageOf } from '../lib/index.js';
+import { writeStderr, writeStdout } from '../lib/node/index.js';
 import { type Config, PREVIEW_ALIASES, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
 

@@ -1,4 +1,4 @@
-import type { StatusStream } from '../cli/progress.js';
+import type { StatusStream } from '../cli/index.js';
 
 /** Clears the current line of the terminal. */
 const CLEAR = '\r\u001b[2K';

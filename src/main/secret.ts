@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { writeStderr } from '../io/node/stdio.js';
+import { writeStderr } from '../lib/node/index.js';
 
 /** Lines that were typed or pasted before their question was asked. */
 const typedAhead: string[] = [];

@@ -1,5 +1,4 @@
-import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd } from '../base/bytes.js';
-import { RESERVED_DIRECTORY } from '../base/reserved-keys.js';
+import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd, RESERVED_DIRECTORY } from '../lib/index.js';
 import { type KeyValue, rangeOf, readAll } from './api/messages.js';
 import { isMasked } from './masking.js';
 

@@ -1,4 +1,4 @@
-import { isInRange, RESERVED } from '../base/reserved-keys.js';
+import { isInRange, RESERVED } from '../lib/index.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import { CallError, CODE, call, hostTime } from './api/gateway.js';
 import { number, rangeOf, renderStatus } from './api/messages.js';

@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals';
-import type { ByteString } from '../base/bytes.js';
-import { isInRange, RESERVED } from '../base/reserved-keys.js';
-import { cleanKey, contains, inSubtrees } from '../source/subtree.js';
+import type { ByteString } from '../lib/index.js';
+import { isInRange, RESERVED } from '../lib/index.js';
+import { cleanKey, contains, inSubtrees } from '../render/backends/index.js';
 import { decoded } from './model/bytes.js';
 import { cluster, hosts, local, session } from './state.js';
 

@@ -1,5 +1,5 @@
-import type { KeyRange } from '../base/bytes.js';
-import { withoutReserved } from '../base/reserved-keys.js';
+import type { KeyRange } from '../lib/index.js';
+import { withoutReserved } from '../lib/index.js';
 import { type Change, changesOf } from './api/messages.js';
 
 /** Number of recent changes to keep, and of older ones to load at once. */

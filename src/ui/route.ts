@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import type { ByteString } from '../base/bytes.js';
+import type { ByteString } from '../lib/index.js';
 import { decoded, encoded, fromAddress, toAddress } from './model/bytes.js';
 
 /** What the page shows below its heading. */

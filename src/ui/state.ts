@@ -1,6 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { hostsIn } from '../fleet/hosts.js';
-import { rolloutsIn } from '../fleet/rollout-record.js';
+import { hostsIn, rolloutsIn } from '../fleet/index.js';
 import { hostTime } from './api/gateway.js';
 import type { Change, LocalStatus } from './api/messages.js';
 import type { Session } from './api/session.js';

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../child.js';
-import { confetctl, Daemon, eventually, fileThat, scratch } from '../daemon.js';
-import { peer } from '../peers.js';
+import { run } from '../support/child.js';
+import { confetctl, Daemon, eventually, fileThat, scratch } from '../support/daemon.js';
+import { peer } from '../support/peers.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.toml', 'templates'];

@@ -1,5 +1,5 @@
-import { ConfetdError, systemCode } from '../../src/base/errors.js';
-import type { Disk, DiskFile } from '../../src/io/disk.js';
+import { ConfetdError, systemCode } from '../../src/lib/errors.js';
+import type { Disk, DiskFile } from '../../src/lib/io/disk.js';
 import {
   type Backend,
   type BackendCopy,
@@ -10,8 +10,8 @@ import {
   stateClosed,
   type TableName,
   type Write,
-} from '../../src/store/backend/backend.js';
-import { MemoryBackend } from '../memory-backend.js';
+} from '../../src/store/mvcc/backend/backend.js';
+import { MemoryBackend } from '../support/memory-backend.js';
 
 /** A database's file is one sector: the ID of its state, and the number of batches written to it. */
 const ID_DIGITS = 16;

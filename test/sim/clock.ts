@@ -1,5 +1,5 @@
-import type { Eventual } from '../../src/base/eventual.js';
-import type { Clock, Timer } from '../../src/io/clock.js';
+import type { Eventual } from '../../src/lib/eventual.js';
+import type { Clock, Timer } from '../../src/lib/io/clock.js';
 
 interface Task {
   readonly atMs: number;

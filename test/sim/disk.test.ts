@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../src/base/prng.js';
-import type { DiskFile } from '../../src/io/disk.js';
-import { type Disk, readFile } from '../../src/io/disk.js';
+import type { DiskFile } from '../../src/lib/io/disk.js';
+import { type Disk, readFile } from '../../src/lib/io/disk.js';
+import { Prng } from '../../src/lib/prng.js';
 import { VirtualClock } from './clock.js';
 import { SimDisk } from './disk.js';
 

@@ -1,7 +1,7 @@
-import { assert } from '../../src/base/assert.js';
-import type { Prng } from '../../src/base/prng.js';
-import type { Clock } from '../../src/io/clock.js';
-import type { Disk, DiskFile, OpenMode } from '../../src/io/disk.js';
+import { assert } from '../../src/lib/assert.js';
+import type { Clock } from '../../src/lib/io/clock.js';
+import type { Disk, DiskFile, OpenMode } from '../../src/lib/io/disk.js';
+import type { Prng } from '../../src/lib/prng.js';
 import { type Change, DirectoryNode, FileNode } from './inode.js';
 import { type DiskOperation, type Fault, partsOf, Storage, systemError } from './storage.js';
 

@@ -1,9 +1,9 @@
-import { messageOf } from '../../src/base/errors.js';
-import type { Eventual } from '../../src/base/eventual.js';
-import { sleep } from '../../src/io/clock.js';
-import type { Member } from '../../src/member/member.js';
+import { messageOf } from '../../src/lib/errors.js';
+import type { Eventual } from '../../src/lib/eventual.js';
+import { sleep } from '../../src/lib/io/clock.js';
 import type { Member as MemberRow } from '../../src/proto/generated/etcd_rpc.js';
-import { TABLES } from '../../src/store/backend/backend.js';
+import type { Member } from '../../src/store/member/member.js';
+import { TABLES } from '../../src/store/mvcc/backend/backend.js';
 import type { SimBackend } from './backend.js';
 import { Caller } from './clients/caller.js';
 import { putRequest } from './clients/requests.js';

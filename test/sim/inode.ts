@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/base/prng.js';
+import type { Prng } from '../../src/lib/prng.js';
 
 /** Number of bytes that a disk writes atomically. */
 const SECTOR = 512;

@@ -1,4 +1,4 @@
-import { MemoryStorage } from '../../src/raft/memory-storage.js';
+import { MemoryStorage } from '../../src/store/raft/memory-storage.js';
 import { wrap } from './wrap.js';
 
 let maxBytes = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-import { Tables } from '../../src/store/tables.js';
+import { Tables } from '../../src/store/mvcc/tables.js';
 import { ProcessClock } from './process-clock.js';
 import { wrap } from './wrap.js';
 

@@ -1,9 +1,9 @@
 import type { ConfState, Entry, SnapshotMetadata } from '../../src/proto/generated/raft.js';
-import { RawNode } from '../../src/raft/rawnode.js';
-import { Layer } from '../../src/store/layer.js';
-import { Store } from '../../src/store/store.js';
-import { Tables } from '../../src/store/tables.js';
-import type { StoreEvent } from '../../src/store/types.js';
+import { Layer } from '../../src/store/mvcc/layer.js';
+import { Store } from '../../src/store/mvcc/store.js';
+import { Tables } from '../../src/store/mvcc/tables.js';
+import type { StoreEvent } from '../../src/store/mvcc/types.js';
+import { RawNode } from '../../src/store/raft/rawnode.js';
 import { ProcessClock } from './process-clock.js';
 import { wrap } from './wrap.js';
 

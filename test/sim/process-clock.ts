@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../src/io/clock.js';
+import type { Clock, Timer } from '../../src/lib/io/clock.js';
 import type { VirtualClock } from './clock.js';
 
 export interface ProcessTime {

@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/base/prng.js';
+import type { Prng } from '../../src/lib/prng.js';
 import type { FaultKind } from './faults/kinds.js';
 import type { Tuning } from './machine.js';
 import { FAIR, type Weather } from './network/weather.js';

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { NIGHTLY } from '../nightly.js';
+import { NIGHTLY } from '../support/nightly.js';
 import { compile, simulate } from './compiled.js';
 import { FAILED_SEEDS } from './failed-seeds.js';
 import { PLANTED } from './planted/all.js';

@@ -1,6 +1,6 @@
-import { assert } from '../../src/base/assert.js';
-import type { Prng } from '../../src/base/prng.js';
-import { type Clock, sleep } from '../../src/io/clock.js';
+import { assert } from '../../src/lib/assert.js';
+import { type Clock, sleep } from '../../src/lib/io/clock.js';
+import type { Prng } from '../../src/lib/prng.js';
 import { DirectoryNode, type Node } from './inode.js';
 
 /** The operations that count for faults and crashes: those that change the disk or make data durable. */

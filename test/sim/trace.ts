@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/io/clock.js';
+import type { Clock } from '../../src/lib/io/clock.js';
 
 /** Number of recent lines that are kept to analyze a failure. */
 const KEPT_LINES = 400;

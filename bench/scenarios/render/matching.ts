@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { NodeDisk } from '../../../src/io/node/disk.js';
-import { MirrorView } from '../../../src/render/keys/view.js';
-import { Mirror } from '../../../src/source/mirror.js';
-import { GoTemplateEngine } from '../../../src/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../src/template/engines/handlebars/engine.js';
-import type { Template } from '../../../src/template/types.js';
+import { NodeDisk } from '../../../src/lib/node/disk.js';
+import { Mirror } from '../../../src/render/backends/mirror.js';
+import { MirrorView } from '../../../src/render/engine/keys/view.js';
+import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
+import type { Template } from '../../../src/render/template/types.js';
 import { makeDirectory, removeDirectory } from '../../children.js';
 import type { Bench } from '../../plan.js';
 import { below, median } from '../../report.js';

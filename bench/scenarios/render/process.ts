@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { benchPeer, confd } from '../../../test/peers.js';
+import { benchPeer, confd } from '../../../test/support/peers.js';
 import { keepTrackOf } from '../../children.js';
 import type { Bench } from '../../plan.js';
 import { confetdCommand, versionOf } from '../../servers.js';

@@ -1,7 +1,6 @@
-import { prefixEnd, toByteString, toBytes } from '../../base/bytes.js';
+import { type FlagValues, flag, wholeNumber } from '../../lib/flags/index.js';
+import { prefixEnd, toByteString, toBytes } from '../../lib/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
-import { flag } from '../flag.js';
-import { type FlagValues, wholeNumber } from '../flags.js';
 import { badArguments, type Invocation } from './command.js';
 
 /** A key range in etcd's form. */

@@ -1,7 +1,4 @@
-import type { Login } from '../../client/authenticate.js';
-import type { Client } from '../../client/client.js';
-import type { Method } from '../../client/connection.js';
-import type { Effect } from '../../client/pool.js';
+import type { Client, Effect, Login, Method } from '../../client/index.js';
 import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/format.js';
@@ -59,6 +56,7 @@ export class Invocation {
       throw new ExitError(EXIT.badConnection, 'no endpoint given: use --endpoints host:port');
     }
     // Imported on demand, because loading the protocol takes 20 ms, which `version` and `--help` don't need.
+    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
     const { Client } = await import('../../client/client.js');
     const client = new Client({
       endpoints,

@@ -1,6 +1,6 @@
+import type { FlagSet } from '../../lib/flags/index.js';
+import { flagOf } from '../../lib/flags/index.js';
 import { type CommandSet, type Entry, findCommand } from '../command-set.js';
-import type { FlagSet } from '../flag.js';
-import { flagOf } from '../flags.js';
 import type { Invocation } from './command.js';
 
 type Commands = CommandSet<Entry<Invocation>>;

@@ -1,10 +1,10 @@
-import { messageOf, systemCode } from '../../base/errors.js';
-import type { TlsOptions } from '../../client/tls-options.js';
-import type { Dns } from '../../io/dns.js';
+import type { TlsOptions } from '../../client/index.js';
+import type { FlagValues } from '../../lib/flags/index.js';
+import { flag } from '../../lib/flags/index.js';
+import { messageOf, systemCode } from '../../lib/index.js';
+import type { Dns } from '../../lib/io/index.js';
 import { srvEndpoints } from '../endpoints.js';
 import { EXIT, ExitError } from '../exit-error.js';
-import { flag } from '../flag.js';
-import type { FlagValues } from '../flags.js';
 import type { Ports } from './ports.js';
 
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
@@ -111,6 +111,7 @@ export async function tlsOf(globals: TlsFlags, ports: Ports, flags = TLS_FLAGS):
     skipVerify: globals['insecure-skip-tls-verify'] ?? false,
   };
   // Imported on demand: it loads Node's TLS, which `version` and `--help` don't need.
+  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   const { tlsOptions } = await import('../../client/tls-options.js');
   try {
     return tlsOptions(files, { cert: flags.cert, ca: flags.cacert });

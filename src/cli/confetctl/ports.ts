@@ -1,11 +1,6 @@
-import type { StartChild } from '../../exec/types.js';
-import type { Clock } from '../../io/clock.js';
-import type { Dns } from '../../io/dns.js';
-import type { Random } from '../../io/random.js';
-import type { ProcessIdentity } from '../../register/process-leases.js';
-import type { Check } from '../../register/types.js';
-import type { Host } from '../../service/host.js';
-import type { Probe } from '../../service/types.js';
+import type { Check, ProcessIdentity } from '../../fleet/index.js';
+import type { Clock, Dns, Random } from '../../lib/io/index.js';
+import type { Host, Probe, StartChild } from '../../render/service/index.js';
 import type { Output } from '../output/format.js';
 import type { StatusStream } from '../progress.js';
 

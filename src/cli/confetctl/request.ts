@@ -1,5 +1,5 @@
-import { codeOf } from '../../base/errors.js';
-import type { Method } from '../../client/connection.js';
+import type { Method } from '../../client/index.js';
+import { codeOf } from '../../lib/index.js';
 import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { failure } from '../exit-error.js';
 import type { Message } from '../output/format.js';

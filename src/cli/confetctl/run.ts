@@ -1,7 +1,6 @@
-import { ConfetdError, messageOf } from '../../base/errors.js';
-import { etcdMessage } from '../../base/etcd-errors.js';
-import { nearest } from '../../base/text/nearest.js';
-import { printable } from '../../base/text/printable.js';
+import { flagLines, parseFlags, settle } from '../../lib/flags/index.js';
+import { ConfetdError, etcdMessage, messageOf } from '../../lib/index.js';
+import { nearest, printable } from '../../lib/text/index.js';
 import {
   type CommandSet,
   commandUsage,
@@ -13,9 +12,6 @@ import {
 } from '../command-set.js';
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError } from '../exit-error.js';
-import { parseFlags } from '../flags.js';
-import { settle } from '../settings.js';
-import { flagLines } from '../usage.js';
 import { Invocation } from './command.js';
 import { endpointsOf, GLOBAL_FLAGS } from './globals.js';
 import type { Ports } from './ports.js';

@@ -1,9 +1,7 @@
-import { toByteString, toBytes } from '../../base/bytes.js';
-import { bytesOf } from '../../base/text/byte-text.js';
-import { unquote } from '../../base/text/go-unquote.js';
-import type { FlagSet } from '../flag.js';
-import { parseFlags } from '../flags.js';
-import { settle } from '../settings.js';
+import type { FlagSet } from '../../lib/flags/index.js';
+import { parseFlags, settle } from '../../lib/flags/index.js';
+import { toByteString, toBytes } from '../../lib/index.js';
+import { bytesOf, unquote } from '../../lib/text/index.js';
 
 /** Splits a line into words: `"…"` with Go's escapes, `'…'` literally, and anything else up to the next space. */
 export function wordsOf(line: string): Buffer[] {

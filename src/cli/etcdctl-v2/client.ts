@@ -1,5 +1,5 @@
-import type { TlsOptions } from '../../client/tls-options.js';
-import type { Clock } from '../../io/clock.js';
+import type { TlsOptions } from '../../client/index.js';
+import type { Clock } from '../../lib/io/index.js';
 import { goQuote } from '../output/go-text.js';
 import { exchange, type HttpResponse } from './exchange.js';
 import { badArguments, RequestError } from './exit.js';

@@ -1,4 +1,4 @@
-import { messageOf } from '../../base/errors.js';
+import { messageOf } from '../../lib/index.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
 import { ask } from '../confetctl/access/password.js';
 import { tlsOf } from '../confetctl/globals.js';

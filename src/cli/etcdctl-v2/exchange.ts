@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { messageOf, systemCode } from '../../base/errors.js';
-import { tlsFault } from '../../client/tls-fault.js';
-import type { TlsOptions } from '../../client/tls-options.js';
-import type { Clock } from '../../io/clock.js';
+import type { TlsOptions } from '../../client/index.js';
+import { tlsFault } from '../../client/index.js';
+import { messageOf, systemCode } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
 import { type Reason, RequestError } from './exit.js';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */

@@ -1,5 +1,5 @@
-import { flag } from '../flag.js';
-import type { FlagValues } from '../flags.js';
+import type { FlagValues } from '../../lib/flags/index.js';
+import { flag } from '../../lib/flags/index.js';
 
 /** Flags of every API 2 command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {

@@ -1,10 +1,7 @@
+import { flag, flagLines, parseFlags, settle } from '../../lib/flags/index.js';
 import { commandUsage, findCommand, parseCommand, summaryLines } from '../command-set.js';
 import type { Ports } from '../confetctl/ports.js';
 import { ExitError, failure } from '../exit-error.js';
-import { flag } from '../flag.js';
-import { parseFlags } from '../flags.js';
-import { settle } from '../settings.js';
-import { flagLines } from '../usage.js';
 import { versionText } from '../version.js';
 import { Invocation } from './command.js';
 import { EXIT, RequestError } from './exit.js';

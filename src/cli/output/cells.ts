@@ -1,5 +1,5 @@
-import { formatDuration } from '../../base/duration.js';
-import { humanBytes } from '../../base/text/human-bytes.js';
+import { formatDuration } from '../../lib/index.js';
+import { humanBytes } from '../../lib/text/index.js';
 import { type AlarmMember, AlarmType, type Member } from '../../proto/generated/etcd_rpc.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from './format.js';
 

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../base/duration.js';
+import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { alarmName, hexId } from './cells.js';

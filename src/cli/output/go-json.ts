@@ -1,4 +1,4 @@
-import { printableJson } from '../../base/text/printable.js';
+import { printableJson } from '../../lib/text/index.js';
 
 /** Input of {@link goJson}: undefined fields are omitted, bigints are written as numbers, and bytes as base64. */
 export type Json = string | number | bigint | boolean | null | Buffer | readonly Json[] | Fields;

@@ -1,5 +1,4 @@
-import { byteText } from '../../base/text/byte-text.js';
-import { goQuote as quote } from '../../base/text/go-quote.js';
+import { byteText, goQuote as quote } from '../../lib/text/index.js';
 
 /** Formats text, or any bytes, like Go's `%q`. */
 export function goQuote(bytes: Buffer | string): string {

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../base/duration.js';
+import { formatDuration } from '../../lib/index.js';
 import type { Event, KeyValue } from '../../proto/generated/etcd_kv.js';
 import type {
   DeleteRangeResponse,

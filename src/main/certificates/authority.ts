@@ -8,8 +8,8 @@ import {
 } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { type CertificateTerms, createCertificate } from '../../io/node/x509.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { type CertificateTerms, createCertificate } from '../../lib/node/index.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;

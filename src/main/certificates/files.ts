@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import type { CertificateFiles, CertifiedHost } from '../../cli/confetctl/ports.js';
+import type { CertificateFiles, CertifiedHost } from '../../cli/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import { Authority, createDirectory, DRAFT, newKey, pemOf, type Terms } from './authority.js';
 import { certificatesOf, clientUrl, configOf, peerUrl } from './host.js';
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { isLoopback } from '../../api/port/listen-url.js';
-import type { CertifiedHost } from '../../cli/confetctl/ports.js';
+import type { CertifiedHost } from '../../cli/index.js';
+import { isLoopback } from '../../server/index.js';
 import type { Terms } from './authority.js';
 
 /** The common name of the certificates that members show each other. Clients' certificates have other names. */

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { listedHosts, ownHosts } from '../../api/http/allowed-hosts.js';
-import type { BrowserPolicy } from '../../api/http/browsers.js';
+import type { BrowserPolicy } from '../../server/index.js';
+import { listedHosts, ownHosts } from '../../server/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 export interface BrowserPolicies {

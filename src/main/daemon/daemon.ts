@@ -1,17 +1,20 @@
 import { closeSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { isatty } from 'node:tty';
-import type { ListenerTls } from '../../api/port/tls.js';
-import { RenderApi } from '../../api/render-api.js';
-import { messageOf } from '../../base/errors.js';
-import { formatId } from '../../cluster/identity.js';
-import type { Log, LogLevel } from '../../io/log.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { NodeDisk } from '../../io/node/disk.js';
-import { nodeDns } from '../../io/node/dns.js';
-import { httpClient } from '../../io/node/http.js';
-import { createLog, logConsoleErrors } from '../../io/node/log.js';
-import { terminal } from '../../render/report/terminal.js';
+import { messageOf } from '../../lib/index.js';
+import type { Log, LogLevel } from '../../lib/io/index.js';
+import {
+  createLog,
+  httpClient,
+  logConsoleErrors,
+  NodeClock,
+  NodeDisk,
+  nodeDns,
+} from '../../lib/node/index.js';
+import { terminal } from '../../render/index.js';
+import type { ListenerTls } from '../../server/index.js';
+import { RenderApi } from '../../server/index.js';
+import { formatId } from '../../store/cluster/index.js';
 import type { Config } from '../flags/config.js';
 import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 import { FleetReports } from '../registering/fleet-reports.js';

@@ -1,10 +1,13 @@
-import { ConfetdError } from '../../base/errors.js';
-import { type Discovered, type DiscoveryPorts, discover } from '../../discovery/discover.js';
-import { entryOf } from '../../discovery/members.js';
-import { discoverSrv } from '../../discovery/srv.js';
-import type { Dns } from '../../io/dns.js';
-import type { SendHttp } from '../../io/http.js';
-import { firstStartNeedsListener } from '../../member/membership/peer-listener.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Dns, SendHttp } from '../../lib/io/index.js';
+import {
+  type Discovered,
+  type DiscoveryPorts,
+  discover,
+  discoverSrv,
+  entryOf,
+} from '../../store/cluster/index.js';
+import { firstStartNeedsListener } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { type MemberConfig, memberConfig } from './member-config.js';

@@ -1,5 +1,4 @@
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
+import type { Clock, Log } from '../../lib/io/index.js';
 
 /** The part of `process` that delivers signals. */
 export interface SignalledProcess {

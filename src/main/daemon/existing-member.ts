@@ -1,14 +1,11 @@
 // Cluster settings apply only to a member's first start. If the data directory already holds a member that they don't
 // describe, an unused one is moved aside, and the contradictions with any other are reported.
 import { join } from 'node:path';
-import { codeOf, messageOf } from '../../base/errors.js';
-import { parseMembers } from '../../cluster/bootstrap.js';
-import { formatId, memberId, tokenDigest } from '../../cluster/identity.js';
-import { samePeerUrls } from '../../cluster/peer-urls.js';
-import { acquire } from '../../io/node/directory-lock.js';
-import type { DirectoryIdentity } from '../../member/directory/identity.js';
-import { findUnusedMember, moveAside, type UnusedMemberPorts } from '../../member/directory/unused-member.js';
-import type { StoredCluster } from '../../member/types.js';
+import { codeOf, messageOf } from '../../lib/index.js';
+import { acquire } from '../../lib/node/index.js';
+import { formatId, memberId, parseMembers, samePeerUrls, tokenDigest } from '../../store/cluster/index.js';
+import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
+import { findUnusedMember, moveAside, type UnusedMemberPorts } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from './member-config.js';

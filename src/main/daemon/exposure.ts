@@ -1,4 +1,4 @@
-import { hostPort, isLoopback } from '../../api/port/listen-url.js';
+import { hostPort, isLoopback } from '../../server/index.js';
 import { requiresPeerCertificate } from '../flags/client-tls-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
 

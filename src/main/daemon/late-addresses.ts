@@ -1,13 +1,8 @@
 import { createServer } from 'node:net';
-import {
-  hostPort,
-  parseListenUrl,
-  type WantedAddress,
-  whyAddressIsMissing,
-} from '../../api/port/listen-url.js';
-import { ConfetdError, systemCode } from '../../base/errors.js';
-import { type Clock, sleep } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
+import { ConfetdError, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { hostPort, parseListenUrl, type WantedAddress, whyAddressIsMissing } from '../../server/index.js';
 import type { Config } from '../flags/config.js';
 
 const POLL_MS = 500;

@@ -1,8 +1,7 @@
-import { AdminGroup } from '../../api/accounts/admin-group.js';
-import { ConfetdError } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { RenderEvent } from '../../render/report/events.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { RenderEvent } from '../../render/index.js';
+import { AdminGroup } from '../../server/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 /** Undefined without --admin-group. Fails with `usage` on systems other than Linux. */
@@ -15,8 +14,10 @@ export async function adminGroupOf(flags: DaemonFlags, clock: Clock): Promise<Ad
       '--admin-group works only on Linux: remove it, and enable authentication',
     );
   const [{ socketOwner }, { findAccount, findGroup }] = await Promise.all([
-    import('../../io/node/socket-owner.js'),
-    import('../../io/node/name-service.js'),
+    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+    import('../../lib/node/socket-owner.js'),
+    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+    import('../../lib/node/name-service.js'),
   ]);
   return new AdminGroup(name, {
     clock,

@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseDuration } from '../../base/duration.js';
-import { ConfetdError } from '../../base/errors.js';
-import { type InitialCluster, parseInitialCluster } from '../../cluster/bootstrap.js';
-import type { CompactionPolicy } from '../../member/options.js';
+import { ConfetdError, parseDuration } from '../../lib/index.js';
+import { type InitialCluster, parseInitialCluster } from '../../store/cluster/index.js';
+import type { CompactionPolicy } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 

@@ -1,8 +1,7 @@
-import { FROM_KEY_END } from '../../base/bytes.js';
-import { storeOrigin } from '../../base/store-history.js';
-import type { Member } from '../../member/member.js';
-import type { EmbeddedFeed } from '../../source/embedded/feed.js';
-import { rangeQuery } from '../../store/read/range-query.js';
+import { FROM_KEY_END, storeOrigin } from '../../lib/index.js';
+import type { EmbeddedFeed } from '../../render/backends/index.js';
+import type { Member } from '../../store/index.js';
+import { rangeQuery } from '../../store/mvcc/index.js';
 
 /** The part of a member that a feed needs. */
 export type FeedMember = Pick<

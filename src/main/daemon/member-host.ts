@@ -1,28 +1,25 @@
 import { resolve } from 'node:path';
 import { Registry } from 'prom-client';
-import type { AdminGroup } from '../../api/accounts/admin-group.js';
-import { ClientApi } from '../../api/client-api.js';
-import type { RenderControl } from '../../api/methods/render/render-control.js';
-import { apiVersions } from '../../api/methods/versions.js';
-import { registerCertificateMetrics } from '../../api/metrics/certificates.js';
-import { type MemberMeters, registerMetrics, registerSnapshotMetrics } from '../../api/metrics/metrics.js';
-import { registerRenderMetrics } from '../../api/metrics/render-metrics.js';
-import { registerPeerTraffic } from '../../api/metrics/traffic.js';
-import { PeerApi } from '../../api/peer-api.js';
-import { GrpcNetwork } from '../../api/peers/grpc-network.js';
-import type { ListenerTls } from '../../api/port/tls.js';
-import { Passwords } from '../../auth/passwords.js';
-import { ScheduledSnapshots, type ScheduledSnapshotsPorts } from '../../backup/scheduled-snapshots.js';
-import { Snapshots } from '../../backup/snapshots.js';
-import type { ConfetdError } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import { acquire } from '../../io/node/directory-lock.js';
-import { NodeDisk } from '../../io/node/disk.js';
-import { NodeRandom } from '../../io/node/random.js';
-import { prepareDirectory } from '../../member/directory/data-directory.js';
-import type { Member } from '../../member/member.js';
-import { startMember } from '../../member/start.js';
+import type { ConfetdError } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { acquire, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import type { AdminGroup, ListenerTls, RenderControl } from '../../server/index.js';
+import {
+  apiVersions,
+  ClientApi,
+  GrpcNetwork,
+  type MemberMeters,
+  PeerApi,
+  registerCertificateMetrics,
+  registerMetrics,
+  registerPeerTraffic,
+  registerRenderMetrics,
+  registerSnapshotMetrics,
+} from '../../server/index.js';
+import { Passwords } from '../../store/auth/index.js';
+import type { Member } from '../../store/index.js';
+import { prepareDirectory, startMember } from '../../store/index.js';
+import { ScheduledSnapshots, type ScheduledSnapshotsPorts, Snapshots } from '../../store/snapshot/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { BcryptWorker } from '../passwords/bcrypt-worker.js';
 import { exportInWorker } from '../snapshots/export.js';

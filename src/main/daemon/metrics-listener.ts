@@ -3,32 +3,36 @@ import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { json, text } from '../../api/http/answer.js';
-import { pathRoutes, type Words } from '../../api/http/path-routes.js';
-import type { Route } from '../../api/http/route.js';
-import { httpRouter } from '../../api/http/router.js';
-import { PATH_WORDS } from '../../api/http/words.js';
-import { checkPaths, memberHealth } from '../../api/methods/health.js';
-import { method } from '../../api/methods/method.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, within } from '../../lib/io/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { ListenerTls, RenderControl, Route } from '../../server/index.js';
 import {
+  checkPaths,
   forAnyone,
+  guard,
+  hostPort,
+  httpRouter,
+  json,
   livez,
+  memberHealth,
+  method,
   metrics,
+  PATH_WORDS,
   type PathAnswers,
   type PathMethods,
+  pathRoutes,
+  registerRenderMetrics,
   renderReadiness,
-} from '../../api/methods/paths.js';
-import type { RenderControl } from '../../api/methods/render/render-control.js';
-import { registerRenderMetrics } from '../../api/metrics/render-metrics.js';
-import { hostPort, type WantedAddress, whyAddressIsMissing } from '../../api/port/listen-url.js';
-import type { ListenerTls } from '../../api/port/tls.js';
-import { TlsRefusals } from '../../api/port/tls-refusals.js';
-import { guard, tlsServerOptions } from '../../api/port/tls-server.js';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { type Clock, within } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { MemberService } from '../../member/types.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
+  TlsRefusals,
+  text,
+  tlsServerOptions,
+  type WantedAddress,
+  type Words,
+  whyAddressIsMissing,
+} from '../../server/index.js';
+import type { MemberService } from '../../store/index.js';
 
 /** What the listener reports on. */
 export interface MetricsSubjects {

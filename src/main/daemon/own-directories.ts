@@ -1,7 +1,6 @@
 import { dirname, resolve } from 'node:path';
-import { codeOf, messageOf, systemCode } from '../../base/errors.js';
-import { withEntry } from '../../io/node/safe-path.js';
-import { describeWriter, writersOf } from '../../io/node/writers.js';
+import { codeOf, messageOf, systemCode } from '../../lib/index.js';
+import { describeWriter, withEntry, writersOf } from '../../lib/node/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from './member-config.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import type { PageFile, PageFiles } from '../../api/http/page.js';
+import type { PageFile, PageFiles } from '../../server/index.js';
 
 const DIRECTORY = fileURLToPath(new URL('../ui', import.meta.url));
 

@@ -1,7 +1,7 @@
 import { basename, dirname, join, relative } from 'node:path';
-import { few, Progress, type StatusStream, waited } from '../../cli/progress.js';
-import type { Clock } from '../../io/clock.js';
-import type { SourceSpec } from '../../source/spec.js';
+import { few, Progress, type StatusStream, waited } from '../../cli/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { SourceSpec } from '../../render/backends/index.js';
 import { placesOf } from '../wiring/source-spec.js';
 
 /** The part of a member that tells whether a start is waiting for a leader. */

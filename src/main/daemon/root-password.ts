@@ -1,10 +1,9 @@
 import { readFile } from 'node:fs/promises';
-import { ROOT } from '../../auth/changes.js';
-import { BY_MEMBER, NO_CREDENTIALS } from '../../auth/types.js';
-import { ConfetdError, messageOf } from '../../base/errors.js';
-import { type Clock, sleep } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { MemberService } from '../../member/types.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { BY_MEMBER, NO_CREDENTIALS, ROOT } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
 
 const RETRY_MS = 5_000;
 /** Until then the cluster should have a leader. */

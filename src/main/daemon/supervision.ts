@@ -1,10 +1,8 @@
-import { childStarter, exitCodeOf } from '../../exec/child.js';
-import { FORWARDED_SIGNALS, Supervisor } from '../../exec/supervisor.js';
-import type { ExecSettings } from '../../exec/types.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import { NodeRandom } from '../../io/node/random.js';
-import type { RenderEvent } from '../../render/report/events.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
+import type { RenderEvent } from '../../render/index.js';
+import type { ExecSettings } from '../../render/service/index.js';
+import { childStarter, exitCodeOf, FORWARDED_SIGNALS, Supervisor } from '../../render/service/index.js';
 
 export interface SupervisionPorts {
   readonly clock: Clock;

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { codeOf } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import { SdNotify } from '../../io/node/sd-notify.js';
-import type { RenderEvent } from '../../render/report/events.js';
+import { codeOf } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { SdNotify } from '../../lib/node/index.js';
+import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
 import type { Rendering } from '../rendering/rendering.js';
 
@@ -24,7 +23,8 @@ export function takeNotify(
     env: { ...env },
     pid: process.pid,
     intervalMs: watchdogIntervalMs,
-    send: async (path, text) => (await import('../../io/node/unix-datagram.js')).sendDatagram(path, text),
+    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+    send: async (path, text) => (await import('../../lib/node/unix-datagram.js')).sendDatagram(path, text),
     clock,
     log,
   });

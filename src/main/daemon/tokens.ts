@@ -1,11 +1,9 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { SimpleTokens } from '../../auth/simple-tokens.js';
-import type { Tokens } from '../../auth/tokens.js';
-import { parseDuration } from '../../base/duration.js';
-import { ConfetdError, messageOf } from '../../base/errors.js';
-import type { Clock } from '../../io/clock.js';
-import type { Random } from '../../io/random.js';
+import { ConfetdError, messageOf, parseDuration } from '../../lib/index.js';
+import type { Clock, Random } from '../../lib/io/index.js';
+import type { Tokens } from '../../store/auth/index.js';
+import { SimpleTokens } from '../../store/auth/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 const OPTIONS = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const;
@@ -46,7 +44,8 @@ export async function tokensOf(
     );
   if (signWith !== undefined && publicPart(signWith)?.equals(verifyWith) === false)
     throw wrong('pub-key and priv-key do not belong together');
-  const { JwtTokens } = await import('../../auth/jwt-tokens.js');
+  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+  const { JwtTokens } = await import('../../store/auth/jwt-tokens.js');
   return new JwtTokens({ clock: ports.clock, algorithm, verifyWith, signWith, ttlMs });
 }
 

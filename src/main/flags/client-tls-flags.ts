@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../base/errors.js';
-import type { Origin } from '../../cli/settings.js';
+import type { Origin } from '../../lib/flags/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
 import { tlsProtocol } from './tls-protocol.js';
 

@@ -1,7 +1,11 @@
-import { type FlagSet, flag } from '../../cli/flag.js';
-import { CONFD_DIRECTORY, CONFETD_DIRECTORY } from '../../confdir/default-directory.js';
-import { MAX_OUTPUT_BYTES, PREFIX_MODES } from '../../confdir/resource.js';
-import { COLOR_CHOICES } from '../../render/report/diff-colors.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
+import {
+  CONFD_DIRECTORY,
+  CONFETD_DIRECTORY,
+  MAX_OUTPUT_BYTES,
+  PREFIX_MODES,
+} from '../../render/confdir/index.js';
+import { COLOR_CHOICES } from '../../render/index.js';
 
 /** All supported backends; only `embedded` runs a member. */
 export const BACKENDS = ['embedded', 'etcdv3', 'etcd', 'env', 'file', 'consul', 'redis', 'vault'] as const;

@@ -1,4 +1,4 @@
-import { type FlagSet, flag } from '../../cli/flag.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
 
 /** Accepted so that existing command lines keep working; not listed in --help. */
 const hidden = true;

@@ -1,14 +1,11 @@
 import { readFileSync, statSync } from 'node:fs';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { hintAt } from '../../base/text/nearest.js';
-import type { FlagSet } from '../../cli/flag.js';
-import { namesOf, visibleNames } from '../../cli/flags.js';
-import { Fields } from '../../confdir/toml/fields.js';
-import { Positions } from '../../confdir/toml/positions.js';
-import { parseToml, type TomlTable } from '../../confdir/toml/toml.js';
-import type { Problem } from '../../confdir/types.js';
-import { readExec } from '../../exec/settings.js';
-import type { ExecSettings } from '../../exec/types.js';
+import type { FlagSet } from '../../lib/flags/index.js';
+import { namesOf, visibleNames } from '../../lib/flags/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { hintAt } from '../../lib/text/index.js';
+import type { Problem } from '../../render/confdir/index.js';
+import { Fields, Positions, parseToml, readExec, type TomlTable } from '../../render/confdir/index.js';
+import type { ExecSettings } from '../../render/service/index.js';
 import { type FileEntry, yamlEntries } from './yaml-entries.js';
 
 export interface ConfigFile {

@@ -1,5 +1,5 @@
-import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../../auth/bcrypt.js';
-import { type FlagSet, flag } from '../../cli/flag.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
+import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../../store/auth/index.js';
 import { ETCD_IDLE_FLAGS } from './etcd-idle-flags.js';
 
 /** Further flags of etcd, for existing command lines and unit files. */

@@ -1,7 +1,6 @@
-import { ConfetdError } from '../../base/errors.js';
-import { nearest } from '../../base/text/nearest.js';
-import { type FlagSet, flag } from '../../cli/flag.js';
-import { convert } from '../../cli/flags.js';
+import { convert, type FlagSet, flag } from '../../lib/flags/index.js';
+import { ConfetdError } from '../../lib/index.js';
+import { nearest } from '../../lib/text/index.js';
 
 const DISCOVERY = 'it is for etcd’s discovery with the v3 API: use --discovery';
 

@@ -1,4 +1,4 @@
-import { type FlagSet, flag } from '../../cli/flag.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
 
 export const ETCD_TLS_FLAGS = {
   // How clients connect over TLS, named as in etcd.

@@ -1,6 +1,6 @@
-import { type FlagSet, flag } from '../../cli/flag.js';
-import type { FlagValues } from '../../cli/flags.js';
-import { ETCD_API_VERSION } from '../../cli/version.js';
+import { ETCD_API_VERSION } from '../../cli/index.js';
+import type { FlagValues } from '../../lib/flags/index.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
 import { CONFD_FLAGS } from './confd-flags.js';
 import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
 import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';

@@ -1,7 +1,5 @@
-import { ConfetdError } from '../../base/errors.js';
-import { type FlagSet, flag } from '../../cli/flag.js';
-import { type FlagValues, parseFlags } from '../../cli/flags.js';
-import { settle } from '../../cli/settings.js';
+import { type FlagSet, type FlagValues, flag, parseFlags, settle } from '../../lib/flags/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { backendWord, readSettings } from './settings.js';

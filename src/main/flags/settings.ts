@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
-import type { FlagSet } from '../../cli/flag.js';
-import { type GivenFlags, parseFlags } from '../../cli/flags.js';
-import { type Settings, settle } from '../../cli/settings.js';
-import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../confdir/default-directory.js';
-import { SAMPLES } from '../samples.js';
+import type { FlagSet } from '../../lib/flags/index.js';
+import { type GivenFlags, parseFlags, type Settings, settle } from '../../lib/flags/index.js';
+import { ConfetdError, PACKAGE_ROOT } from '../../lib/index.js';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
 import { BACKENDS, FOREIGN_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
@@ -70,7 +68,7 @@ function defaultConfdir(
   { demo, 'no-render': noRender }: DaemonFlags,
   configFile: string,
 ): ReturnType<typeof defaultDirectory> {
-  if (demo) return { directory: SAMPLES, warnings: [] };
+  if (demo) return { directory: PACKAGE_ROOT, warnings: [] };
   const { directory, warnings } = defaultDirectory();
   if (noRender) return { directory, warnings: [] };
   // The package's service has its own configuration file, also on a host that has run confd.

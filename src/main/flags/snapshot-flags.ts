@@ -1,7 +1,6 @@
-import { ConfetdError } from '../../base/errors.js';
-import { type FlagSet, flag } from '../../cli/flag.js';
-import type { FlagValues } from '../../cli/flags.js';
-import type { Origin } from '../../cli/settings.js';
+import type { FlagValues, Origin } from '../../lib/flags/index.js';
+import { type FlagSet, flag } from '../../lib/flags/index.js';
+import { ConfetdError } from '../../lib/index.js';
 
 export const SNAPSHOT_FLAGS = {
   'snapshot-dir': flag.string(

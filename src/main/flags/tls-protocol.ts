@@ -1,5 +1,5 @@
-import type { TlsProtocol } from '../../api/port/tls.js';
-import { ConfetdError } from '../../base/errors.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { TlsProtocol } from '../../server/index.js';
 import type { DaemonFlags } from './flags.js';
 
 /** OpenSSL's names of the cipher suites of TLS 1.2, by the names that etcd uses. */

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type { Pair } from 'yaml';
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
 
 /** A setting in a configuration file. */
 export interface FileEntry {

@@ -1,8 +1,8 @@
 import { relative } from 'node:path';
-import { few, Progress, type StatusStream, waited } from '../../cli/progress.js';
-import type { Clock } from '../../io/clock.js';
-import type { Activity } from '../../render/pass/facts.js';
-import type { SourceSpec } from '../../source/spec.js';
+import { few, Progress, type StatusStream, waited } from '../../cli/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { SourceSpec } from '../../render/backends/index.js';
+import type { Activity } from '../../render/index.js';
 import { placesOf } from '../wiring/source-spec.js';
 
 /**

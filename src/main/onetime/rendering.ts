@@ -1,4 +1,3 @@
 /** Modules that a one-shot run needs only once its keys have been requested, so that one import loads them all. */
-export { renderOnce } from '../../render/onetime.js';
-export { terminal } from '../../render/report/terminal.js';
+export { renderOnce, terminal } from '../../render/index.js';
 export { renderPorts } from '../rendering/ports.js';

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import { compareSync, hashSync } from 'bcryptjs';
-import type { Bcrypt } from '../../auth/bcrypt.js';
+import type { Bcrypt } from '../../store/auth/index.js';
 import { lowerPriority } from '../lower-priority.js';
 import { Calls } from '../rendering/calls.js';
 

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
-import type { Bcrypt } from '../../auth/bcrypt.js';
-import { messageOf } from '../../base/errors.js';
+import { messageOf } from '../../lib/index.js';
+import type { Bcrypt } from '../../store/auth/index.js';
 import { Calls } from '../rendering/calls.js';
 
 /** Runs bcrypt in a separate thread, which starts with the first password. */

@@ -1,6 +1,5 @@
-import type { FlagSet } from '../../cli/flag.js';
-import { type FlagValues, parseFlags } from '../../cli/flags.js';
-import { settle } from '../../cli/settings.js';
+import type { FlagSet } from '../../lib/flags/index.js';
+import { type FlagValues, parseFlags, settle } from '../../lib/flags/index.js';
 import type { Config } from '../flags/config.js';
 import { type PreviewLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { plainLog } from '../wiring/text-log.js';

@@ -1,8 +1,7 @@
 import { resolve } from 'node:path';
-import type { Resource } from '../../confdir/types.js';
-import { type Moment, Previewer, type PreviewFile, type PreviewOptions } from '../../preview/previewer.js';
-import type { SourceSpec } from '../../source/spec.js';
-import type { Snapshot } from '../../source/types.js';
+import type { Snapshot, SourceSpec } from '../../render/backends/index.js';
+import type { Resource } from '../../render/confdir/index.js';
+import { type Moment, Previewer, type PreviewFile, type PreviewOptions } from '../../render/preview/index.js';
 import { openForCommand } from '../wiring/open-source.js';
 
 /** The source for `--mock FILE`. */

@@ -1,10 +1,10 @@
-import { ConfetdError, messageOf } from '../../base/errors.js';
-import { printableJson } from '../../base/text/printable.js';
-import type { FlagSet } from '../../cli/flag.js';
-import { flagLines } from '../../cli/usage.js';
-import type { Problem } from '../../confdir/types.js';
-import type { Log } from '../../io/log.js';
-import { writeStderr, writeStdout } from '../../io/node/stdio.js';
+import type { FlagSet } from '../../lib/flags/index.js';
+import { flagLines } from '../../lib/flags/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { printableJson } from '../../lib/text/index.js';
+import type { Problem } from '../../render/confdir/index.js';
 import { type PreviewLine, readPreviewLine } from '../flags/preview-flags.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

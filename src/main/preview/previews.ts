@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
-import { ConfetdError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../io/clock.js';
-import type { ProposedKey } from '../../preview/proposal.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock, Timer } from '../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../proto/generated/render.js';
-import type { EmbeddedFeed, FeedMessage } from '../../source/embedded/feed.js';
-import { FeedServer } from '../../source/embedded/feed-server.js';
+import type { EmbeddedFeed, FeedMessage } from '../../render/backends/index.js';
+import { FeedServer } from '../../render/backends/index.js';
+import type { ProposedKey } from '../../render/preview/index.js';
 import { Calls, type Thread } from '../rendering/calls.js';
 import { heapLimit } from '../rendering/heap-limit.js';
 import type { MainCalls, WorkerSettings } from '../rendering/messages.js';

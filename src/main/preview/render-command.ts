@@ -1,18 +1,28 @@
 import { resolve } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
-import { formatProblem, isFault, load } from '../../confdir/load.js';
-import type { Generation, Resource } from '../../confdir/types.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { writeStderr, writeStdout } from '../../io/node/stdio.js';
-import { againstDisk, between, type Difference } from '../../preview/compare.js';
-import { type FileDocument, fileDocument, placesOf } from '../../preview/document.js';
-import { changedKeys, historyOf, withDeletions } from '../../preview/keys.js';
-import { byDest, Previewer, type PreviewFile } from '../../preview/previewer.js';
-import { selection } from '../../preview/selection.js';
-import { differenceText, textsOf } from '../../preview/text.js';
-import { usesColor } from '../../render/report/diff-colors.js';
-import { subtreesOf } from '../../source/subtree.js';
-import type { Source } from '../../source/types.js';
+import { ConfetdError } from '../../lib/index.js';
+import { NodeClock, writeStderr, writeStdout } from '../../lib/node/index.js';
+import type { Source } from '../../render/backends/index.js';
+import { subtreesOf } from '../../render/backends/index.js';
+import type { Generation, Resource } from '../../render/confdir/index.js';
+import { formatProblem, isFault, load } from '../../render/confdir/index.js';
+import { usesColor } from '../../render/index.js';
+import {
+  againstDisk,
+  between,
+  byDest,
+  changedKeys,
+  type Difference,
+  differenceText,
+  type FileDocument,
+  fileDocument,
+  historyOf,
+  Previewer,
+  type PreviewFile,
+  placesOf,
+  selection,
+  textsOf,
+  withDeletions,
+} from '../../render/preview/index.js';
 import { confdirOptions } from '../flags/config.js';
 import { type PreviewLine, RENDER_FLAGS, revisionsOf } from '../flags/preview-flags.js';
 import { OnetimeProgress } from '../onetime/progress.js';

@@ -2,16 +2,20 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
-import { formatProblem, isFault, load } from '../../confdir/load.js';
-import type { Problem, Resource } from '../../confdir/types.js';
-import type { Log } from '../../io/log.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { writeStdout } from '../../io/node/stdio.js';
-import { type FileDocument, fileDocument, namesOf, placesOf } from '../../preview/document.js';
-import { problemOf } from '../../preview/faults.js';
-import type { Moment, PreviewFile, PreviewOptions } from '../../preview/previewer.js';
-import { validateTemplates } from '../../preview/validation.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { NodeClock, writeStdout } from '../../lib/node/index.js';
+import type { Problem, Resource } from '../../render/confdir/index.js';
+import { formatProblem, isFault, load } from '../../render/confdir/index.js';
+import type { Moment, PreviewFile, PreviewOptions } from '../../render/preview/index.js';
+import {
+  type FileDocument,
+  fileDocument,
+  namesOf,
+  placesOf,
+  problemOf,
+  validateTemplates,
+} from '../../render/preview/index.js';
 import { confdirOptions } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { type PreviewLine, VALIDATE_FLAGS } from '../flags/preview-flags.js';

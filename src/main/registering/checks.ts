@@ -1,8 +1,7 @@
-import type { Clock } from '../../io/clock.js';
-import type { Check } from '../../register/types.js';
-import { linuxHost } from '../../service/linux/host.js';
-import { probe } from '../../service/probe.js';
-import type { Probe } from '../../service/types.js';
+import type { Check } from '../../fleet/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { Probe } from '../../render/service/index.js';
+import { linuxHost, probe } from '../../render/service/index.js';
 
 /** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
 export function checks(clock: Clock): (spec: Probe) => Check {

@@ -1,12 +1,11 @@
-import type { RenderControl } from '../../api/methods/render/render-control.js';
-import { BY_MEMBER } from '../../auth/types.js';
-import { prefixEnd, toBytes } from '../../base/bytes.js';
-import { ALIVE } from '../../fleet/keys.js';
-import { FleetReporter } from '../../fleet/reporter.js';
-import type { Log } from '../../io/log.js';
-import type { MemberService } from '../../member/types.js';
+import { ALIVE, FleetReporter } from '../../fleet/index.js';
+import { prefixEnd, toBytes } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
 import { MemberListRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { RenderEvent } from '../../render/report/events.js';
+import type { RenderEvent } from '../../render/index.js';
+import type { RenderControl } from '../../server/index.js';
+import { BY_MEMBER } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
 import type { OwnStore } from './own-store.js';
 
 export interface FleetReportsOptions {

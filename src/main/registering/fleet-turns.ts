@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
-import { Turns } from '../../fleet/turns.js';
-import type { Admission, RolloutTurns, TurnRequest } from '../../fleet/types.js';
-import { type Clock, within } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
+import { Turns } from '../../fleet/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, within } from '../../lib/io/index.js';
+import type { Admission, RolloutTurns, TurnRequest } from '../../render/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { OwnStore } from './own-store.js';
 

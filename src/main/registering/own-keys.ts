@@ -1,17 +1,21 @@
-import { BY_MEMBER } from '../../auth/types.js';
-import { byteStringToUtf8, prefixEnd, toBytes, utf8ToByteString } from '../../base/bytes.js';
-import { bytesOf, byteText } from '../../base/text/byte-text.js';
-import type { Client } from '../../client/client.js';
-import type { Watching } from '../../client/watch.js';
-import { type TurnStore, turnStore } from '../../fleet/turn-store.js';
-import type { TurnPorts } from '../../fleet/turns.js';
-import type { Clock, Timer } from '../../io/clock.js';
-import { NodeRandom } from '../../io/node/random.js';
-import type { MemberService } from '../../member/types.js';
+import type { Client, Watching } from '../../client/index.js';
+import type { TurnPorts } from '../../fleet/index.js';
+import {
+  type KeysAndLeases,
+  ProcessLeases,
+  remoteKeys,
+  type TurnStore,
+  thisProcess,
+  turnStore,
+} from '../../fleet/index.js';
+import { byteStringToUtf8, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
+import type { Clock, Timer } from '../../lib/io/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
+import { bytesOf, byteText } from '../../lib/text/index.js';
 import { Event_EventType } from '../../proto/generated/etcd_kv.js';
-import { ProcessLeases, thisProcess } from '../../register/process-leases.js';
-import { type KeysAndLeases, remoteKeys } from '../../register/store.js';
-import type { Watcher } from '../../store/types.js';
+import { BY_MEMBER } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import type { Watcher } from '../../store/mvcc/index.js';
 
 /** What the daemon's own keys need from the store. */
 export type OwnKeys = KeysAndLeases & Pick<TurnStore, 'watch'>;

@@ -1,13 +1,12 @@
-import { messageOf } from '../../base/errors.js';
-import { backoffMs } from '../../client/backoff.js';
-import { Client } from '../../client/client.js';
-import type { TurnPorts } from '../../fleet/turns.js';
-import { type Clock, sleep } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import { NodeRandom } from '../../io/node/random.js';
-import type { MemberService } from '../../member/types.js';
-import type { SourceSpec } from '../../source/spec.js';
-import { openTls } from '../../source/tls.js';
+import { Client } from '../../client/index.js';
+import type { TurnPorts } from '../../fleet/index.js';
+import { backoffMs, messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
+import type { SourceSpec } from '../../render/backends/index.js';
+import { openTls } from '../../render/backends/index.js';
+import type { MemberService } from '../../store/index.js';
 import { clientKeys, memberKeys, ownPorts } from './own-keys.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */

@@ -1,8 +1,7 @@
-import type { Register } from '../../confdir/types.js';
-import type { Log } from '../../io/log.js';
+import { RegisterSet, stateText } from '../../fleet/index.js';
+import type { Log } from '../../lib/io/index.js';
 import type { RegistrationStatus } from '../../proto/generated/render.js';
-import { RegisterSet } from '../../register/register-set.js';
-import { stateText } from '../../register/state-text.js';
+import type { Register } from '../../render/confdir/index.js';
 import { checks } from './checks.js';
 import type { OwnStore } from './own-store.js';
 

@@ -1,11 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ServicePorts } from '../../cli/confetctl/ports.js';
-import { childStarter } from '../../exec/child.js';
-import { FORWARDED_SIGNALS } from '../../exec/supervisor.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { thisProcess } from '../../register/process-leases.js';
-import type { ProcessInfo } from '../../service/host.js';
-import { linuxProcesses } from '../../service/linux/processes.js';
+import type { ServicePorts } from '../../cli/index.js';
+import { thisProcess } from '../../fleet/index.js';
+import { NodeClock } from '../../lib/node/index.js';
+import type { ProcessInfo } from '../../render/service/index.js';
+import { childStarter, FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
 import { checks } from './checks.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../../base/errors.js';
+import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../../lib/index.js';
 
 /** A call of a method by its name, or its outcome. Arguments and results are plain data. */
 export type CallMessage =

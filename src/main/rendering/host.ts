@@ -1,11 +1,9 @@
-import { ConfetdError } from '../../base/errors.js';
-import type { Register } from '../../confdir/types.js';
-import type { RolloutTurns } from '../../fleet/types.js';
-import type { Clock } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import type { RenderEvent } from '../../render/report/events.js';
-import type { EmbeddedFeed } from '../../source/embedded/feed.js';
-import { FeedServer } from '../../source/embedded/feed-server.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { EmbeddedFeed } from '../../render/backends/index.js';
+import { FeedServer } from '../../render/backends/index.js';
+import type { Register } from '../../render/confdir/index.js';
+import type { RenderEvent, RolloutTurns } from '../../render/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls } from './messages.js';
 

@@ -1,12 +1,8 @@
-import type { RenderControl } from '../../api/methods/render/render-control.js';
-import type { LoadOptions } from '../../confdir/load.js';
-import type { Problem, Register } from '../../confdir/types.js';
-import type { RolloutTurns } from '../../fleet/types.js';
-import type { Log, LogLevel } from '../../io/log.js';
-import type { PassOptions } from '../../render/pass/context.js';
-import type { RenderEvent } from '../../render/report/events.js';
-import type { FeedMessage, FeedRequest } from '../../source/embedded/feed.js';
-import type { SourceSpec } from '../../source/spec.js';
+import type { Log, LogLevel } from '../../lib/io/index.js';
+import type { FeedMessage, FeedRequest, SourceSpec } from '../../render/backends/index.js';
+import type { LoadOptions, Problem, Register } from '../../render/confdir/index.js';
+import type { PassOptions, RenderEvent, RolloutTurns } from '../../render/index.js';
+import type { RenderControl } from '../../server/index.js';
 import type { QuarantineData } from './quarantine.js';
 
 /** The settings of a renderer's worker. Plain data, so that the worker could become a separate process. */

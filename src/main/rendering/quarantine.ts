@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../base/errors.js';
-import type { Engine, Template } from '../../template/types.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Engine, Template } from '../../render/template/index.js';
 
 /** What a renderer's thread starts with. */
 export interface QuarantineData {

@@ -1,16 +1,15 @@
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import type { RenderControl } from '../../api/methods/render/render-control.js';
-import { ConfetdError, messageOf, systemCode } from '../../base/errors.js';
-import { byteText } from '../../base/text/byte-text.js';
-import { formatProblem } from '../../confdir/load.js';
-import type { Timer } from '../../io/clock.js';
-import type { LogLevel } from '../../io/log.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { LogLevel, Timer } from '../../lib/io/index.js';
+import { byteText } from '../../lib/text/index.js';
 import type {
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
 } from '../../proto/generated/render.js';
+import { formatProblem } from '../../render/confdir/index.js';
+import type { RenderControl } from '../../server/index.js';
 import { confdirOptions, passOptions } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { Previews } from '../preview/previews.js';

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
-import { silentLog } from '../../io/log.js';
-import { NodeClock } from '../../io/node/clock.js';
+import { silentLog } from '../../lib/io/index.js';
+import { NodeClock } from '../../lib/node/index.js';
 import { renderPorts } from './ports.js';
 import { serveRenderer } from './worker.js';
 

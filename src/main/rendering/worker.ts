@@ -1,18 +1,23 @@
 import { join } from 'node:path';
-import { ConfetdError, messageOf } from '../../base/errors.js';
-import { readCopies, readFiles, reservedDirectories } from '../../confdir/load.js';
-import { settle } from '../../confdir/settle.js';
-import { type Generation, NOTHING_DEFINED } from '../../confdir/types.js';
-import { type Watching, watchConfdir, watchPaths } from '../../confdir/watch.js';
-import type { RolloutTurns } from '../../fleet/types.js';
-import { HookSet } from '../../hooks/hook-set.js';
-import type { Timer } from '../../io/clock.js';
-import { logTo } from '../../io/log.js';
-import type { RenderPorts } from '../../render/ports/ports.js';
-import { Renderer } from '../../render/renderer.js';
-import { EmbeddedSource } from '../../source/embedded/source.js';
-import { openSource } from '../../source/open.js';
-import type { Source } from '../../source/types.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import type { Timer } from '../../lib/io/index.js';
+import { logTo } from '../../lib/io/index.js';
+import type { Source } from '../../render/backends/index.js';
+import { EmbeddedSource, openSource } from '../../render/backends/index.js';
+import {
+  type Generation,
+  NOTHING_DEFINED,
+  readCopies,
+  readFiles,
+  reservedDirectories,
+  settle,
+  type Watching,
+  watchConfdir,
+  watchPaths,
+} from '../../render/confdir/index.js';
+import { HookSet } from '../../render/hooks/index.js';
+import type { RenderPorts, RolloutTurns } from '../../render/index.js';
+import { Renderer } from '../../render/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls, WorkerSettings } from './messages.js';
 import { CurrentTemplate, Quarantine } from './quarantine.js';

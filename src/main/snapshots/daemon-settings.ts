@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
-import type { MemberIdentity } from '../../cli/confetctl/ports.js';
+import type { MemberIdentity } from '../../cli/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import { readConfig } from '../flags/config.js';
 
 /** The package's units read this configuration file, unless their EnvironmentFile names another. */

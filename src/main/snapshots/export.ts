@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { ExportTask } from '../../backup/snapshots.js';
+import type { ExportTask } from '../../store/snapshot/index.js';
 import type { SnapshotWork } from './worker.js';
 
 /** Writes a copy of the state as an etcd database, in a separate thread; resolves with its revision. */

@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
-import { restoreMember } from '../../backup/restore.js';
-import { inFile, openSnapshot, saveSnapshot } from '../../backup/snapshot-file.js';
-import { snapshotStatus } from '../../backup/status.js';
-import type { SnapshotFiles } from '../../cli/confetctl/ports.js';
-import { parseInitialCluster } from '../../cluster/bootstrap.js';
-import { silentLog } from '../../io/log.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { acquire } from '../../io/node/directory-lock.js';
-import { NodeDisk } from '../../io/node/disk.js';
-import { NodeRandom } from '../../io/node/random.js';
-import { prepareDirectory } from '../../member/directory/data-directory.js';
-import { findUnusedMember, moveAside } from '../../member/directory/unused-member.js';
+import type { SnapshotFiles } from '../../cli/index.js';
+import { silentLog } from '../../lib/io/index.js';
+import { acquire, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { parseInitialCluster } from '../../store/cluster/index.js';
+import { findUnusedMember, moveAside, prepareDirectory } from '../../store/index.js';
+import {
+  inFile,
+  openSnapshot,
+  restoreMember,
+  saveSnapshot,
+  snapshotStatus,
+} from '../../store/snapshot/index.js';
 import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 import { lmdbStates } from '../wiring/lmdb-states.js';
 import { daemonSettings } from './daemon-settings.js';

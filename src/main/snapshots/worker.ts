@@ -1,11 +1,10 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { exportState } from '../../backup/export.js';
-import type { ExportTask } from '../../backup/snapshots.js';
-import { ConfetdError } from '../../base/errors.js';
-import { NodeDisk } from '../../io/node/disk.js';
-import { CLUSTER_VERSION } from '../../member/upkeep/introduction.js';
-import { LmdbBackend } from '../../store/backend/lmdb.js';
-import { readApplied } from '../../store/meta.js';
+import { ConfetdError } from '../../lib/index.js';
+import { NodeDisk } from '../../lib/node/index.js';
+import { CLUSTER_VERSION } from '../../store/index.js';
+import { LmdbBackend, readApplied } from '../../store/mvcc/index.js';
+import type { ExportTask } from '../../store/snapshot/index.js';
+import { exportState } from '../../store/snapshot/index.js';
 import { lowerPriority } from '../lower-priority.js';
 
 export interface SnapshotWork extends ExportTask {

@@ -1,11 +1,8 @@
 import { resolve } from 'node:path';
-import { parseDuration } from '../../base/duration.js';
-import { ConfetdError } from '../../base/errors.js';
-import { parseBool } from '../../base/text/go-bool.js';
-import { parseJson } from '../../base/text/json.js';
-import type { Login } from '../../client/authenticate.js';
-import type { TlsFiles } from '../../source/tls.js';
-import type { SourceTiming } from '../../source/types.js';
+import type { Login } from '../../client/index.js';
+import { ConfetdError, parseDuration } from '../../lib/index.js';
+import { parseBool, parseJson } from '../../lib/text/index.js';
+import type { SourceTiming, TlsFiles } from '../../render/backends/index.js';
 
 // The environment variables of HashiCorp's Go clients (packages consul/api and vault/api), which confd uses. Each is
 // honoured or refused, because without a token or a namespace the store would show other keys. An empty one is unset.

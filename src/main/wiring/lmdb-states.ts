@@ -1,6 +1,6 @@
-import type { Disk } from '../../io/disk.js';
-import type { StateDirectoryPorts } from '../../member/directory/state-directory.js';
-import { LmdbBackend } from '../../store/backend/lmdb.js';
+import type { Disk } from '../../lib/io/index.js';
+import type { StateDirectoryPorts } from '../../store/index.js';
+import { LmdbBackend } from '../../store/mvcc/index.js';
 
 /** Keeps a member's state in LMDB. */
 export function lmdbStates(disk: Disk, quotaBytes: number): Omit<StateDirectoryPorts, 'log'> {

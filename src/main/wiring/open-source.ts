@@ -1,12 +1,10 @@
-import { ConfetdError } from '../../base/errors.js';
-import { watchPaths } from '../../confdir/watch.js';
-import type { Clock } from '../../io/clock.js';
-import { silentLog } from '../../io/log.js';
-import { NodeClock } from '../../io/node/clock.js';
-import { NodeRandom } from '../../io/node/random.js';
-import { openSource, type SourcePorts } from '../../source/open.js';
-import type { SourceSpec } from '../../source/spec.js';
-import type { Source } from '../../source/types.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import { silentLog } from '../../lib/io/index.js';
+import { NodeClock, NodeRandom } from '../../lib/node/index.js';
+import type { Source, SourceSpec } from '../../render/backends/index.js';
+import { openSource, type SourcePorts } from '../../render/backends/index.js';
+import { watchPaths } from '../../render/confdir/index.js';
 
 /** Opens the source of a one-shot command, which has no member of its own. */
 export function openForCommand(

@@ -1,11 +1,14 @@
 import { resolve } from 'node:path';
-import { ConfetdError } from '../../base/errors.js';
-import type { Login } from '../../client/authenticate.js';
-import type { Log } from '../../io/log.js';
-import type { Rereading, VaultLogin } from '../../source/remote/spec.js';
-import type { SourceSpec } from '../../source/spec.js';
-import type { TlsFiles } from '../../source/tls.js';
-import type { SourceTiming } from '../../source/types.js';
+import type { Login } from '../../client/index.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import type {
+  Rereading,
+  SourceSpec,
+  SourceTiming,
+  TlsFiles,
+  VaultLogin,
+} from '../../render/backends/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../flags/flags.js';
 import { consulVariables, vaultVariables } from './hashicorp-variables.js';
 

@@ -1,5 +1,5 @@
 import { promises as dns, type SrvRecord } from 'node:dns';
-import { ConfetdError, messageOf } from '../../base/errors.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 export type LookupSrv = (record: string) => Promise<readonly SrvRecord[]>;

@@ -1,8 +1,7 @@
 import { hostname } from 'node:os';
-import { printable, printableJson } from '../../base/text/printable.js';
-import { type Log, type LogLevel, logTo } from '../../io/log.js';
-import { logDestination } from '../../io/node/log-destination.js';
-import { writeStderr } from '../../io/node/stdio.js';
+import { type Log, type LogLevel, logTo } from '../../lib/io/index.js';
+import { logDestination, writeStderr } from '../../lib/node/index.js';
+import { printable, printableJson } from '../../lib/text/index.js';
 import type { Config } from '../flags/config.js';
 
 const WORDS = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERROR' } as const;

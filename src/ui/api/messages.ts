@@ -1,6 +1,6 @@
-import type { ByteString, KeyRange } from '../../base/bytes.js';
-import { authorText } from '../../base/text/author-text.js';
-import type { ReportedStatus } from '../../fleet/report.js';
+import type { ReportedStatus } from '../../fleet/index.js';
+import type { ByteString, KeyRange } from '../../lib/index.js';
+import { authorText } from '../../lib/text/index.js';
 import type * as etcd from '../../proto/generated/etcd_kv.js';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
 import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';

@@ -1,4 +1,4 @@
-import { orderRollout, type RolloutOrder, type RolloutStore } from '../../fleet/rollout-record.js';
+import { orderRollout, type RolloutOrder, type RolloutStore } from '../../fleet/index.js';
 import { decoded, encoded } from '../model/bytes.js';
 import { rangeOf } from './messages.js';
 import { write } from './write.js';

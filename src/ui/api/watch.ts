@@ -1,4 +1,4 @@
-import type { ByteString, KeyRange } from '../../base/bytes.js';
+import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { WatchResponse } from '../../proto/generated/etcd_rpc.js';
 import { fromBase64, toBase64 } from '../model/bytes.js';
 import { CallError, CODE, type Json, post } from './gateway.js';

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js';
+import type { ByteString } from '../../lib/index.js';
 import { toBase64 } from '../model/bytes.js';
 import { type KeyValue, transact } from './messages.js';
 

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js';
+import type { ByteString } from '../../lib/index.js';
 
 /** The gateway's JSON has bytes in base64. Here, as in the daemon, a byte string has one character for each byte. */
 export const fromBase64 = (text = ''): ByteString => atob(text);

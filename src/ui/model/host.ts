@@ -1,6 +1,6 @@
-import type { Host } from '../../fleet/hosts.js';
-import { filesOf, reportOf } from '../../fleet/report.js';
-import { selects } from '../../source/ranges.js';
+import type { Host } from '../../fleet/index.js';
+import { filesOf, reportOf } from '../../fleet/index.js';
+import { selects } from '../../render/backends/index.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
 import { type Mark, markOf } from './marks.js';

@@ -1,6 +1,6 @@
-import { withoutVolatile } from '../../base/text/volatile.js';
-import { type Trouble, troublesOf } from '../../fleet/hosts.js';
-import type { ChangeSummary } from '../../fleet/report.js';
+import type { ChangeSummary } from '../../fleet/index.js';
+import { type Trouble, troublesOf } from '../../fleet/index.js';
+import { withoutVolatile } from '../../lib/text/index.js';
 import type { HostView } from './host.js';
 import { type Mark, markOf } from './marks.js';
 

@@ -1,5 +1,5 @@
-import type { HostReport } from '../../fleet/report.js';
-import { selects } from '../../source/ranges.js';
+import type { HostReport } from '../../fleet/index.js';
+import { selects } from '../../render/backends/index.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
 import type { HostView } from './host.js';

@@ -1,5 +1,4 @@
-import { ALL_KEYS, type ByteString, type KeyRange } from '../../base/bytes.js';
-import { isInRange } from '../../base/reserved-keys.js';
+import { ALL_KEYS, type ByteString, isInRange, type KeyRange } from '../../lib/index.js';
 
 export interface Permission extends KeyRange {
   readonly read: boolean;

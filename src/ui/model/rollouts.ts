@@ -1,5 +1,4 @@
-import type { WaitingFile } from '../../fleet/report.js';
-import type { Rollout } from '../../fleet/rollout-record.js';
+import type { Rollout, WaitingFile } from '../../fleet/index.js';
 import type { HostView } from './host.js';
 
 /** A rollout that needs to be shown, and how far it is. */

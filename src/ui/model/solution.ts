@@ -1,4 +1,4 @@
-import { shellOperand } from '../../base/text/shell-quote.js';
+import { shellOperand } from '../../lib/text/index.js';
 import type { Remedy } from '../api/files.js';
 import type { Mark } from './marks.js';
 

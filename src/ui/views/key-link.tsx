@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js';
+import type { ByteString } from '../../lib/index.js';
 import { inLine } from '../model/bytes.js';
 import { linkTo } from '../route.js';
 

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { ByteString } from '../../base/bytes.js';
+import type { ByteString } from '../../lib/index.js';
 import { isMasked, overlapsSensitive, setMasked } from '../masking.js';
 import { inLine } from '../model/bytes.js';
 

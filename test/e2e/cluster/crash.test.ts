@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
 import { MemberHistory } from './member-history.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child, type Result } from '../../child.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { confetctl, eventually } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { Child, type Result } from '../../support/child.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { confetctl, eventually } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'etcdctl on a cluster: any member will do',

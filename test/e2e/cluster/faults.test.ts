@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
+import { Prng } from '../../../src/lib/prng.js';
 import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { SEED } from '../../nightly.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { SEED } from '../../support/nightly.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import { eventually, scratch, writeFiles } from '../../daemon.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { confetctl } from '../../unit/cli/harness.js';
 
 const directories = new Map<string, string>();

@@ -3,11 +3,11 @@ import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { KVService, MaintenanceService, StatusRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { put } from '../../conformance/rpc.js';
-import { smallDisk } from '../../small-disk.js';
-import { channelTo, unary } from '../../unary.js';
+import { put } from '../../compat/etcd/rpc.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { smallDisk } from '../../support/small-disk.js';
+import { channelTo, unary } from '../../support/unary.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

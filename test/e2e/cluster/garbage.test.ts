@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

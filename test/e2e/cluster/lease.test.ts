@@ -5,10 +5,10 @@ import {
   LeaseService,
   type RangeResponse,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { put, Rpc, range } from '../../conformance/rpc.js';
-import { eventually } from '../../daemon.js';
+import { put, Rpc, range } from '../../compat/etcd/rpc.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { eventually } from '../../support/daemon.js';
 
 const TTL = 2;
 

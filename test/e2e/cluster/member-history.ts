@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import * as mvcc from '../../../src/proto/generated/etcd_kv.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { bytes, Rpc, type Watching } from '../../conformance/rpc.js';
-import type { Value } from '../../linearizability/types.js';
+import { bytes, Rpc, type Watching } from '../../compat/etcd/rpc.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import type { Value } from '../../support/linearizability/types.js';
 
 /** A change as a watch tells it. */
 export interface Change {

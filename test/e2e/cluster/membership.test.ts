@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { eventually } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { eventually } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { put, range } from '../../conformance/rpc.js';
-import { eventually } from '../../daemon.js';
-import { NIGHTLY } from '../../nightly.js';
+import { put, range } from '../../compat/etcd/rpc.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { eventually } from '../../support/daemon.js';
+import { NIGHTLY } from '../../support/nightly.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

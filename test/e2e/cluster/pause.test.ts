@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import { put, range } from '../../conformance/rpc.js';
-import { channelTo, unary } from '../../unary.js';
+import { put, range } from '../../compat/etcd/rpc.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { channelTo, unary } from '../../support/unary.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

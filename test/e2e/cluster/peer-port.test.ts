@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { parseMembers } from '../../../src/cluster/bootstrap.js';
-import { memberId } from '../../../src/cluster/identity.js';
-import { silentLog } from '../../../src/io/log.js';
-import { NodeClock } from '../../../src/io/node/clock.js';
+import { silentLog } from '../../../src/lib/io/log.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
 import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
 import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.js';
 import {
@@ -16,12 +14,14 @@ import {
   Refusal,
   SnapshotPart,
 } from '../../../src/proto/generated/peer.js';
-import { dial } from '../../../src/transport/calls/dial.js';
-import { DEFAULT_PEER_LIMITS } from '../../../src/transport/limits.js';
-import { endChildren } from '../../child.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../daemon.js';
+import { parseMembers } from '../../../src/store/cluster/bootstrap.js';
+import { memberId } from '../../../src/store/cluster/identity.js';
+import { dial } from '../../../src/store/transport/calls/dial.js';
+import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
+import { endChildren } from '../../support/child.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { LockService } from '../../../src/proto/generated/etcd_lock.js';
 import { KVService, LeaseService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
-import { prepare } from '../../conformance/permission-calls.js';
-import { bytes, put, Rpc, range } from '../../conformance/rpc.js';
-import { eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../daemon.js';
+import { prepare } from '../../compat/etcd/permission-calls.js';
+import { bytes, put, Rpc, range } from '../../compat/etcd/rpc.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 

@@ -3,11 +3,19 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../child.js';
-import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../cluster.js';
-import { KINDS } from '../../conformance/servers.js';
-import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { KINDS } from '../../compat/etcd/servers.js';
+import { Child } from '../../support/child.js';
+import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../support/cluster.js';
+import {
+  claimPort,
+  confetctl,
+  Daemon,
+  eventually,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'a proxy in front of three members of %s',

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { put } from '../../conformance/rpc.js';
-import { fileThat, scratch, writeFiles } from '../../daemon.js';
+import { put } from '../../compat/etcd/rpc.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { fileThat, scratch, writeFiles } from '../../support/daemon.js';
 
 /** A host's own conf.d and where its file goes. */
 function host(): { confdir: string; file: string } {

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { put } from '../../conformance/rpc.js';
-import { channelTo, unary } from '../../unary.js';
+import { put } from '../../compat/etcd/rpc.js';
+import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { channelTo, unary } from '../../support/unary.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 

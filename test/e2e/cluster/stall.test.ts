@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { endChildren } from '../../child.js';
-import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../cluster.js';
-import { put, range } from '../../conformance/rpc.js';
-import { eventually, spawnConfetctl } from '../../daemon.js';
-import { smallDisk } from '../../small-disk.js';
+import { put, range } from '../../compat/etcd/rpc.js';
+import { endChildren } from '../../support/child.js';
+import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../support/cluster.js';
+import { eventually, spawnConfetctl } from '../../support/daemon.js';
+import { smallDisk } from '../../support/small-disk.js';
 
 const TTL = 3;
 /** A stall that no lease would survive if it counted. */

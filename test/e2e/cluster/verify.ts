@@ -5,11 +5,11 @@ import {
   MaintenanceService,
   RangeRequest,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Cluster } from '../../cluster.js';
-import type { ClusterMember } from '../../cluster-member.js';
-import { bytes } from '../../conformance/rpc.js';
-import { eventually } from '../../daemon.js';
-import { checkLinearizable } from '../../linearizability/check.js';
+import { bytes } from '../../compat/etcd/rpc.js';
+import type { Cluster } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { eventually } from '../../support/daemon.js';
+import { checkLinearizable } from '../../support/linearizability/check.js';
 import { type Change, MemberHistory } from './member-history.js';
 import type { Workload } from './workload.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Wires } from '../../proxy.js';
+import { Wires } from '../../support/proxy.js';
 
 /** This process dials as `a`; `b` answers each byte with the next one. */
 describe.skipIf(process.platform !== 'linux')('wires between members', () => {

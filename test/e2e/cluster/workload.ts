@@ -1,17 +1,17 @@
 import { type Client, status as grpcStatus } from '@grpc/grpc-js';
-import { Prng } from '../../../src/base/prng.js';
+import { Prng } from '../../../src/lib/prng.js';
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
   KVService,
   TxnRequest,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Cluster } from '../../cluster.js';
-import { bytes, put, range } from '../../conformance/rpc.js';
-import { History, type Pending } from '../../linearizability/history.js';
-import type { Action, Answer, Value } from '../../linearizability/types.js';
-import { NIGHTLY } from '../../nightly.js';
-import { type Answered, channelTo, unary } from '../../unary.js';
+import { bytes, put, range } from '../../compat/etcd/rpc.js';
+import type { Cluster } from '../../support/cluster.js';
+import { History, type Pending } from '../../support/linearizability/history.js';
+import type { Action, Answer, Value } from '../../support/linearizability/types.js';
+import { NIGHTLY } from '../../support/nightly.js';
+import { type Answered, channelTo, unary } from '../../support/unary.js';
 
 /** A change that a client was told of: it must be in every member's history, forever. */
 export interface Acknowledged {

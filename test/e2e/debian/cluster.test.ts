@@ -1,6 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, Network, SUITES } from '../../booted-host.js';
-import { eventually } from '../../daemon.js';
+import {
+  BootedHost,
+  canBootHosts,
+  FIRST_BOOT_TIMEOUT_MS,
+  Network,
+  SUITES,
+} from '../../support/booted-host.js';
+import { eventually } from '../../support/daemon.js';
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 

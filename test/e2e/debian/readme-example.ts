@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import type { BootedHost } from '../../booted-host.js';
+import type { BootedHost } from '../../support/booted-host.js';
 import { Page } from '../operations/lan.js';
 
 const readme = new Page('README.md', readFileSync('README.md', 'utf8'));

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../booted-host.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 
 /** Exits at once on a bad file. The unit isn't enabled, which must not prevent a rollback. */
 const APP_UNIT = `[Service]

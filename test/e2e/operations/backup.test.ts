@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../new-machine.js';
-import { etcdVersion, peers } from '../../peers.js';
+import { canEnterMachine } from '../../support/new-machine.js';
+import { etcdVersion, peers } from '../../support/peers.js';
 import { Lan, PATIENCE_MS, Page } from './lan.js';
 
 const page = new Page('operations.md');

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
-import { Child, run } from '../../child.js';
-import { fencesOf } from '../../conformance/resource-page.js';
-import { eventually, scratch } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { Child, run } from '../../support/child.js';
+import { eventually, scratch } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { fencesOf } from '../docs/resource-page.js';
 
 /** For a test that starts and stops clusters, on a machine on which others work too. */
 export const PATIENCE_MS = 240_000;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { eventually } from '../../daemon.js';
-import { canEnterMachine } from '../../new-machine.js';
+import { eventually } from '../../support/daemon.js';
+import { canEnterMachine } from '../../support/new-machine.js';
 import { Lan, PATIENCE_MS, Page } from './lan.js';
 
 const page = new Page('operations.md');

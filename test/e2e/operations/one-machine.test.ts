@@ -1,8 +1,8 @@
 import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { Child } from '../../child.js';
-import { confetctl, eventually, fileThat, scratch } from '../../daemon.js';
+import { Child } from '../../support/child.js';
+import { confetctl, eventually, fileThat, scratch } from '../../support/daemon.js';
 import { PATIENCE_MS, Page } from './lan.js';
 
 test('docs/clusters.md: three members on one machine render each put', { timeout: PATIENCE_MS }, async () => {

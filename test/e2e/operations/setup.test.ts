@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../new-machine.js';
+import { canEnterMachine } from '../../support/new-machine.js';
 import { Lan, PATIENCE_MS, Page } from './lan.js';
 
 const MEMBERS = ['a', 'b', 'c'];

@@ -1,5 +1,5 @@
-import type { Result } from '../../child.js';
-import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+import type { Result } from '../../support/child.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 const HBS = '{{#each (gets "/*") as |pair|}}{{base pair.key}}={{pair.value}}\n{{/each}}';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Result } from '../../child.js';
-import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+import type { Result } from '../../support/child.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 describe('confetd --diff', () => {
   const noop = (directory: string, ...args: readonly string[]): Promise<Result> =>

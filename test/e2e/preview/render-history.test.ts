@@ -1,8 +1,8 @@
 import { chmodSync, lstatSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Result } from '../../child.js';
-import { Daemon, runConfetd, scratch } from '../../daemon.js';
+import type { Result } from '../../support/child.js';
+import { Daemon, runConfetd, scratch } from '../../support/daemon.js';
 import { confdir, render } from './confdir.js';
 
 /** Everything below a directory, as `ls -li --full-time` tells it apart. */

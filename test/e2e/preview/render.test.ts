@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { scratch, writeFiles } from '../../daemon.js';
+import { scratch, writeFiles } from '../../support/daemon.js';
 import { confdir, render } from './confdir.js';
 
 describe('confetd render --mock', () => {

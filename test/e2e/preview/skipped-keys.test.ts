@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../daemon.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 test.each([
   'render --mock keys.json',

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Result } from '../../child.js';
-import { fileThat, runConfetd, scratch, spawnConfetd } from '../../daemon.js';
+import type { Result } from '../../support/child.js';
+import { fileThat, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
 import { confdir } from './confdir.js';
 
 describe('confetd validate', () => {

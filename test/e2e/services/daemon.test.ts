@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child } from '../../child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { Child } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 
 /** A daemon whose resource says `service = "nginx"`, and nothing about reloads. */
 describe.skipIf(peer('nginx') === undefined)('a resource with a service', () => {

@@ -4,16 +4,16 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import { CommandSocket, processList } from '../../../src/service/haproxy/command-socket.js';
-import { linuxHost } from '../../../src/service/linux/host.js';
-import { servicesOf } from '../../../src/service/services.js';
-import type { Service, ServiceResult, ServiceSpec } from '../../../src/service/types.js';
-import { Child } from '../../child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../daemon.js';
-import { NIGHTLY, SEED } from '../../nightly.js';
-import { peer } from '../../peers.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { CommandSocket, processList } from '../../../src/render/service/haproxy/command-socket.js';
+import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { servicesOf } from '../../../src/render/service/services.js';
+import type { Service, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
+import { Child } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { peer } from '../../support/peers.js';
 import { Load } from './load.js';
 
 /** The engine with a real HAProxy, as the renderer uses it. */

@@ -3,12 +3,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import { linuxHost } from '../../../src/service/linux/host.js';
-import { servicesOf } from '../../../src/service/services.js';
-import type { Service, ServiceResult, ServiceSpec, Services } from '../../../src/service/types.js';
-import { claimPort, eventually, scratch } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { servicesOf } from '../../../src/render/service/services.js';
+import type { Service, ServiceResult, ServiceSpec, Services } from '../../../src/render/service/types.js';
+import { claimPort, eventually, scratch } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 
 /** The engine with a real nginx, as the renderer uses it. */
 describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {

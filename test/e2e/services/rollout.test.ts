@@ -3,10 +3,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Child, run } from '../../child.js';
-import { Cluster, PATIENCE_MS } from '../../cluster.js';
-import { claimPort, eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../daemon.js';
-import { peer } from '../../peers.js';
+import { type Child, run } from '../../support/child.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { claimPort, eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 import { confetctl } from '../../unit/cli/harness.js';
 
 const HEALTHY_FOR_MS = 500;

@@ -4,12 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
-import { Child, run } from '../../child.js';
-import { Cluster } from '../../cluster.js';
-import { claimPort, eventually, fileThat, scratch, writeFiles } from '../../daemon.js';
-import { NIGHTLY, SEED } from '../../nightly.js';
-import { peer, peers } from '../../peers.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { Child, run } from '../../support/child.js';
+import { Cluster } from '../../support/cluster.js';
+import { claimPort, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { peer, peers } from '../../support/peers.js';
 import { Load, type LoadResult } from './load.js';
 
 /** TEST_TRAFFIC_MINUTES=60 repeats the longest trial. */

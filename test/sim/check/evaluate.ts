@@ -1,7 +1,7 @@
-import { toByteString } from '../../../src/base/bytes.js';
+import { toByteString } from '../../../src/lib/bytes.js';
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 import { Compare_CompareResult, Compare_CompareTarget } from '../../../src/proto/generated/etcd_rpc.js';
-import type { KeyValue } from '../../../src/store/types.js';
+import type { KeyValue } from '../../../src/store/mvcc/types.js';
 import { isIn, type Model, type ModelEvent } from './model.js';
 
 /** The expected response of an operation, as text that is easy to compare and to read. */

@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../../src/store/types.js';
+import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import type { Findings } from '../findings.js';
 import { Model, type ModelEvent } from './model.js';
 

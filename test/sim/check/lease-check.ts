@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/io/clock.js';
-import { isTtlLease } from '../../../src/store/ttl-leases.js';
+import type { Clock } from '../../../src/lib/io/clock.js';
+import { isTtlLease } from '../../../src/store/mvcc/ttl-leases.js';
 import type { Findings } from '../findings.js';
 import { HEARTBEAT_MS } from '../machine.js';
 import type { Model } from './model.js';

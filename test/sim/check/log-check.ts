@@ -1,10 +1,10 @@
-import { decodeRequest } from '../../../src/member/log/request-codec.js';
 import {
   ConfChange,
   type Entry,
   EntryType,
   type SnapshotMetadata,
 } from '../../../src/proto/generated/raft.js';
+import { decodeRequest } from '../../../src/store/member/log/request-codec.js';
 import type { Findings } from '../findings.js';
 import type { Applied } from '../observe.js';
 

@@ -1,6 +1,6 @@
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
-import { checkLinearizable } from '../../linearizability/check.js';
-import type { Action, Answer, Operation as Call } from '../../linearizability/types.js';
+import { checkLinearizable } from '../../support/linearizability/check.js';
+import type { Action, Answer, Operation as Call } from '../../support/linearizability/types.js';
 import type { Findings } from '../findings.js';
 import { isLinearizable, type Operation } from './operation.js';
 

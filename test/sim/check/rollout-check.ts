@@ -1,4 +1,4 @@
-import type { ServiceChange, ServiceResult } from '../../../src/service/types.js';
+import type { ServiceChange, ServiceResult } from '../../../src/render/service/types.js';
 import type { VirtualClock } from '../clock.js';
 import type { Findings } from '../findings.js';
 import type { Model } from './model.js';

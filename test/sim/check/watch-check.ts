@@ -1,4 +1,4 @@
-import type { StoreEvent, WatchBatch } from '../../../src/store/types.js';
+import type { StoreEvent, WatchBatch } from '../../../src/store/mvcc/types.js';
 import type { Findings } from '../findings.js';
 import { describe, isSame, toModelEvent } from './history-check.js';
 import { isIn, type Model, type ModelEvent } from './model.js';

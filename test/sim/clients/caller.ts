@@ -1,7 +1,7 @@
-import { ConfetdError, messageOf } from '../../../src/base/errors.js';
-import type { Eventual } from '../../../src/base/eventual.js';
-import type { Prng } from '../../../src/base/prng.js';
-import type { Member } from '../../../src/member/member.js';
+import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
+import type { Eventual } from '../../../src/lib/eventual.js';
+import type { Prng } from '../../../src/lib/prng.js';
+import type { Member } from '../../../src/store/member/member.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
 

@@ -1,8 +1,8 @@
-import { toByteString } from '../../../src/base/bytes.js';
-import type { Prng } from '../../../src/base/prng.js';
-import { sleep } from '../../../src/io/clock.js';
+import { toByteString } from '../../../src/lib/bytes.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.js';
-import type { V2Event } from '../../../src/v2/types.js';
+import type { V2Event } from '../../../src/store/v2/types.js';
 import type { World } from '../world.js';
 import { Caller } from './caller.js';
 

@@ -1,9 +1,9 @@
-import type { ConfetdError } from '../../../src/base/errors.js';
-import type { Eventual } from '../../../src/base/eventual.js';
-import type { Prng } from '../../../src/base/prng.js';
-import { sleep } from '../../../src/io/clock.js';
-import type { Member } from '../../../src/member/member.js';
+import type { ConfetdError } from '../../../src/lib/errors.js';
+import type { Eventual } from '../../../src/lib/eventual.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import type { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
+import type { Member } from '../../../src/store/member/member.js';
 import {
   describeRequest,
   hasWritten,

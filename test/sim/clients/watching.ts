@@ -1,6 +1,6 @@
-import type { Prng } from '../../../src/base/prng.js';
-import { sleep } from '../../../src/io/clock.js';
-import type { WatchBatch, Watcher } from '../../../src/store/types.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
+import type { WatchBatch, Watcher } from '../../../src/store/mvcc/types.js';
 import { WatchCheck } from '../check/watch-check.js';
 import type { Machine } from '../machine.js';
 import type { ProcessClock } from '../process-clock.js';

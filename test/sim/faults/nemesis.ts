@@ -1,5 +1,5 @@
-import type { Prng } from '../../../src/base/prng.js';
-import { sleep } from '../../../src/io/clock.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import type { World } from '../world.js';
 import { DiskFaults } from './disk-faults.js';
 import type { FaultKind } from './kinds.js';

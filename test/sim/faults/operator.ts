@@ -1,5 +1,5 @@
-import type { Prng } from '../../../src/base/prng.js';
-import { sleep } from '../../../src/io/clock.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.js';
 import { Caller, type Reply } from '../clients/caller.js';
 import { joinCluster } from '../cluster.js';

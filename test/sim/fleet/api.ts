@@ -1,9 +1,9 @@
-import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/base/bytes.js';
-import { ConfetdError } from '../../../src/base/errors.js';
-import type { Prng } from '../../../src/base/prng.js';
+import type { KeysAndLeases } from '../../../src/fleet/registration/store.js';
 import type { TurnStore } from '../../../src/fleet/turn-store.js';
-import type { Member } from '../../../src/member/member.js';
-import type { KeysAndLeases } from '../../../src/register/store.js';
+import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/lib/bytes.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
+import type { Prng } from '../../../src/lib/prng.js';
+import type { Member } from '../../../src/store/member/member.js';
 import { Caller, type Reply } from '../clients/caller.js';
 import type { Machine } from '../machine.js';
 import type { ProcessClock } from '../process-clock.js';

@@ -1,9 +1,9 @@
-import type { Prng } from '../../../src/base/prng.js';
+import { registerStore } from '../../../src/fleet/registration/store.js';
 import { orderRollout, parseRollout, ROLLOUTS } from '../../../src/fleet/rollout-record.js';
-import { sleep } from '../../../src/io/clock.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
-import { registerStore } from '../../../src/register/store.js';
-import type { MemoryFiles } from '../../unit/render/memory-files.js';
+import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
 import { Caller } from '../clients/caller.js';
 import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';

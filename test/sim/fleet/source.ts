@@ -1,9 +1,15 @@
-import { byteStringToUtf8 } from '../../../src/base/bytes.js';
-import { type Clock, sleep } from '../../../src/io/clock.js';
-import { Followings } from '../../../src/source/followings.js';
-import { hullOf } from '../../../src/source/ranges.js';
-import type { Change, Following, Snapshot, Source, SourceListener } from '../../../src/source/types.js';
-import type { StoreEvent } from '../../../src/store/types.js';
+import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
+import { type Clock, sleep } from '../../../src/lib/io/clock.js';
+import { Followings } from '../../../src/render/backends/followings.js';
+import { hullOf } from '../../../src/render/backends/ranges.js';
+import type {
+  Change,
+  Following,
+  Snapshot,
+  Source,
+  SourceListener,
+} from '../../../src/render/backends/types.js';
+import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';
 import type { ClusterApi } from './api.js';
 

@@ -1,6 +1,6 @@
 import { Hello, MessageBatch, Refusal } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
-import type { Peer } from '../../../src/transport/types.js';
+import type { Peer } from '../../../src/store/transport/types.js';
 import { describeMessage } from './describe.js';
 import type { Endpoint } from './endpoint.js';
 import type { Stream } from './wires.js';

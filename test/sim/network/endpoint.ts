@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../../src/base/errors.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
 import { Hello, PeerRequest, PeerResponse, Refusal } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import { MessageType } from '../../../src/proto/generated/raft.js';
-import type { Peer, PeerHost, PeerNetwork, Transport } from '../../../src/transport/types.js';
+import type { Peer, PeerHost, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
 import type { ProcessClock } from '../process-clock.js';
 import { Connection } from './connection.js';
 import { sendSnapshot } from './snapshot.js';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError } from '../../../src/base/errors.js';
-import type { Clock, Timer } from '../../../src/io/clock.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
+import type { Clock, Timer } from '../../../src/lib/io/clock.js';
 import { unavailable } from './unavailable.js';
 
 /** Time without data after which a stream counts as broken. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { messageOf } from '../../../src/base/errors.js';
-import { sleep } from '../../../src/io/clock.js';
+import { messageOf } from '../../../src/lib/errors.js';
+import { sleep } from '../../../src/lib/io/clock.js';
 import { Refusal } from '../../../src/proto/generated/peer.js';
 import { Message } from '../../../src/proto/generated/raft.js';
 import { describeMessage } from './describe.js';

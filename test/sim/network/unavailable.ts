@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../src/base/errors.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
 
 /** The error of a call that no member answers. */
 export function unavailable(what: string): ConfetdError {

@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/base/prng.js';
+import type { Prng } from '../../../src/lib/prng.js';
 
 /** How messages travel. Probabilities apply to one message or one batch. */
 export interface Weather {

@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/base/prng.js';
+import type { Prng } from '../../../src/lib/prng.js';
 import type { Hello } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import type { VirtualClock } from '../clock.js';

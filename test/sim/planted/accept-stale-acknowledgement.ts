@@ -1,5 +1,5 @@
 import type { Entry, Snapshot } from '../../../src/proto/generated/raft.js';
-import { Unstable } from '../../../src/raft/unstable.js';
+import { Unstable } from '../../../src/store/raft/unstable.js';
 import type { Planted } from './types.js';
 
 /** The end of a log that remembers how many entries are being written, but not which. */

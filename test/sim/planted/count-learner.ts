@@ -1,5 +1,5 @@
-import { Membership } from '../../../src/raft/confchange.js';
-import { majority } from '../../../src/raft/quorum.js';
+import { Membership } from '../../../src/store/raft/confchange.js';
+import { majority } from '../../../src/store/raft/quorum.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

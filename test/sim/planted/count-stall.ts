@@ -1,4 +1,4 @@
-import { LeaseClock } from '../../../src/lease/lease-clock.js';
+import { LeaseClock } from '../../../src/store/lease/lease-clock.js';
 import { ProcessClock } from '../process-clock.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';

@@ -1,4 +1,4 @@
-import { Wal } from '../../../src/wal/wal.js';
+import { Wal } from '../../../src/store/wal/wal.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

@@ -1,4 +1,4 @@
-import { Lessor } from '../../../src/lease/lessor.js';
+import { Lessor } from '../../../src/store/lease/lessor.js';
 import type { Machine } from '../machine.js';
 import { ProcessClock } from '../process-clock.js';
 import { wrap } from '../wrap.js';

@@ -1,5 +1,5 @@
 import { Refusal } from '../../../src/proto/generated/peer.js';
-import type { PeerHost } from '../../../src/transport/types.js';
+import type { PeerHost } from '../../../src/store/transport/types.js';
 import type { Planted } from './types.js';
 
 /** Members don't remember each other's data directories, so one that lost its disk is admitted again. */

@@ -1,5 +1,5 @@
-import { RawNode } from '../../../src/raft/rawnode.js';
-import type { ReadState } from '../../../src/raft/types.js';
+import { RawNode } from '../../../src/store/raft/rawnode.js';
+import type { ReadState } from '../../../src/store/raft/types.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

@@ -1,4 +1,4 @@
-import { ReadRounds } from '../../../src/raft/readonly.js';
+import { ReadRounds } from '../../../src/store/raft/readonly.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

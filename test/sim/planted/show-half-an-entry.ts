@@ -1,5 +1,5 @@
-import { Layer } from '../../../src/store/layer.js';
-import { Tables } from '../../../src/store/tables.js';
+import { Layer } from '../../../src/store/mvcc/layer.js';
+import { Tables } from '../../../src/store/mvcc/tables.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

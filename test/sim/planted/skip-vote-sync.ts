@@ -1,5 +1,5 @@
 import type { HardState } from '../../../src/proto/generated/raft.js';
-import { Wal } from '../../../src/wal/wal.js';
+import { Wal } from '../../../src/store/wal/wal.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

@@ -1,5 +1,5 @@
 import { MessageType } from '../../../src/proto/generated/raft.js';
-import { RawNode } from '../../../src/raft/rawnode.js';
+import { RawNode } from '../../../src/store/raft/rawnode.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 

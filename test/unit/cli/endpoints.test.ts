@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { srvEndpoints } from '../../../src/cli/endpoints.js';
-import type { Dns } from '../../../src/io/dns.js';
+import type { Dns } from '../../../src/lib/io/dns.js';
 
 const RECORDS: Readonly<Record<string, string>> = {
   '_etcd-client-ssl._tcp.example.com': 'a',

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import type { ChildEnd, Ports } from '../../../src/cli/confetctl/ports.js';
 import { runConfetctl } from '../../../src/cli/confetctl/run.js';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import { nodeDns } from '../../../src/io/node/dns.js';
-import { NodeRandom } from '../../../src/io/node/random.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { nodeDns } from '../../../src/lib/node/dns.js';
+import { NodeRandom } from '../../../src/lib/node/random.js';
 
 export interface Run {
   readonly exitCode: number;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ASCII, isUnicode, SIGNS, statusText } from '../../../src/cli/confetctl/render/status-text.js';
+import { ASCII, isUnicode, SIGNS, statusText } from '../../../src/cli/confetctl/files/status-text.js';
 import {
   RenderStatusResponse,
   type ResourceStatus,

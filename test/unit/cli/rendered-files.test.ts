@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { shownError, shownPath } from '../../../src/cli/confetctl/render/rendered-files.js';
+import { shownError, shownPath } from '../../../src/cli/confetctl/files/rendered-files.js';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import type { Host } from '../../../src/service/host.js';
-import { SimulatedHost } from '../service/simulated-host.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import type { Host } from '../../../src/render/service/host.js';
+import { SimulatedHost } from '../render/service/simulated-host.js';
 import { type Run, Running } from './harness.js';
 
 let confdir: string;

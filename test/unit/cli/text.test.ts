@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { humanBytes } from '../../../src/base/text/human-bytes.js';
 import { compareOf } from '../../../src/cli/confetctl/cluster/compare.js';
 import { linesOf } from '../../../src/cli/confetctl/lines.js';
 import { goUnquote, wordsOf } from '../../../src/cli/confetctl/words.js';
 import { goJson } from '../../../src/cli/output/go-json.js';
 import { goQuote, hexBytes } from '../../../src/cli/output/go-text.js';
 import { table } from '../../../src/cli/output/table.js';
+import { humanBytes } from '../../../src/lib/text/human-bytes.js';
 
 describe('Go texts', () => {
   test('any bytes survive quoting and unquoting', () => {

@@ -5,8 +5,8 @@ import {
   type sendUnaryData,
 } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/base/errors.js';
 import { parseEndpoint } from '../../../src/client/endpoint.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
 import {
   KVService,
   type LeaseKeepAliveRequest,

@@ -8,9 +8,9 @@ import {
 import { onTestFinished } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import type { ClientOptions } from '../../../src/client/pool.js';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import { NodeRandom } from '../../../src/io/node/random.js';
-import { freePort } from '../../etcd.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../src/lib/node/random.js';
+import { freePort } from '../../support/etcd.js';
 
 /** A gRPC server in this process, for what a real etcd can't be made to do. */
 export interface FakeServer {

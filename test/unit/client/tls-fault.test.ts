@@ -4,8 +4,8 @@ import tls from 'node:tls';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { tlsFault } from '../../../src/client/tls-fault.js';
 import type { TlsOptions } from '../../../src/client/tls-options.js';
-import { NodeClock } from '../../../src/io/node/clock.js';
-import { Certificates, type Pair } from '../api/certificates.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { Certificates, type Pair } from '../server/certificates.js';
 
 const names = { cert: '--cert c.crt', ca: '--cacert ca.crt' };
 let files: Certificates;

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
+import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { Turns } from '../../../src/fleet/turns.js';
-import { sleep } from '../../../src/io/clock.js';
-import { ProcessLeases } from '../../../src/register/process-leases.js';
+import { sleep } from '../../../src/lib/io/clock.js';
+import { Prng } from '../../../src/lib/prng.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { REQUEST } from './turn-request.js';
 import { SimulatedTurnStore } from './turn-store.js';

@@ -1,11 +1,11 @@
 import { beforeEach, expect, test } from 'vitest';
-import { Prng } from '../../../src/base/prng.js';
+import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { FleetReporter, type ReporterPorts } from '../../../src/fleet/reporter.js';
-import { silentLog } from '../../../src/io/log.js';
+import { silentLog } from '../../../src/lib/io/log.js';
+import { Prng } from '../../../src/lib/prng.js';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
-import { ProcessLeases } from '../../../src/register/process-leases.js';
 import { VirtualClock } from '../../sim/clock.js';
-import { SimulatedStore } from '../register/store.js';
+import { SimulatedStore } from './registration/store.js';
 
 let clock: VirtualClock;
 let store: SimulatedStore;

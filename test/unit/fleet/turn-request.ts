@@ -1,4 +1,4 @@
-import type { TurnRequest } from '../../../src/fleet/types.js';
+import type { TurnRequest } from '../../../src/render/engine/ports/rollout.js';
 
 export const LIMIT_MS = 60_000;
 /** A host that has received all changes. */

@@ -1,6 +1,6 @@
-import { etcdError } from '../../../src/base/etcd-errors.js';
 import type { KnownKeys, TurnStore } from '../../../src/fleet/turn-store.js';
-import { SimulatedStore } from '../register/store.js';
+import { etcdError } from '../../../src/lib/etcd-errors.js';
+import { SimulatedStore } from './registration/store.js';
 
 /** Also tells of changes, and knows when the keys that hosts render have changed. */
 export class SimulatedTurnStore extends SimulatedStore implements TurnStore {

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/base/errors.js';
-import { Prng } from '../../../src/base/prng.js';
+import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import {
   orderRollout,
   parseRollout,
@@ -8,8 +7,9 @@ import {
   updateRollout,
 } from '../../../src/fleet/rollout-record.js';
 import { Turns } from '../../../src/fleet/turns.js';
-import type { TurnRequest } from '../../../src/fleet/types.js';
-import { ProcessLeases } from '../../../src/register/process-leases.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
+import { Prng } from '../../../src/lib/prng.js';
+import type { TurnRequest } from '../../../src/render/engine/ports/rollout.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { LIMIT_MS, REQUEST } from './turn-request.js';
 import { SimulatedTurnStore } from './turn-store.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { DaemonProgress } from '../../../src/main/daemon/progress.js';
 import { OnetimeProgress } from '../../../src/main/onetime/progress.js';
-import { ManualClock } from '../render/rig.js';
+import { ManualClock } from '../render/engine/rig.js';
 
 /** The line as it is last drawn; '' where it was cleared. */
 class Line {

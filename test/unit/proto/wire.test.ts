@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { BinaryReader, BinaryWriter } from '../../../src/proto/wire.js';
-import { anyText } from '../any-text.js';
+import { anyText } from '../../support/any-text.js';
 
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const unsigned = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });

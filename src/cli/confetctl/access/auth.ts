@@ -1,5 +1,4 @@
-import { messageOf } from '../../../base/errors.js';
-import { etcdMessage } from '../../../base/etcd-errors.js';
+import { etcdMessage, messageOf } from '../../../lib/index.js';
 import { AuthService } from '../../../proto/generated/etcd_rpc.js';
 import { badArguments, command } from '../command.js';
 import { show } from '../request.js';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { flag } from '../../flag.js';
+import { flag } from '../../../lib/flags/index.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import type { CertifiedHost } from '../ports.js';
 

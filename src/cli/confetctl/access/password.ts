@@ -1,4 +1,4 @@
-import type { Login } from '../../../client/authenticate.js';
+import type { Login } from '../../../client/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import type { Ports } from '../ports.js';
 

@@ -1,4 +1,4 @@
-import { prefixEnd, toByteString, toBytes } from '../../../base/bytes.js';
+import { prefixEnd, toByteString, toBytes } from '../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
 import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/etcd_rpc.js';
 import { line } from '../../output/fields.js';

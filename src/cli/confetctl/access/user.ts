@@ -1,9 +1,9 @@
+import { flag } from '../../../lib/flags/index.js';
 import {
   AuthService,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
 } from '../../../proto/generated/etcd_rpc.js';
-import { flag } from '../../flag.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { change, show } from '../request.js';

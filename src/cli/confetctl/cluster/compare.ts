@@ -1,10 +1,10 @@
+import { wholeNumber } from '../../../lib/flags/index.js';
 import {
   Compare,
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { wholeNumber } from '../../flags.js';
 import { goUnquote } from '../words.js';
 
 const RESULTS: Readonly<Record<string, Result>> = {

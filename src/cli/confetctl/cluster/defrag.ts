@@ -1,5 +1,4 @@
-import { formatDuration } from '../../../base/duration.js';
-import { messageOf } from '../../../base/errors.js';
+import { formatDuration, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
 import { command } from '../command.js';
 import { CLUSTER, endpointsOf } from './endpoint.js';

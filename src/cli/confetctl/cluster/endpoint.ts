@@ -1,6 +1,6 @@
-import { codeOf, messageOf } from '../../../base/errors.js';
+import { flag } from '../../../lib/flags/index.js';
+import { codeOf, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/format.js';
 import { command, type Invocation } from '../command.js';
 

@@ -1,6 +1,6 @@
-import type { Method } from '../../../client/connection.js';
+import type { Method } from '../../../client/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import { ClusterService, type MemberListResponse } from '../../../proto/generated/etcd_rpc.js';
-import { flag } from '../../flag.js';
 import { peerUrlsOf } from '../../peer-urls.js';
 import { CONSISTENCY, isLinearizable, memberIdOf } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';

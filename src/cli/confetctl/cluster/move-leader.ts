@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/client.js';
+import type { Client } from '../../../client/index.js';
 import { MaintenanceService, type Member, type StatusResponse } from '../../../proto/generated/etcd_rpc.js';
 import { hexId } from '../../output/cells.js';
 import { memberIdOf, onlyArgument } from '../arguments.js';

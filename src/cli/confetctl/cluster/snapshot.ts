@@ -1,8 +1,8 @@
-import { messageOf } from '../../../base/errors.js';
-import { humanBytes } from '../../../base/text/human-bytes.js';
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { type FlagSet, flag } from '../../../lib/flags/index.js';
+import { messageOf } from '../../../lib/index.js';
+import { humanBytes } from '../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { type FlagSet, flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
 import { jsonLine } from '../../output/go-json.js';
 import { table } from '../../output/table.js';
 import { badArguments, command, type Invocation } from '../command.js';

@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/client.js';
+import type { Client } from '../../../client/index.js';
 import type { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
 import type { Selection } from '../arguments.js';
 

@@ -1,9 +1,9 @@
-import { formatDuration } from '../../../base/duration.js';
+import { formatDuration } from '../../../lib/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
 import type { Invocation } from '../command.js';
-import { awaitRender, fileLines, filesJson, milliseconds, shownError } from '../render/rendered-files.js';
+import { awaitRender, fileLines, filesJson, milliseconds, shownError } from '../files/rendered-files.js';
 import { ifImplemented } from '../request.js';
 
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */

@@ -1,5 +1,5 @@
-import { type FlagSet, flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { type FlagSet, flag } from '../../../lib/flags/index.js';
 import { badArguments, type Invocation } from '../command.js';
 
 /** Flags of all commands that change keys. */
@@ -28,7 +28,7 @@ export async function waitIfAsked(
 ): Promise<void> {
   if (!wait) return;
   if (fleet) {
-    const { awaitHosts } = await import('../fleet/wait.js');
+    const { awaitHosts } = await import('../hosts/wait.js');
     if (await awaitHosts(invocation, { revision, since }, timeoutMs)) return;
   }
   const { waitForRender } = await import('./change-render.js');

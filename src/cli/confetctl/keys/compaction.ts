@@ -1,8 +1,6 @@
-import { messageOf } from '../../../base/errors.js';
-import { etcdError } from '../../../base/etcd-errors.js';
+import { flag, wholeNumber } from '../../../lib/flags/index.js';
+import { etcdError, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
-import { wholeNumber } from '../../flags.js';
 import { badArguments, command } from '../command.js';
 
 export const compaction = command({

@@ -1,11 +1,11 @@
-import { commandRunner } from '../../../command/run.js';
-import { HookRunner } from '../../../hooks/runner.js';
-import type { HookBatch, HookEvent } from '../../../hooks/types.js';
-import { silentLog } from '../../../io/log.js';
+import { flag } from '../../../lib/flags/index.js';
+import { silentLog } from '../../../lib/io/index.js';
+import { commandRunner } from '../../../lib/subprocess/index.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
+import type { HookBatch, HookEvent } from '../../../render/hooks/index.js';
+import { HookRunner } from '../../../render/hooks/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { selection, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 

@@ -1,11 +1,11 @@
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
   RangeRequest_SortTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
 import { CONSISTENCY, isLinearizable, RANGE_FLAGS, selection, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 

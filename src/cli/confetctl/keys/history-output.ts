@@ -1,4 +1,4 @@
-import { authorText, type NamedAuthor } from '../../../base/text/author-text.js';
+import { authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import { type ChangeOrigin, type KeyChange, KeyChange_Kind } from '../../../proto/generated/history.js';
 import { hexId } from '../../output/cells.js';
 import { jsonLine } from '../../output/go-json.js';

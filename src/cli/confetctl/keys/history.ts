@@ -1,4 +1,5 @@
-import type { Client } from '../../../client/client.js';
+import type { Client } from '../../../client/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import {
   ChangesRequest,
   type ChangesResponse,
@@ -6,7 +7,6 @@ import {
   type KeyChange,
 } from '../../../proto/generated/history.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { onlyArgument, selection, utf8 } from '../arguments.js';
 import { command } from '../command.js';
 import { ifImplemented } from '../request.js';

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
-import { flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
 import { leaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';

@@ -1,12 +1,12 @@
-import type { Client } from '../../../client/client.js';
+import type { Client } from '../../../client/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { deleteOp, modifiedAt, putOp } from '../../../proto/operations.js';
+import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { jsonLine } from '../../output/go-json.js';
 import { onlyArgument, prefixRange, type Selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { ANY_KEY } from '../render/rendered-files.js';
+import { ANY_KEY } from '../files/rendered-files.js';
 import { pagesOf, transactionsOf } from './bulk.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
 import { type Restoration, restorations } from './restorations.js';

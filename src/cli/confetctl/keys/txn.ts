@@ -1,10 +1,10 @@
+import { flag } from '../../../lib/flags/index.js';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { compareOf } from '../cluster/compare.js';
 import { badArguments, command } from '../command.js';
+import { ANY_KEY } from '../files/rendered-files.js';
 import { linesOf } from '../lines.js';
-import { ANY_KEY } from '../render/rendered-files.js';
 import { parseWords, wordsOf } from '../words.js';
 import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
 import { DEL_FLAGS, delRequest } from './del.js';

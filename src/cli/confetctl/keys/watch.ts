@@ -1,10 +1,9 @@
-import type { Client } from '../../../client/client.js';
-import type { WatchEnd, Watching, WatchOptions } from '../../../client/watch.js';
+import type { Client, WatchEnd, Watching, WatchOptions } from '../../../client/index.js';
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { flag } from '../../../lib/flags/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
 import type { Printer } from '../../output/format.js';
 import { goQuote } from '../../output/go-text.js';
 import { selection, utf8 } from '../arguments.js';

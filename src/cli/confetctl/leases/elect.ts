@@ -1,6 +1,6 @@
+import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
-import { flag } from '../../flag.js';
 import { prefixRange } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { awaitEvent, inTurn, isDeletion, oldestOf } from './session.js';

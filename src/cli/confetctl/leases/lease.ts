@@ -1,9 +1,7 @@
-import { messageOf } from '../../../base/errors.js';
-import { etcdMessage } from '../../../base/etcd-errors.js';
+import { flag, wholeNumber } from '../../../lib/flags/index.js';
+import { etcdMessage, messageOf } from '../../../lib/index.js';
 import { LeaseService } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
-import { wholeNumber } from '../../flags.js';
 import { hexLease } from '../../output/cells.js';
 import { leaseId, onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';

@@ -1,5 +1,5 @@
+import { flag } from '../../../lib/flags/index.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { badArguments, command } from '../command.js';
 import { failureOf } from '../keys/watch.js';
 import { inTurn } from './session.js';

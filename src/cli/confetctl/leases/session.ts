@@ -1,6 +1,6 @@
-import { ConfetdError } from '../../../base/errors.js';
-import type { Client } from '../../../client/client.js';
-import { unlessAborted } from '../../../io/clock.js';
+import type { Client } from '../../../client/index.js';
+import { ConfetdError } from '../../../lib/index.js';
+import { unlessAborted } from '../../../lib/io/index.js';
 import type { Event, KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import {
@@ -10,7 +10,7 @@ import {
   RangeRequest_SortTarget,
   type TxnResponse,
 } from '../../../proto/generated/etcd_rpc.js';
-import { createdAt, putOp, rangeOp } from '../../../proto/operations.js';
+import { createdAt, putOp, rangeOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { hexId } from '../../output/cells.js';
 import { waited } from '../../progress.js';

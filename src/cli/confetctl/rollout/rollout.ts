@@ -1,19 +1,20 @@
-import { printableLine } from '../../../base/text/printable.js';
 import {
   orderRollout,
   type Rollout,
   type RolloutOrder,
   type RolloutRecord,
+  registerStore,
+  remoteKeys,
   rolloutsIn,
-} from '../../../fleet/rollout-record.js';
-import { registerStore, remoteKeys } from '../../../register/store.js';
+} from '../../../fleet/index.js';
+import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/go-json.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { RESERVED } from '../fleet/hosts.js';
-import { withText, wrapped } from '../render/status-text.js';
-import { textOrJson } from '../render/words.js';
+import { withText, wrapped } from '../files/status-text.js';
+import { textOrJson } from '../files/words.js';
+import { RESERVED } from '../hosts/hosts.js';
 
 export const rolloutStatus = command({
   description:

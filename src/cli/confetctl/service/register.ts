@@ -1,15 +1,17 @@
-import { exitCodeOf } from '../../../exec/child.js';
-import type { ExecEnd } from '../../../exec/types.js';
-import { sleep } from '../../../io/clock.js';
-import { ProcessLeases } from '../../../register/process-leases.js';
-import { Registration } from '../../../register/registration.js';
-import { remainsText, stateText } from '../../../register/state-text.js';
-import { registerStore, remoteKeys } from '../../../register/store.js';
-import { PROBE_ADDRESSES } from '../../../service/probe-address.js';
-import type { Probe } from '../../../service/types.js';
+import {
+  ProcessLeases,
+  Registration,
+  registerStore,
+  remainsText,
+  remoteKeys,
+  stateText,
+} from '../../../fleet/index.js';
+import type { FlagValues } from '../../../lib/flags/index.js';
+import { flag } from '../../../lib/flags/index.js';
+import { sleep } from '../../../lib/io/index.js';
+import type { ExecEnd, Probe } from '../../../render/service/index.js';
+import { exitCodeOf, PROBE_ADDRESSES } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
-import type { FlagValues } from '../../flags.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { StopRequests } from './stop-requests.js';
 

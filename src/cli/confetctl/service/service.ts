@@ -1,12 +1,9 @@
-import { defaultDirectory } from '../../../confdir/default-directory.js';
-import { formatProblem } from '../../../confdir/load.js';
-import { readOwnRecipes } from '../../../confdir/recipes/own-recipes.js';
-import type { Recipes } from '../../../confdir/recipes/recipes.js';
-import type { FoundRecipe, Recipe } from '../../../confdir/recipes/types.js';
-import { flag } from '../../flag.js';
+import { flag } from '../../../lib/flags/index.js';
+import type { FoundRecipe, Recipe, Recipes } from '../../../render/confdir/index.js';
+import { defaultDirectory, formatProblem, readOwnRecipes } from '../../../render/confdir/index.js';
 import { jsonLine } from '../../output/go-json.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { textOrJson } from '../render/words.js';
+import { textOrJson } from '../files/words.js';
 
 export const CONFDIR = {
   confdir: flag.string(

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../io/clock.js';
+import type { Clock } from '../../../lib/io/index.js';
 import type { Ports, ServicePorts } from '../ports.js';
 
 /** A terminal sends Ctrl-C to npx as well, which passes it on: within this time, equal signals are one request. */

@@ -1,8 +1,8 @@
-import { messageOf } from '../../../base/errors.js';
-import { fieldsOf, parseJson } from '../../../base/text/json.js';
-import { sleep } from '../../../io/clock.js';
+import { flag } from '../../../lib/flags/index.js';
+import { messageOf } from '../../../lib/index.js';
+import { sleep } from '../../../lib/io/index.js';
+import { fieldsOf, parseJson } from '../../../lib/text/index.js';
 import { ExitError } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import type { V2Client } from '../client.js';
 import { command } from '../command.js';
 import { EXIT } from '../exit.js';

@@ -1,4 +1,4 @@
-import { fieldsOf, parseJson } from '../../../base/text/json.js';
+import { fieldsOf, parseJson } from '../../../lib/text/index.js';
 import type { V2Client } from '../client.js';
 import type { HttpResponse } from '../exchange.js';
 import { RequestError } from '../exit.js';

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { fieldsOf, parseJson } from '../../../base/text/json.js';
+import { fieldsOf, parseJson } from '../../../lib/text/index.js';
 import type { ApiRequest, V2Client } from '../client.js';
 import type { HttpResponse } from '../exchange.js';
 import { RequestError } from '../exit.js';

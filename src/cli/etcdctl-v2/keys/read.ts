@@ -1,5 +1,5 @@
+import { flag } from '../../../lib/flags/index.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { command, type Invocation, keyOf } from '../command.js';
 import { type KeyNode, type KeysResponse, keysRequest } from './keys.js';
 

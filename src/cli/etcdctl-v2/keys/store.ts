@@ -1,5 +1,5 @@
 import { buffer } from 'node:stream/consumers';
-import { flag } from '../../flag.js';
+import { flag } from '../../../lib/flags/index.js';
 import type { Parameters } from '../client.js';
 import { type Command, command, type Invocation, keyOf } from '../command.js';
 import { badArguments } from '../exit.js';

@@ -1,6 +1,6 @@
+import { flag } from '../../../lib/flags/index.js';
 import type { ChildEnd } from '../../confetctl/ports.js';
 import { failure } from '../../exit-error.js';
-import { flag } from '../../flag.js';
 import { command, keyOf } from '../command.js';
 import { badArguments } from '../exit.js';
 import { changes } from './keys.js';

@@ -1,7 +1,6 @@
-import { parseListenUrl } from '../../../api/port/listen-url.js';
-import { type ListenerTls, renewableTls, type TlsPorts } from '../../../api/port/tls.js';
-import { nodeTlsOptions, openTls } from '../../../source/tls.js';
-import type { PeerTls } from '../../../transport/calls/dial.js';
+import { nodeTlsOptions, openTls } from '../../../render/backends/index.js';
+import { type ListenerTls, parseListenUrl, renewableTls, type TlsPorts } from '../../../server/index.js';
+import type { PeerTls } from '../../../store/transport/index.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { tlsProtocol } from '../../flags/tls-protocol.js';
 import { selfSignedCertificate } from './self-signed.js';

@@ -1,11 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { certificateRefusal } from '../../../api/port/certificate-refusal.js';
-import { parseListenUrl } from '../../../api/port/listen-url.js';
-import { type ListenerTls, renewableTls, type TlsPorts } from '../../../api/port/tls.js';
-import type { MemberOptions } from '../../../member/options.js';
-import { openTls } from '../../../source/tls.js';
-import type { PeerTls } from '../../../transport/calls/dial.js';
+import { openTls } from '../../../render/backends/index.js';
+import {
+  certificateRefusal,
+  type ListenerTls,
+  parseListenUrl,
+  renewableTls,
+  type TlsPorts,
+} from '../../../server/index.js';
+import type { MemberOptions } from '../../../store/index.js';
+import type { PeerTls } from '../../../store/transport/index.js';
 import { requiresPeerCertificate } from '../../flags/client-tls-flags.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { tlsProtocol } from '../../flags/tls-protocol.js';

@@ -1,10 +1,10 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from '../../../api/port/tls.js';
-import { ConfetdError, messageOf, systemCode } from '../../../base/errors.js';
-import type { Clock } from '../../../io/clock.js';
-import { createCertificate } from '../../../io/node/x509.js';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { createCertificate } from '../../../lib/node/index.js';
+import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from '../../../server/index.js';
 import { newKey, pemOf } from '../../certificates/authority.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 

@@ -1,4 +1,4 @@
-import type { ChangeSummary } from '../../../fleet/report.js';
+import type { ChangeSummary } from '../../../fleet/index.js';
 import { encoded } from '../../model/bytes.js';
 import { changes } from '../../state.js';
 import { KeyLink } from '../key-link.js';

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
-import { shellOperand } from '../../../base/text/shell-quote.js';
-import { selects } from '../../../source/ranges.js';
+import { shellOperand } from '../../../lib/text/index.js';
+import { selects } from '../../../render/backends/index.js';
 import { type FileDetails, fileDetails } from '../../api/files.js';
 import { number } from '../../api/messages.js';
 import { decoded, shownOutput } from '../../model/bytes.js';

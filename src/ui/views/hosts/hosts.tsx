@@ -1,5 +1,4 @@
-import { ALL_KEYS, type KeyRange } from '../../../base/bytes.js';
-import { isInRange, RESERVED } from '../../../base/reserved-keys.js';
+import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
 import { withoutExplained } from '../../model/problems.js';
 import { changes, cluster, heading, hosts, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';

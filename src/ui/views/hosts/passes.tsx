@@ -1,4 +1,4 @@
-import { TRIGGER_TEXT } from '../../../base/text/trigger-text.js';
+import { TRIGGER_TEXT } from '../../../lib/text/index.js';
 import type { Pass } from '../../api/files.js';
 import { changedKey, number } from '../../api/messages.js';
 import { shownOutput } from '../../model/bytes.js';

@@ -1,5 +1,5 @@
-import { shellOperand } from '../../../base/text/shell-quote.js';
-import { ALIVE } from '../../../fleet/keys.js';
+import { ALIVE } from '../../../fleet/index.js';
+import { shellOperand } from '../../../lib/text/index.js';
 import { fileDetails } from '../../api/files.js';
 import { changesOf } from '../../api/messages.js';
 import { encoded, shownOutput } from '../../model/bytes.js';

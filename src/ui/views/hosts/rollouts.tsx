@@ -1,4 +1,4 @@
-import { ROLLOUTS, type RolloutOrder } from '../../../fleet/rollout-record.js';
+import { ROLLOUTS, type RolloutOrder } from '../../../fleet/index.js';
 import { order } from '../../api/rollouts.js';
 import { encoded, shownOutput } from '../../model/bytes.js';
 import { capital, few } from '../../model/problems.js';

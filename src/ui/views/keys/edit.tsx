@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ByteString } from '../../../base/bytes.js';
+import type { ByteString } from '../../../lib/index.js';
 import type { KeyValue } from '../../api/messages.js';
 import { isMasked } from '../../masking.js';
 import { encoded, inLines } from '../../model/bytes.js';

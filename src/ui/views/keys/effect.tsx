@@ -1,5 +1,5 @@
-import type { ByteString } from '../../../base/bytes.js';
-import { selects } from '../../../source/ranges.js';
+import type { ByteString } from '../../../lib/index.js';
+import { selects } from '../../../render/backends/index.js';
 import { type Change, number } from '../../api/messages.js';
 import { type Preview, type PreviewedFile, previewOf } from '../../api/preview.js';
 import { decoded, shownOutput } from '../../model/bytes.js';

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
-import type { ByteString } from '../../../base/bytes.js';
-import { selects } from '../../../source/ranges.js';
+import type { ByteString } from '../../../lib/index.js';
+import { selects } from '../../../render/backends/index.js';
 import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
 import { isSensitive, setMasked } from '../../masking.js';
 import { decoded, inLine, inLines, isEditable } from '../../model/bytes.js';

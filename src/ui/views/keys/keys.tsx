@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
-import type { ByteString, KeyRange } from '../../../base/bytes.js';
-import { isInRange, RESERVED, withoutReserved } from '../../../base/reserved-keys.js';
+import type { ByteString, KeyRange } from '../../../lib/index.js';
+import { isInRange, RESERVED, withoutReserved } from '../../../lib/index.js';
 import { type Entry, findKeys, inside, listFolder } from '../../folders.js';
 import { isMasked } from '../../masking.js';
 import { encoded, inLine } from '../../model/bytes.js';

@@ -1,7 +1,7 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ByteString } from '../../../base/bytes.js';
-import { withoutReserved } from '../../../base/reserved-keys.js';
+import type { ByteString } from '../../../lib/index.js';
+import { withoutReserved } from '../../../lib/index.js';
 import { CallError, CODE } from '../../api/gateway.js';
 import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
 import { inLine } from '../../model/bytes.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
 import { demoHint } from '../../../../src/main/daemon/progress.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
+import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 const argv = ['node', '/src/confetd/bin/confetd.cjs'];
 const cwd = '/src/confetd';

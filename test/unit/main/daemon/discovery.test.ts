@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import {
   clusterIsFull,
   type DiscoveryNetwork,
@@ -7,8 +7,8 @@ import {
 } from '../../../../src/main/daemon/discovery.js';
 import { memberConfig } from '../../../../src/main/daemon/member-config.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { FakeService } from '../../discovery/fake-service.js';
-import { ManualClock } from '../../render/rig.js';
+import { ManualClock } from '../../render/engine/rig.js';
+import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
 const A = ['--name=a', '--initial-advertise-peer-urls=http://a:2380'];
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { Ending } from '../../../../src/main/daemon/ending.js';
-import { ManualClock } from '../../render/rig.js';
+import { ManualClock } from '../../render/engine/rig.js';
 
 function setup(onTerminal = false) {
   const clock = new ManualClock();

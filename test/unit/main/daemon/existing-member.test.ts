@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { memberId, tokenDigest } from '../../../../src/cluster/identity.js';
 import { contradictions } from '../../../../src/main/daemon/existing-member.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import type { StoredCluster } from '../../../../src/member/types.js';
+import { memberId, tokenDigest } from '../../../../src/store/cluster/identity.js';
+import type { StoredCluster } from '../../../../src/store/member/types.js';
 
 const url = (name: string): string => `http://${name}:2380`;
 const initial = (...names: string[]): string =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import {
   probeAddress,
   waitForAddresses,

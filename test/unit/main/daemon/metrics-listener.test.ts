@@ -1,9 +1,8 @@
 import { createServer } from 'node:net';
 import { Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RenderControl } from '../../../../src/api/methods/render/render-control.js';
-import { silentLog } from '../../../../src/io/log.js';
-import { NodeClock } from '../../../../src/io/node/clock.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
 import {
   type MetricsListener,
   openListener,
@@ -11,7 +10,8 @@ import {
   parseAddress,
 } from '../../../../src/main/daemon/metrics-listener.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
-import { FakeMember } from '../../api/fake-member.js';
+import type { RenderControl } from '../../../../src/server/methods/renderer/render-control.js';
+import { FakeMember } from '../../server/fake-member.js';
 
 const clock = new NodeClock();
 let listener: MetricsListener | undefined;

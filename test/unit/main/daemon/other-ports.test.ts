@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseFlags } from '../../../../src/cli/flags.js';
-import { settle } from '../../../../src/cli/settings.js';
+import { parseFlags } from '../../../../src/lib/flags/flags.js';
+import { settle } from '../../../../src/lib/flags/settings.js';
 import { commandWithOtherPorts } from '../../../../src/main/daemon/other-ports.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';

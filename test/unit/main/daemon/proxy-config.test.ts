@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js';
 import {
   findPeerUrls,
@@ -9,8 +9,8 @@ import {
   throughProxy,
 } from '../../../../src/main/daemon/proxy-host.js';
 import { type Config, readConfig } from '../../../../src/main/flags/config.js';
-import { FakeService } from '../../discovery/fake-service.js';
-import { ManualClock } from '../../render/rig.js';
+import { ManualClock } from '../../render/engine/rig.js';
+import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
 function config(...argv: readonly string[]): Config {
   const read = readConfig(argv, {});

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { ANONYMOUS, type Authenticator } from '../../../../src/auth/types.js';
-import { etcdError } from '../../../../src/base/etcd-errors.js';
-import { silentLog } from '../../../../src/io/log.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { setRootPassword } from '../../../../src/main/daemon/root-password.js';
+import { ANONYMOUS, type Authenticator } from '../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { FakeMember } from '../../api/fake-member.js';
+import { FakeMember } from '../../server/fake-member.js';
 
 /** How often the password is set if a log-in with it ends like this. */
 async function timesSet(identify: Authenticator['identify']): Promise<number> {

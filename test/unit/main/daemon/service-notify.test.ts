@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { takeNotify } from '../../../../src/main/daemon/systemd.js';
-import { ManualClock } from '../../render/rig.js';
+import { ManualClock } from '../../render/engine/rig.js';
 
 test.each([
   ['60000000', 0, 60_000],

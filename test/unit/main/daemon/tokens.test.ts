@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { SimpleTokens } from '../../../../src/auth/simple-tokens.js';
-import type { TokenLog } from '../../../../src/auth/tokens.js';
-import { NodeClock } from '../../../../src/io/node/clock.js';
-import { NodeRandom } from '../../../../src/io/node/random.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { tokensOf } from '../../../../src/main/daemon/tokens.js';
+import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.js';
+import type { TokenLog } from '../../../../src/store/auth/tokens.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-tokens-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

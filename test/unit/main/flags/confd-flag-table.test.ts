@@ -2,12 +2,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { flagLines } from '../../../../src/cli/usage.js';
-import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
+import { flagLines } from '../../../../src/lib/flags/usage.js';
 import { WITHOUT_EFFECT } from '../../../../src/main/flags/confd-fork-flags.js';
 import { confdirOptions, readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../../src/main/flags/flags.js';
 import { sourceSpec } from '../../../../src/main/wiring/source-spec.js';
+import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 /**
  * Every flag of confd and of its active fork: its name, its key in confd.toml ('': none there), what it is without being

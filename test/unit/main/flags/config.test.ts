@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { defaultDirectory } from '../../../../src/confdir/default-directory.js';
 import { memberConfig } from '../../../../src/main/daemon/member-config.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
+import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 function read(argv: string[], env: Record<string, string> = {}) {
   const config = readConfig(argv, env);

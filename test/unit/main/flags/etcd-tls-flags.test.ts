@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { flagLines } from '../../../../src/cli/usage.js';
+import { flagLines } from '../../../../src/lib/flags/usage.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';
 import { tlsProtocol } from '../../../../src/main/flags/tls-protocol.js';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type PreviewCalls, Previews } from '../../../../src/main/preview/previews.js';
 import type { CallMessage, Thread } from '../../../../src/main/rendering/calls.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
-import { ManualClock } from '../../render/rig.js';
+import { ManualClock } from '../../render/engine/rig.js';
 
 /** A thread that answers each preview, unless its key is `/slow`. */
 class FakeThread extends EventEmitter implements Thread {

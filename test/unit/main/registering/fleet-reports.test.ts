@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { type Author, BY_MEMBER } from '../../../../src/auth/types.js';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { FleetReports } from '../../../../src/main/registering/fleet-reports.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
-import type { MemberService } from '../../../../src/member/types.js';
 import { MemberListResponse, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
+import { type Author, BY_MEMBER } from '../../../../src/store/auth/types.js';
+import type { MemberService } from '../../../../src/store/member/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 test('a single member reports to hosts without one, also if authentication is enabled', async () => {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { TurnRequest } from '../../../../src/fleet/types.js';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { FleetTurns } from '../../../../src/main/registering/fleet-turns.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
-import type { MemberService } from '../../../../src/member/types.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
+import type { TurnRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { MemberService } from '../../../../src/store/member/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 /** The turns of a member whose store is empty, and the keys that they have read. */

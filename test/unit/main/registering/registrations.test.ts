@@ -1,11 +1,11 @@
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
 import { Registrations } from '../../../../src/main/registering/registrations.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { Certificates } from '../../api/certificates.js';
+import { Certificates } from '../../server/certificates.js';
 
 /** For a busy host. */
 const PATIENCE = { timeout: 20_000 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { CurrentTemplate, Quarantine } from '../../../../src/main/rendering/quarantine.js';
-import { contextOf } from '../../render/support.js';
+import { contextOf } from '../../render/engine/support.js';
 
 test('a template stays in quarantine until it is compiled again, and others record that they run', async () => {
   const current = new CurrentTemplate();

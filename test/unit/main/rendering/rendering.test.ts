@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import type { CallMessage, Thread } from '../../../../src/main/rendering/calls.js';
 import { Rendering } from '../../../../src/main/rendering/rendering.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { ManualClock } from '../../render/rig.js';
-import { FeedStore } from '../../source/feed-store.js';
+import { FeedStore } from '../../render/backends/feed-store.js';
+import { ManualClock } from '../../render/engine/rig.js';
 
 /** A worker thread that starts, unless `refusal` says why it can't. */
 class FakeThread extends EventEmitter implements Thread {

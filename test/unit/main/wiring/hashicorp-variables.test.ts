@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { openForCommand } from '../../../../src/main/wiring/open-source.js';
 import { sourceSpec } from '../../../../src/main/wiring/source-spec.js';
-import { scratch, writeFiles } from '../../../daemon.js';
-import { Certificates, type Pair } from '../../api/certificates.js';
+import { scratch, writeFiles } from '../../../support/daemon.js';
+import { Certificates, type Pair } from '../../server/certificates.js';
 
 type Environment = Readonly<Record<string, string>>;
 

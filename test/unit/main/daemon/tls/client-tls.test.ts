@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/io/log.js';
-import { NodeClock } from '../../../../../src/io/node/clock.js';
+import { silentLog } from '../../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { clientTls } from '../../../../../src/main/daemon/tls/client-tls.js';
 import { readConfig } from '../../../../../src/main/flags/config.js';
 

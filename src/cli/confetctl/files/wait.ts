@@ -1,0 +1,135 @@
+import { flag } from '../../../lib/flags/index.js';
+import { formatDuration } from '../../../lib/index.js';
+import type {
+  RenderStatusResponse,
+  RenderWaitResponse,
+  ResourceStatus,
+} from '../../../proto/generated/render.js';
+import { failure } from '../../exit-error.js';
+import { jsonLine } from '../../output/go-json.js';
+import { few } from '../../progress.js';
+import { revisionOf } from '../arguments.js';
+import { badArguments, command } from '../command.js';
+import { ifImplemented } from '../request.js';
+import { askRenderer } from './dest.js';
+import {
+  awaitRender,
+  type ChangedFile,
+  fileLines,
+  filesJson,
+  shownError,
+  shownPath,
+} from './rendered-files.js';
+import { textOrJson } from './words.js';
+
+export const renderWait = command({
+  synopsis: '[REVISION] [--timeout 30s]',
+  description:
+    'Returns when the daemon at the endpoint has rendered all changes up to REVISION, and prints the files that\n' +
+    'REVISION changed, and those that earlier revisions changed during the wait. The default is the newest revision.\n' +
+    'The exit code is 1 if a file failed or is held, if conf.d or a template has an error, or on timeout.',
+  flags: {
+    timeout: flag.seconds('maximum time to wait', 30),
+  },
+  async run(invocation, { timeout }) {
+    const asked = revisionOf(invocation, 'render wait');
+    if (timeout < 0) throw badArguments('--timeout must not be negative');
+    const format = textOrJson(invocation.globals['write-out'], text, json);
+    const client = await invocation.client();
+    const before = await askRenderer(client.renderStatus());
+    const revision = asked ?? (await ifImplemented(client.newestRevision(), NO_STORE));
+    const answer = await askRenderer(awaitRender(invocation, revision, timeout));
+    const waited = outcomeOf(revision, answer, before, await askRenderer(client.renderStatus()));
+    await invocation.print(format(waited));
+    for (const error of waited.errors) await invocation.ports.stderr(`${shownError(error)}\n`);
+    if (waited.timedOut) throw failure(late(waited, timeout));
+    if (waited.errors.length > 0) {
+      if (waited.stuck === 0) throw failure('conf.d or a template has errors: see confetctl render status');
+      const many = waited.stuck === 1 ? '1 file' : `${waited.stuck} files`;
+      throw failure(`${many} could not be brought to revision ${revision}: see confetctl render status`);
+    }
+  },
+});
+
+/** Result of the wait. */
+interface Waited {
+  readonly revision: number;
+  readonly files: readonly ChangedFile[];
+  readonly latencyMs: number;
+  readonly timedOut: boolean;
+  /** Errors of files that are out of sync with the revision, each in one or more lines, and of conf.d and templates. */
+  readonly errors: readonly string[];
+  /** Number of files that are out of sync because of an error; other errors come from conf.d and templates. */
+  readonly stuck: number;
+  /** Files that are still being processed. */
+  readonly pending: readonly string[];
+  /** The newest revision that the renderer has received. */
+  readonly seen: number;
+}
+
+/**
+ * Summarizes what this revision changed, what earlier revisions changed during the wait, and the files that had already
+ * failed.
+ */
+function outcomeOf(
+  revision: number,
+  { files, latencyMs, timedOut }: RenderWaitResponse,
+  before: RenderStatusResponse,
+  after: RenderStatusResponse,
+): Waited {
+  const own = new Set(files.map(({ dest }) => dest));
+  const swappedAt = new Map(before.resources.map((resource) => [resource.dest, resource.swappedAt]));
+  const others = after.resources.filter(
+    (resource) => !own.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
+  );
+  const stuck = after.resources.filter(isStuck).map(({ dest, lastError }) => `${dest}: ${lastError}`);
+  return {
+    revision,
+    files: [
+      ...files,
+      ...others.map(({ dest, appliedRevision }) => ({
+        dest,
+        revision: appliedRevision,
+        latencyMs: undefined,
+      })),
+    ],
+    latencyMs,
+    timedOut,
+    stuck: stuck.length,
+    errors: [...stuck, ...after.configErrors.filter((error) => !stuck.some((one) => one.includes(error)))],
+    pending: after.resources
+      .filter((resource) => resource.state === 'pending' && !isStuck(resource))
+      .map(({ dest }) => dest),
+    seen: after.sourceRevision,
+  };
+
+  /** Whether a file failed or is held before it reached the revision, or was installed but not reloaded. */
+  function isStuck({ lastError, state, appliedRevision }: ResourceStatus): boolean {
+    return lastError !== '' && (state === 'pending' || appliedRevision < revision);
+  }
+}
+
+const NO_STORE =
+  'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION';
+
+function late({ revision, pending, seen }: Waited, timeoutMs: number): string {
+  const files = pending.length === 0 ? '' : `, still pending: ${few(pending.map(shownPath))}`;
+  const keys = seen < revision ? `, the renderer has the keys of revision ${seen}` : '';
+  return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}: see confetctl render status`;
+}
+
+function text({ files, errors, timedOut, revision }: Waited): string {
+  if (files.length > 0) return fileLines(files);
+  return errors.length > 0 || timedOut ? '' : `no file changed: all match the keys of revision ${revision}\n`;
+}
+
+function json({ revision, files, latencyMs, timedOut, errors, pending }: Waited): string {
+  return jsonLine({
+    revision,
+    files: filesJson(files),
+    latency_ms: latencyMs,
+    timed_out: timedOut,
+    errors,
+    pending,
+  });
+}

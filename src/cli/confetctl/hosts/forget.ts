@@ -1,0 +1,21 @@
+import { FILES, HOSTS } from '../../../fleet/index.js';
+import { failure } from '../../exit-error.js';
+import { onlyArgument, utf8 } from '../arguments.js';
+import { command } from '../command.js';
+import { readHosts } from './hosts.js';
+
+export const fleetForget = command({
+  synopsis: 'HOST',
+  description: 'Removes a host that no longer exists from the list of `fleet status`.',
+  async run(invocation) {
+    const name = onlyArgument(invocation, 'fleet forget takes one host');
+    const client = await invocation.client();
+    const hosts = await readHosts(client);
+    const host = hosts.find((one) => one.name === name);
+    if (host === undefined)
+      throw failure(`no host ${name}; there are: ${hosts.map((one) => one.name).join(', ')}`);
+    if (host.isAlive) throw failure(`${name} is running and would report again: stop its confetd first`);
+    for (const directory of [FILES, HOSTS]) await client.deleteRange({ key: utf8(directory + name) });
+    await invocation.print(`${name} removed\n`);
+  },
+});

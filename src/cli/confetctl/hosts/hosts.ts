@@ -1,0 +1,26 @@
+import type { Client } from '../../../client/index.js';
+import { type Host, hostsIn } from '../../../fleet/index.js';
+import { ConfetdError, RESERVED_DIRECTORY, toBytes } from '../../../lib/index.js';
+import { byteText } from '../../../lib/text/index.js';
+import { failure } from '../../exit-error.js';
+import { prefixRange } from '../arguments.js';
+
+/** The range of confetd's own keys. */
+export const RESERVED = prefixRange(toBytes(RESERVED_DIRECTORY));
+
+/** Reads the last report of every host. */
+export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly Host[]> {
+  const { kvs } = await client.range(RESERVED).catch(explainDenial);
+  return hostsIn(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
+}
+
+/** Users who may change keys often can't read all those that the files of a host are made from. */
+export function explainDenial(error: unknown): never {
+  if (!(error instanceof ConfetdError && error.code === 'permission_denied')) throw error;
+  throw failure(
+    `this user may not see what other hosts have applied: that takes permission to read ${RESERVED_DIRECTORY} and all keys of their files`,
+  );
+}
+
+export const NO_HOSTS =
+  'no host has reported: a single member without other hosts writes no reports, and others begin a few seconds after their start; see confetctl render status';

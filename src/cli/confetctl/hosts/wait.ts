@@ -1,0 +1,114 @@
+import type { TroubledFile } from '../../../fleet/index.js';
+import { type Host, NewestChanges, type Progress, progressOf } from '../../../fleet/index.js';
+import { flag } from '../../../lib/flags/index.js';
+import { formatDuration } from '../../../lib/index.js';
+import { sleep } from '../../../lib/io/index.js';
+import { printableLine } from '../../../lib/text/index.js';
+import { failure } from '../../exit-error.js';
+import { few, waited } from '../../progress.js';
+import { revisionOf } from '../arguments.js';
+import { command, type Invocation } from '../command.js';
+import { withText } from '../files/status-text.js';
+import { explainDenial, NO_HOSTS, readHosts } from './hosts.js';
+
+const POLL_MS = 300;
+/** A host that has just been started is silent for about this long. */
+const STARTING_MS = 7_000;
+
+export const fleetWait = command({
+  synopsis: '[REVISION] [--timeout 60s]',
+  description:
+    'Returns when every host has rendered all changes up to REVISION that affect its files; the default is the newest\n' +
+    'revision. The exit code is 1 if a file failed or is held on a host, if a host is not running, or on timeout.',
+  flags: {
+    timeout: flag.seconds('maximum time to wait', 60),
+  },
+  async run(invocation, { timeout }) {
+    const asked = revisionOf(invocation, 'fleet wait');
+    const client = await invocation.client();
+    const revision = asked ?? (await client.newestRevision());
+    if (!(await awaitHosts(invocation, { revision }, timeout))) throw failure(NO_HOSTS);
+  },
+});
+
+/**
+ * Waits until every running host has dealt with the changes up to a revision, prints how far each has come, and fails
+ * if one of them hasn't applied it. Changes before `since` don't matter. Returns false if no host reports.
+ */
+export async function awaitHosts(
+  invocation: Invocation,
+  { revision, since }: { readonly revision: number; readonly since?: number },
+  timeoutMs: number,
+): Promise<boolean> {
+  const { clock } = invocation.ports;
+  const client = await invocation.client();
+  const changes = new NewestChanges(client, revision, since);
+  const beganMs = clock.monotonicMs();
+  const progress = invocation.progress();
+  let waitingFor: readonly string[] = [];
+  progress.show((elapsedMs) => `waiting for ${few(waitingFor)} for ${waited(elapsedMs)}`);
+  let found: readonly Found[];
+  try {
+    for (;;) {
+      const hosts = await readHosts(client);
+      found = await Promise.all(hosts.map((host) => look(host, changes, revision))).catch(explainDenial);
+      const elapsedMs = clock.monotonicMs() - beganMs;
+      const awaited = elapsedMs < Math.min(STARTING_MS, timeoutMs) ? ['waiting', 'silent'] : ['waiting'];
+      waitingFor = found.filter((one) => awaited.includes(one.progress)).map(({ host }) => host.name);
+      if (waitingFor.length === 0 || elapsedMs >= timeoutMs) break;
+      await sleep(clock, POLL_MS);
+    }
+  } finally {
+    progress.done();
+  }
+  if (found.length === 0) return false;
+  const width = Math.max(...found.map(({ host }) => host.name.length));
+  const lines = found.flatMap((one) => withText(one.host.name.padEnd(width), words(one)));
+  await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
+  const behind = found.filter((one) => one.progress !== 'applied');
+  const hasProblem = behind.some(
+    ({ host, progress }) => progress !== 'waiting' || (host.report?.errors.length ?? 0) > 0,
+  );
+  if (behind.length > 0)
+    throw failure(
+      `${behind.length} of ${found.length} hosts ${behind.length === 1 ? "hasn't" : "haven't"} applied revision ${revision}${
+        waitingFor.length > 0 ? ` within ${formatDuration(timeoutMs)}` : ''
+      }: see \`confetctl ${hasProblem ? 'fleet why' : 'rollout status'}\``,
+    );
+  return true;
+}
+
+interface Found {
+  readonly host: Host;
+  /** The files that failed to take a change that matters. */
+  readonly behind: readonly TroubledFile[];
+  readonly progress: Progress;
+}
+
+async function look(host: Host, changes: NewestChanges, revision: number): Promise<Found> {
+  const { report } = host;
+  if (report === undefined) return { host, behind: [], progress: progressOf(host, revision, []) };
+  const { files, subtrees } = report;
+  const newest = await Promise.all(files.map((file) => changes.in(file.subtrees)));
+  const behind = files.filter((file, at) => file.revision < (newest[at] ?? 0));
+  return { host, behind, progress: progressOf(host, await changes.in(subtrees), behind) };
+}
+
+function words({ host: { report }, behind, progress }: Found): string {
+  const error = report?.errors[0]?.split('\n')[0];
+  const first = report?.waiting[0];
+  switch (progress) {
+    case 'applied':
+      return 'applied';
+    case 'failed': {
+      if (error !== undefined) return `failed: ${error}`;
+      const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
+      return file === undefined ? 'failed' : `${file.state}: ${file.dest}`;
+    }
+    case 'waiting':
+      if (error !== undefined) return `still at revision ${report?.revision}: ${error}`;
+      return first ? `${first.dest}: ${first.reason}` : `still working, at revision ${report?.revision ?? 0}`;
+    case 'silent':
+      return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
+  }
+}

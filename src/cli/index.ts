@@ -1,0 +1,15 @@
+/** TODO: what it is, what it guarantees, where to start reading. */
+
+export type {
+  CertificateFiles,
+  CertifiedHost,
+  ChildEnd,
+  MemberIdentity,
+  Ports,
+  ServicePorts,
+  SnapshotFiles,
+} from './confetctl/ports.js';
+export { runConfetctl } from './confetctl/run.js';
+export type { Output } from './output/format.js';
+export { few, Progress, type StatusStream, waited } from './progress.js';
+export { ETCD_API_VERSION, packageVersion } from './version.js';

@@ -1,0 +1,57 @@
+import { type FileHandle, open, readFile } from 'node:fs/promises';
+import { getSystemErrorName } from 'node:util';
+import { ConfetdError, messageOf } from '../errors.js';
+
+// flock(2)
+const LOCK_EX = 2;
+const LOCK_NB = 4;
+
+/** A data directory that is locked by this process. */
+export interface DirectoryLock {
+  release(): Promise<void>;
+}
+
+/**
+ * Locks a directory, which must exist, for this process. Fails with `folder_in_use` if another process holds the lock,
+ * naming that process. The lock ends with the process, even if it is killed.
+ */
+export async function acquire(directory: string): Promise<DirectoryLock> {
+  let file: FileHandle | undefined;
+  try {
+    // The directory itself, because a lock file could be removed while it is held.
+    file = await open(directory, 'r');
+    const failure = await lock(file.fd);
+    const held = file;
+    if (failure === undefined) return { release: () => held.close() };
+    // Linux has one number for both names.
+    if (failure !== 'EAGAIN' && failure !== 'EWOULDBLOCK') throw new Error(`flock: ${failure}`);
+    throw new ConfetdError(
+      'folder_in_use',
+      `data directory ${directory} is in use by another confetd (pid ${await holderOf(file)}): stop it, or set ` +
+        '--data-dir to another directory',
+    );
+  } catch (error) {
+    await file?.close();
+    if (error instanceof ConfetdError) throw error;
+    throw new ConfetdError(
+      'data_folder',
+      `data directory ${directory} can't be locked (${messageOf(error)}): set --data-dir to a directory that this ` +
+        'user can write to',
+      { cause: error },
+    );
+  }
+}
+
+/** Calls flock(2), which Node lacks. Returns the name of the error; undefined if the file is locked. */
+async function lock(fd: number): Promise<string | undefined> {
+  const { default: koffi } = await import('koffi');
+  const flock = koffi.load(null).func('int flock(int fd, int operation)');
+  return flock(fd, LOCK_EX | LOCK_NB) === 0 ? undefined : getSystemErrorName(-koffi.errno());
+}
+
+/** The kernel lists locks as `1: FLOCK  ADVISORY  WRITE PID MAJOR:MINOR:INODE 0 EOF`. */
+async function holderOf(file: FileHandle): Promise<string> {
+  const { ino } = await file.stat();
+  const locks = await readFile('/proc/locks', 'utf8').catch(() => '');
+  return new RegExp(`FLOCK .* (\\d+) \\w+:\\w+:${ino} `).exec(locks)?.[1] ?? 'unknown';
+}

@@ -1,0 +1,53 @@
+import { inspect } from 'node:util';
+import { pino, stdTimeFunctions } from 'pino';
+import type { Log, LogLevel } from '../io/log.js';
+import { printableData, printableJson } from '../text/printable.js';
+import { logDestination } from './log-destination.js';
+
+/** Logs JSON lines to `outputs` (see {@link logDestination}), or readable lines to a terminal. */
+export async function createLog(level: LogLevel, outputs: readonly string[] | 'terminal'): Promise<Log> {
+  const options = {
+    level,
+    base: { pid: process.pid },
+    timestamp: stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+  };
+  if (outputs !== 'terminal') {
+    const destination = logDestination(outputs);
+    return pino<never>(options, { write: (line) => destination.write(printableJson(line)) });
+  }
+  const { default: pretty } = await import('pino-pretty');
+  const terminal = pretty({
+    destination: 2,
+    sync: true,
+    ignore: 'pid',
+    translateTime: 'HH:MM:ss.l',
+    singleLine: true,
+  });
+  // pino-pretty decodes the escapes of JSON, so the values themselves are filtered.
+  return pino<never>(options, {
+    write: (line) => terminal.write(`${JSON.stringify(printableData(JSON.parse(line)))}\n`),
+  });
+}
+
+/**
+ * Logs what libraries print with `console.error`, so that every line has the log's format. The exception is a full disk,
+ * which the store reports itself: lmdb prints it, after its C code has left a line of standard error unfinished.
+ */
+export function logConsoleErrors(
+  log: Log,
+  to: Pick<Console, 'error'> = console,
+  stderr: { write(text: string): unknown } = process.stderr,
+): void {
+  to.error = (...values: unknown[]) => {
+    if (values.some(isFullDisk)) stderr.write('\n');
+    else log.error({}, values.map((value) => (typeof value === 'string' ? value : inspect(value))).join(' '));
+  };
+}
+
+/** lmdb's errors have the number of the system's error as their code. */
+const ENOSPC = 28;
+
+function isFullDisk(value: unknown): boolean {
+  return value instanceof Error && 'code' in value && value.code === ENOSPC;
+}

@@ -1,0 +1,26 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import type { Memory } from '../io/memory.js';
+
+export class NodeMemory implements Memory {
+  readonly limitBytes = getHeapStatistics().heap_size_limit;
+  #gc: (() => void) | undefined;
+
+  usedBytes(): number {
+    const statistics = getHeapStatistics();
+    return statistics.used_heap_size + statistics.external_memory;
+  }
+
+  collectGarbage(): void {
+    this.#gc ??= exposeGc();
+    this.#gc();
+  }
+}
+
+/** Resets the flag at once, because V8 discards cached code that was compiled with other flags. */
+function exposeGc(): () => void {
+  setFlagsFromString('--expose-gc');
+  const gc: () => void = runInNewContext('gc');
+  setFlagsFromString('--no-expose-gc');
+  return gc;
+}

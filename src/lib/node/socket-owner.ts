@@ -1,0 +1,175 @@
+import { readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { endianness } from 'node:os';
+import { getSystemErrorName } from 'node:util';
+import koffi from 'koffi';
+import { systemCode, systemError } from '../errors.js';
+
+/** Where a TCP connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
+export type ConnectionOwner =
+  | { readonly kind: 'local'; readonly uid: number }
+  | { readonly kind: 'remote' }
+  | { readonly kind: 'unknown'; readonly reason: string };
+
+// socket(2), socket(7), netlink(7)
+const [AF_INET, AF_INET6, AF_NETLINK] = [2, 10, 16];
+const [SOCK_DGRAM, SOCK_CLOEXEC, MSG_DONTWAIT] = [2, 0o2000000, 0x40];
+const [SOL_SOCKET, SO_BINDTOIFINDEX, IPPROTO_TCP] = [1, 62, 6];
+const [NLMSG_HEADER_BYTES, NLMSG_ERROR, NLM_F_REQUEST] = [16, 2, 1];
+// sock_diag(7), linux/inet_diag.h
+const [NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY] = [4, 20];
+/** ESTABLISHED, and FIN_WAIT1 and FIN_WAIT2 for a client that has shut down its sending side. */
+const CONNECTED_STATES = [1, 4, 5];
+// rtnetlink(7)
+const [NETLINK_ROUTE, RTM_GETROUTE, RTA_DST, RTA_OIF, RTN_UNICAST] = [0, 26, 1, 4, 1];
+/** What a user namespace reports for every account that it doesn't map: user_namespaces(7). */
+const OVERFLOW_UID = 65_534;
+
+const IS_LITTLE_ENDIAN = endianness() === 'LE';
+const V4_MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex');
+
+const libc = koffi.load(null);
+const socket = libc.func('int socket(int domain, int type, int protocol)');
+const send = libc.func('long send(int fd, void *buffer, size_t bytes, int flags)');
+const recv = libc.func('long recv(int fd, void *buffer, size_t bytes, int flags)');
+const close = libc.func('int close(int fd)');
+const getsockname = libc.func('int getsockname(int fd, void *address, void *bytes)');
+const getpeername = libc.func('int getpeername(int fd, void *address, void *bytes)');
+const getsockopt = libc.func('int getsockopt(int fd, int level, int name, void *value, void *bytes)');
+
+/** One end of a connection, in network byte order. An IPv4 address has 4 bytes, also if the socket is an IPv6 one. */
+interface Endpoint {
+  readonly address: Buffer;
+  readonly port: Buffer;
+}
+
+/**
+ * Asks Linux who owns the other end of an accepted TCP or TLS connection. The time doesn't depend on the number of
+ * connections, and nothing is cached, so an address that the host got a moment ago counts as its own. Another network
+ * namespace, such as a container's, is `remote`. Never throws.
+ */
+export function socketOwner(connection: Socket): ConnectionOwner {
+  if (process.platform !== 'linux') return { kind: 'unknown', reason: 'this system is not Linux' };
+  // Node has no public way to the descriptor, and it caches the addresses of a connection that has been reset since.
+  const fd = (connection as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
+  try {
+    const [ours, theirs] = [endpoint(getsockname, fd), endpoint(getpeername, fd)];
+    const device = boundDevice(fd);
+    const uid = uidOf(theirs, ours, device);
+    const isLocal = uid !== undefined || [...new Set([0, device])].some((at) => isOwnAddress(theirs, at));
+    // Fails if the connection has been reset. Then what was found may be another client's, which has reused the port.
+    endpoint(getpeername, fd);
+    if (!isLocal) return { kind: 'remote' };
+    if (uid === undefined) return { kind: 'unknown', reason: 'no open socket of this host belongs to it' };
+    if (uid === OVERFLOW_UID && !mapsAllAccounts())
+      return { kind: 'unknown', reason: "the account doesn't exist in confetd's user namespace" };
+    return { kind: 'local', uid };
+  } catch (error) {
+    return { kind: 'unknown', reason: systemCode(error) ?? String(error) };
+  }
+}
+
+function endpoint(getName: typeof getsockname, fd: number): Endpoint {
+  // struct sockaddr_in or sockaddr_in6
+  const name = Buffer.alloc(28);
+  checked(getName(fd, name, Uint32Array.of(name.length)));
+  const port = name.subarray(2, 4);
+  if (viewOf(name).getUint16(0, IS_LITTLE_ENDIAN) === AF_INET) return { address: name.subarray(4, 8), port };
+  const isMapped = V4_MAPPED_PREFIX.equals(name.subarray(8, 20));
+  return { address: name.subarray(isMapped ? 20 : 8, 24), port };
+}
+
+/** The index of the interface that a connection is tied to, as with link-local addresses or a VRF; otherwise 0. */
+function boundDevice(fd: number): number {
+  const index = Uint32Array.of(0);
+  // Before Linux 5.0 this fails and leaves 0: the owner of such a connection is then unknown.
+  getsockopt(fd, SOL_SOCKET, SO_BINDTOIFINDEX, index, Uint32Array.of(index.byteLength));
+  return index[0] ?? 0;
+}
+
+/** The owner of the socket of this host that is connected from `source` to `destination`; undefined if there is none. */
+function uidOf(source: Endpoint, destination: Endpoint, device: number): number | undefined {
+  // struct inet_diag_req_v2. Its cookie of all ones matches any socket.
+  const request = Buffer.alloc(56).fill(0xff, 48);
+  request.set([familyOf(source), IPPROTO_TCP]);
+  request.set(source.port, 8);
+  request.set(destination.port, 10);
+  request.set(source.address, 12);
+  request.set(destination.address, 28);
+  viewOf(request).setUint32(44, device, IS_LITTLE_ENDIAN);
+  // struct inet_diag_msg
+  const found = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
+  // Without an exact match, the kernel answers with a socket that listens on that port.
+  if (found === undefined || !CONNECTED_STATES.includes(found.getUint8(1))) return undefined;
+  // A socket that its program has closed has no inode, and is reported as root's.
+  return found.getUint32(68, IS_LITTLE_ENDIAN) === 0 ? undefined : found.getUint32(64, IS_LITTLE_ENDIAN);
+}
+
+/** Whether packets to this address stay on this host, as in `ip route get ADDRESS [oif DEVICE]`. */
+function isOwnAddress(to: Endpoint, device: number): boolean {
+  const { address } = to;
+  // struct rtmsg, and two of struct rtattr
+  const request = Buffer.alloc(24 + address.length);
+  const view = viewOf(request);
+  request.set([familyOf(to), 8 * address.length]);
+  view.setUint16(12, 8, IS_LITTLE_ENDIAN);
+  view.setUint16(14, RTA_OIF, IS_LITTLE_ENDIAN);
+  view.setUint32(16, device, IS_LITTLE_ENDIAN);
+  view.setUint16(20, 4 + address.length, IS_LITTLE_ENDIAN);
+  view.setUint16(22, RTA_DST, IS_LITTLE_ENDIAN);
+  request.set(address, 24);
+  // With routing by source address, there may be no route to a client on another host. An own address always has one.
+  const route = netlink(NETLINK_ROUTE, RTM_GETROUTE, request, ['ENETUNREACH', 'EHOSTUNREACH']);
+  return route !== undefined && route.getUint8(7) !== RTN_UNICAST;
+}
+
+/**
+ * Sends one request to the kernel, which answers before `send` returns. Returns the payload of the answer, or undefined
+ * for the errors in `notFound`; throws for others.
+ */
+function netlink(
+  protocol: number,
+  type: number,
+  payload: Buffer,
+  notFound: readonly string[],
+): DataView | undefined {
+  const request = Buffer.concat([Buffer.alloc(NLMSG_HEADER_BYTES), payload]);
+  const header = viewOf(request);
+  header.setUint32(0, request.length, IS_LITTLE_ENDIAN);
+  header.setUint16(4, type, IS_LITTLE_ENDIAN);
+  header.setUint16(6, NLM_F_REQUEST, IS_LITTLE_ENDIAN);
+  const fd = checked(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, protocol));
+  try {
+    checked(send(fd, request, request.length, 0));
+    const buffer = Buffer.alloc(256);
+    const answer = buffer.subarray(0, checked(recv(fd, buffer, buffer.length, MSG_DONTWAIT)));
+    const body = viewOf(answer.subarray(NLMSG_HEADER_BYTES));
+    if (viewOf(answer).getUint16(4, IS_LITTLE_ENDIAN) !== NLMSG_ERROR) return body;
+    const code = getSystemErrorName(body.getInt32(0, IS_LITTLE_ENDIAN));
+    if (notFound.includes(code)) return undefined;
+    throw systemError(code, 'netlink request failed');
+  } finally {
+    close(fd);
+  }
+}
+
+function mapsAllAccounts(): boolean {
+  try {
+    return /^\s*0\s+0\s+4294967295\s*$/.test(readFileSync('/proc/self/uid_map', 'utf8'));
+  } catch {
+    return false;
+  }
+}
+
+function familyOf({ address }: Endpoint): number {
+  return address.length === 4 ? AF_INET : AF_INET6;
+}
+
+function viewOf(bytes: Buffer): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function checked(result: number): number {
+  if (result < 0) throw systemError(getSystemErrorName(-koffi.errno()), 'system call failed');
+  return result;
+}

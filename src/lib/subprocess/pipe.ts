@@ -1,0 +1,128 @@
+import { spawn } from 'node:child_process';
+import { closeSync, constants, readSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { getSystemErrorName } from 'node:util';
+import { withChildStartLock } from '../node/child-start.js';
+import { searchPath } from './search-path.js';
+
+// pipe2(2) and fcntl(2)
+const O_CLOEXEC = 0o2000000;
+const F_SETFL = 4;
+
+const READ_BYTES = 64 * 1024;
+/** A pipe holds at most 1 MiB (pipe(7)). The limit matters if a background process fills it as fast as it is read. */
+const MAX_FINAL_READS = 16;
+
+/** The calls for pipes that Node.js lacks. */
+export interface PipeCalls {
+  /** Returns the read end and the write end, which children don't inherit. Throws if descriptors have run out. */
+  pipe(): readonly [number, number];
+  setNonBlocking(descriptor: number): void;
+}
+
+let calls: PipeCalls | undefined;
+
+/** Loads koffi on demand, because many runs need no command. A failure isn't remembered. */
+export async function loadPipeCalls(): Promise<PipeCalls> {
+  if (calls !== undefined) return calls;
+  const { default: koffi } = await import('koffi');
+  const libc = koffi.load(null);
+  const fcntl = libc.func('int fcntl(int fd, int command, ...)');
+  // macOS has no pipe2, but there a child inherits only the descriptors that it is given.
+  const pipe2 = libc.func(`int ${process.platform === 'darwin' ? 'pipe' : 'pipe2'}(int *fds, int flags)`);
+  calls = {
+    pipe() {
+      const ends = new Int32Array(2);
+      if (pipe2(ends, O_CLOEXEC) !== 0) throw new Error(`pipe2: ${getSystemErrorName(-koffi.errno())}`);
+      const [readEnd = -1, writeEnd = -1] = ends;
+      return [readEnd, writeEnd];
+    },
+    setNonBlocking: (descriptor) => void fcntl(descriptor, F_SETFL, 'int', constants.O_NONBLOCK),
+  };
+  return calls;
+}
+
+/**
+ * The pipe that is a command's standard output and standard error. Node.js would give it sockets instead, which can't be
+ * opened by name: nginx, whose log is /dev/stdout in its container image, would fail every check.
+ */
+export class OutputPipe {
+  readonly #calls: PipeCalls;
+  readonly #readEnd: number;
+  readonly #writeEnd: number;
+  readonly #reader: Socket;
+  readonly #onOutput: (chunk: Buffer) => void;
+
+  /** Throws if descriptors have run out. Call {@link connect} once, and {@link close} at the end. */
+  constructor(pipeCalls: PipeCalls, onOutput: (chunk: Buffer) => void) {
+    this.#calls = pipeCalls;
+    this.#onOutput = onOutput;
+    [this.#readEnd, this.#writeEnd] = pipeCalls.pipe();
+    this.#reader = new Socket({ fd: this.#readEnd, readable: true, writable: false });
+    // A read error ends the output, not the command.
+    this.#reader.on('data', onOutput).on('error', () => {});
+  }
+
+  /** Passes the write end to `start`, which starts the command, and then closes this process's copy of it. */
+  connect<T>(start: (writeEnd: number) => T): T {
+    return withChildStartLock(() => {
+      try {
+        return start(this.#writeEnd);
+      } finally {
+        closeSync(this.#writeEnd);
+      }
+    });
+  }
+
+  /** Delivers the rest of the output of a command that has exited. Later output of its background processes is discarded. */
+  close(): void {
+    if (this.#readRest() === 'ended' || this.#startSink()) this.#reader.destroy();
+    else {
+      // Without a sink, the background processes have a reader at least as long as this process runs. The failed start has
+      // made the descriptor blocking.
+      this.#calls.setNonBlocking(this.#readEnd);
+      this.#reader.off('data', this.#onOutput).resume().unref();
+    }
+  }
+
+  /** Everything that the command has written is in the pipe by now, so there is nothing to wait for. */
+  #readRest(): 'ended' | 'open' {
+    if (this.#reader.destroyed) return 'ended';
+    // Emits what the stream has buffered, which comes first.
+    while (this.#reader.read() !== null);
+    const buffer = Buffer.allocUnsafe(READ_BYTES);
+    for (let reads = 0; reads <= MAX_FINAL_READS; reads++) {
+      let length: number;
+      try {
+        length = readSync(this.#readEnd, buffer);
+      } catch {
+        // EAGAIN: the pipe is empty, and a process still has the write end.
+        break;
+      }
+      if (length === 0) return 'ended';
+      this.#onOutput(Buffer.from(buffer.subarray(0, length)));
+    }
+    return 'open';
+  }
+
+  /**
+   * Hands the read end to a `cat` that writes to /dev/null. It outlives this process and exits with the last writer, which
+   * would otherwise be killed by SIGPIPE at its first line after confetd has exited. Returns whether it has started.
+   */
+  #startSink(): boolean {
+    try {
+      const sink = withChildStartLock(() =>
+        spawn('cat', {
+          stdio: [this.#readEnd, 'ignore', 'ignore'],
+          detached: true,
+          cwd: '/',
+          env: { PATH: searchPath(process.env.PATH) },
+        }),
+      );
+      sink.on('error', () => {}).unref();
+      return sink.pid !== undefined;
+    } catch {
+      return false;
+    }
+  }
+}

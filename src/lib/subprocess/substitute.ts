@@ -1,0 +1,55 @@
+import { shellQuote } from '../text/shell-quote.js';
+import type { CommandSpec } from './types.js';
+
+/** Matches `{{.src}}` and `{{.dest}}`, with or without Go's dot, and the form that {@link withQuotedPaths} gives them. */
+const PLACEHOLDER = /\{\{\s*\.?(src|dest)(\|quoted)?\s*\}\}/g;
+
+/** Values for `{{.src}}` and `{{.dest}}` (or `{{src}}` and `{{dest}}`) in a command. */
+export interface Placeholders {
+  readonly src: string;
+  readonly dest: string;
+}
+
+/**
+ * Replaces only these two placeholders. As in confd, the paths are inserted verbatim, so no part of them that comes from
+ * a key or from another account may contain shell syntax.
+ */
+export function substitute(spec: CommandSpec, paths: Placeholders): CommandSpec {
+  const fill = (text: string): string =>
+    text.replace(PLACEHOLDER, (_all, name: keyof Placeholders, quoted?: string) =>
+      quoted === undefined ? paths[name] : shellQuote(paths[name]),
+    );
+  return typeof spec === 'string' ? fill(spec) : spec.map(fill);
+}
+
+/** Makes {@link substitute} insert each path into a shell command as one word. The placeholders must be outside of quotes. */
+export function withQuotedPaths(spec: CommandSpec): CommandSpec {
+  return typeof spec === 'string' ? spec.replace(PLACEHOLDER, '{{$1|quoted}}') : spec;
+}
+
+/** Whether {@link substitute} inserts `src` into a command. */
+export function namesSrc(spec: CommandSpec): boolean {
+  return [...commandText(spec).matchAll(PLACEHOLDER)].some(([, name]) => name === 'src');
+}
+
+/** Whether a command depends on the file that was changed. */
+export function namesAFile(spec: CommandSpec): boolean {
+  return [spec].flat().some((word) => word.search(PLACEHOLDER) >= 0);
+}
+
+/** The first template action in a command that {@link substitute} leaves as it is. */
+export function otherAction(command: string): string | undefined {
+  return /\{\{(?:.*?\}\}|.*)/s.exec(command.replace(PLACEHOLDER, ''))?.[0];
+}
+
+/** Formats a command for messages. */
+export function commandText(spec: CommandSpec): string {
+  return typeof spec === 'string' ? spec : spec.join(' ');
+}
+
+/** Names a command in a sentence: a script by the comment at its beginning, or else by its first line. */
+export function commandTitle(spec: CommandSpec): string {
+  const [first = '', ...more] = commandText(spec).trim().split('\n');
+  if (more.length === 0) return first;
+  return first.startsWith('#') ? first.replace(/^#\s*/, '') : `${first} …`;
+}

@@ -1,0 +1,300 @@
+import type { ClientOptions, WatchEnd, Watching } from '../../../client/index.js';
+import { Client } from '../../../client/index.js';
+import {
+  backoffMs,
+  ConfetdError,
+  codeOf,
+  inParts,
+  type KeyRange,
+  messageOf,
+  storeOrigin,
+  toBytes,
+} from '../../../lib/index.js';
+import { sleep, unlessAborted } from '../../../lib/io/index.js';
+import { bytesOf } from '../../../lib/text/index.js';
+import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import { Followings } from '../followings.js';
+import { hullOf, rangesOf } from '../ranges.js';
+import type { Following, History, Pair, Snapshot, Source, SourceListener, Subtree } from '../types.js';
+import { accessRemedy } from './access.js';
+import { decodePage, type PairsPage } from './decode.js';
+import { WatchPosition } from './position.js';
+
+export interface EtcdV3Options extends ClientOptions {
+  /** Maximum number of pairs per request; 25,000 by default. */
+  readonly pageSize?: number;
+  /** Delay before a broken watch is restored, and the maximum to which it is doubled; 50 ms and 5 s by default. */
+  readonly firstRetryMs?: number;
+  readonly maxRetryMs?: number;
+}
+
+/** The keys of a cluster with etcd's v3 API, which is either etcd or a remote confetd. */
+export class EtcdV3Source implements Source {
+  readonly name = 'etcdv3';
+  readonly history: History;
+  readonly #cluster: Cluster;
+  readonly #followings = new Followings();
+
+  constructor(options: EtcdV3Options) {
+    this.#cluster = { ...options, client: new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options }) };
+    this.history = {
+      loadAt: (subtrees, revision, signal) => this.#loadAt(subtrees, revision, signal),
+      deletedAt: (key, from, to, signal) => this.#deletedAt(key, from, to, signal),
+    };
+  }
+
+  async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
+    try {
+      return (await readNewest(this.#cluster, subtrees, signal)).snapshot;
+    } catch (error) {
+      const why = messageOf(error);
+      throw this.#failure(accessRemedy(why, subtrees, this.#cluster.login) ?? why, error);
+    }
+  }
+
+  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+    let position: WatchPosition | undefined;
+    const onWatch = (current: WatchPosition | undefined): void => {
+      position = current;
+    };
+    return {
+      ...this.#followings.start((signal) => follow(this.#cluster, subtrees, listener, onWatch, signal)),
+      catchUp: (revision, signal) => catchUp(this.#cluster, () => position, revision, signal),
+    };
+  }
+
+  async #loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot> {
+    try {
+      return (await readAt(this.#cluster, subtrees, revision, signal)).snapshot;
+    } catch (error) {
+      if (codeOf(error) !== 'out_of_range') throw this.#failure(messageOf(error), error);
+      // Only the newest revision tells whether the requested one is compacted or in the future.
+      const { revision: newest } = await this.load([], signal);
+      const why =
+        revision > newest
+          ? `revision ${revision} is in the future: the newest is ${newest}`
+          : `revision ${revision} has been compacted: use a later one, up to ${newest}`;
+      throw this.#failure(why, error);
+    }
+  }
+
+  /** Binary search over the revisions, which takes a logarithmic number of small reads. */
+  async #deletedAt(key: string, from: number, to: number, signal: AbortSignal): Promise<number | undefined> {
+    const isThere = async (revision: number): Promise<boolean> => {
+      const request = { key: bytesOf(key), countOnly: true, revision };
+      return (await this.#cluster.client.range(request, { signal })).count > 0;
+    };
+    try {
+      if (!(await isThere(from))) return undefined;
+      let [there, gone] = [from, to];
+      while (gone - there > 1) {
+        const middle = there + Math.floor((gone - there) / 2);
+        if (await isThere(middle)) there = middle;
+        else gone = middle;
+      }
+      return gone;
+    } catch (error) {
+      throw this.#failure(messageOf(error), error);
+    }
+  }
+
+  #failure(why: string, cause: unknown): ConfetdError {
+    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${why}`, { cause });
+  }
+
+  async close(): Promise<void> {
+    await this.#followings.close();
+    this.#cluster.client.close();
+  }
+}
+
+/** The connection to a cluster, and the settings of its source. */
+interface Cluster extends EtcdV3Options {
+  readonly client: Client;
+}
+
+interface Loaded {
+  readonly snapshot: Snapshot;
+  readonly clusterId: bigint;
+  readonly raftTerm: number;
+}
+
+/** Starts over if the revision is compacted, or the cluster replaced, during the read. */
+async function readNewest(
+  cluster: Cluster,
+  subtrees: readonly Subtree[],
+  signal: AbortSignal,
+): Promise<Loaded> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readAt(cluster, subtrees, NEWEST, signal);
+    } catch (error) {
+      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** Reads subtrees at one revision, in pages. Fails with `out_of_range` if the revision is compacted or in the future. */
+async function readAt(
+  { client, clock, pageSize: limit = PAGE_SIZE }: Cluster,
+  subtrees: readonly Subtree[],
+  asked: number,
+  signal: AbortSignal,
+): Promise<Loaded> {
+  const page = ({ key, end }: KeyRange, revision: number): Promise<PairsPage> => {
+    const request = RangeRequest.fromPartial({ key: toBytes(key), rangeEnd: toBytes(end), limit, revision });
+    // Doesn't read from a member that is cut off: that could block, or return older data than was seen before.
+    return client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
+  };
+  const [first = NO_KEY, ...others] = rangesOf(subtrees);
+  // The revision of the first page applies to all others.
+  const opening = await page(first, asked);
+  const { clusterId, raftTerm } = opening.header;
+  const revision = asked === NEWEST ? opening.header.revision : asked;
+  const read = async (range: KeyRange, begun: PairsPage): Promise<Pair[][]> => {
+    const pages: Pair[][] = [];
+    let current = begun;
+    for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
+      const next = page({ key: from.toString('latin1'), end: range.end }, revision);
+      // Decodes this page while the next one is in flight: one turn later, when its request has been sent.
+      const decoded = clock.yield().then(current.pairs);
+      const [pairs, following] = await Promise.all([decoded, next]);
+      if (following.header.clusterId !== clusterId)
+        throw new ConfetdError('out_of_range', 'another cluster responded');
+      pages.push(pairs);
+      current = following;
+    }
+    pages.push(current.pairs());
+    return pages;
+  };
+  const start = { header: opening.header, pairs: () => [] };
+  const parts = await inParts(others, RANGES_AT_ONCE, (range) =>
+    read(range, { ...start, nextKey: toBytes(range.key) }),
+  );
+  const pairs = (await read(first, opening)).concat(...parts).flat();
+  return { snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs }, clusterId, raftTerm };
+}
+
+/**
+ * One following: it loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
+ * can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
+ */
+async function follow(
+  cluster: Cluster,
+  subtrees: readonly Subtree[],
+  listener: SourceListener,
+  onWatch: (position: WatchPosition | undefined) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const {
+    client,
+    clock,
+    random,
+    login,
+    firstRetryMs = FIRST_BACKOFF_MS,
+    maxRetryMs = MAX_BACKOFF_MS,
+  } = cluster;
+  /** Why the connection is lost; undefined if it isn't. */
+  let lost: string | undefined;
+
+  function lose(why: string): void {
+    const remedy = accessRemedy(why, subtrees, login);
+    const reason = remedy ?? why;
+    // A cluster that can be reached again may have another reason to refuse this daemon, which someone must remedy.
+    if (reason === lost || (lost !== undefined && remedy === undefined)) return;
+    lost = reason;
+    listener.lost(reason);
+  }
+
+  /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
+  async function watch({ snapshot, clusterId, raftTerm }: Loaded): Promise<WatchEnd | undefined> {
+    if (signal.aborted) return undefined;
+    const { revision } = snapshot;
+    const position = new WatchPosition(subtrees, snapshot, listener);
+    onWatch(position);
+    const { key, end } = hullOf(subtrees);
+    let watching: Watching | undefined;
+    const ended = new Promise<WatchEnd>((resolve) => {
+      watching = client.watch(
+        {
+          key: toBytes(key),
+          rangeEnd: toBytes(end),
+          startRevision: revision + 1,
+          progressNotify: true,
+          clusterId,
+          seen: { revision, raftTerm },
+        },
+        {
+          created: (_response, endpoint) => {
+            lost = undefined;
+            listener.found(endpoint);
+          },
+          events: ({ events }) => {
+            position.events(events);
+          },
+          // Progress notifications advance an idle watch, so that its revision isn't compacted.
+          progress: ({ header }) => position.progress(header?.revision ?? 0),
+          lost: lose,
+          ended: resolve,
+        },
+      );
+    });
+    const reason = await unlessAborted(ended, signal);
+    onWatch(undefined);
+    if (reason === undefined) watching?.close();
+    return reason;
+  }
+
+  for (let attempt = 0; !signal.aborted; attempt++) {
+    try {
+      const loaded = await readNewest(cluster, subtrees, signal);
+      if (signal.aborted) return;
+      listener.snapshot(loaded.snapshot);
+      // The read was linearizable, so this is the store's newest revision.
+      listener.newest?.(loaded.snapshot.revision);
+      const startMs = clock.monotonicMs();
+      const end = await watch(loaded);
+      if (end === undefined) return;
+      if (clock.monotonicMs() - startMs > MAX_BACKOFF_MS) attempt = 0;
+      // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
+      // have been replaced.
+      if (end.kind !== 'compacted') lose(end.reason);
+    } catch (error) {
+      if (signal.aborted) return;
+      lose(messageOf(error));
+    }
+    await sleep(clock, backoffMs(random, attempt, firstRetryMs, maxRetryMs), signal);
+  }
+}
+
+/** See Following.catchUp. `position` returns that of the current watch, if there is one. */
+async function catchUp(
+  { client, clock, random }: Cluster,
+  position: () => WatchPosition | undefined,
+  revision: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let attempt = 0; ; attempt++) {
+    // Waits first, because the watch delivers most revisions by itself.
+    await sleep(clock, backoffMs(random, attempt, FIRST_BACKOFF_MS, MAX_BACKOFF_MS), signal);
+    const current = position();
+    if (signal.aborted || (current?.revision ?? 0) >= revision) return;
+    // The watch reports a cluster that can't be reached.
+    const newest = await current?.unchangedUntil(client, signal).catch(() => undefined);
+    if (newest !== undefined && current === position()) current?.progress(newest);
+  }
+}
+
+/** etcd's notation for the newest revision. */
+const NEWEST = 0;
+const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
+/** Used when there are no subtrees: a read that finds nothing still returns the revision. */
+const NO_KEY: KeyRange = { key: '\0', end: '' };
+/** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
+const PAGE_SIZE = 25_000;
+/** Longer than it takes to detect a hung member, so that time remains to try the next one. */
+const REQUEST_TIMEOUT_MS = 15_000;
+const RANGES_AT_ONCE = 8;
+const MAX_ATTEMPTS = 10;
+const FIRST_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 5_000;

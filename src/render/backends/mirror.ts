@@ -1,0 +1,244 @@
+import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
+import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { cleanKey, keyOf } from './subtree.js';
+import type { ChangeBatch, Pair, Snapshot } from './types.js';
+
+/**
+ * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and `directory/name/…` both
+ * exist.
+ */
+export interface Children {
+  readonly leaves: readonly string[];
+  readonly directories: readonly string[];
+}
+
+/**
+ * The pairs of a source at one revision, ordered by key (UTF-16 code units). Names are clean: a key such as `/a//b` or
+ * `/a/` appears under its clean name, unless a key with exactly that name exists. Of several such keys the first in
+ * order is visible. confetd's own keys are left out, and so are keys with a segment `..`.
+ */
+export class Mirror {
+  #pairs = inserted([]);
+  /**
+   * For the names of keys that aren't clean, such as `/a//b` and `/a/`: the pairs of all keys with that name. The lists
+   * never change, because clones share them.
+   */
+  #namesakes = new Map<string, readonly Pair[]>();
+  #origin = '';
+  #revision = 0;
+  /** The revision of the last snapshot: which keys were deleted before isn't known. */
+  #since = 0;
+  #epoch = 0;
+  /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
+  newest: number | undefined;
+
+  constructor(snapshot?: Snapshot) {
+    if (snapshot !== undefined) this.load(snapshot);
+  }
+
+  /** Identifies the store that the revisions belong to; empty before the first snapshot. */
+  get origin(): string {
+    return this.#origin;
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** All changes since this revision have been applied one by one. */
+  get since(): number {
+    return this.#since;
+  }
+
+  /**
+   * Counts the snapshots. A key that disappears within one epoch was deleted. A key that is missing at the beginning of
+   * the next one may have been lost with the store's data.
+   */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
+  load(snapshot: Snapshot): void {
+    this.#build(snapshot.pairs);
+    this.#origin = snapshot.origin;
+    this.#revision = snapshot.revision;
+    this.#since = snapshot.revision;
+    this.#epoch++;
+    this.newest = undefined;
+  }
+
+  /** Applies a batch and advances to its revision. Returns the names whose pair changed, for tracking dependencies. */
+  apply(batch: ChangeBatch): ReadonlySet<string> {
+    assert(
+      batch.revision >= this.#revision,
+      `changes of revision ${batch.revision} came after revision ${this.#revision}`,
+    );
+    const changed = new Set<string>();
+    for (const change of batch.changes) {
+      const name = this.#set(keyOf(change), change.type === 'put' ? change.pair : undefined);
+      if (name !== undefined) changed.add(name);
+    }
+    this.#revision = batch.revision;
+    return changed;
+  }
+
+  get(name: string): Pair | undefined {
+    return this.#pairs.get(name);
+  }
+
+  /** Whether any name begins with `prefix`. */
+  hasPrefix(prefix: string): boolean {
+    return this.#from(prefix)?.key.startsWith(prefix) === true;
+  }
+
+  /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
+  scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void {
+    for (
+      let pair = this.#from(prefix);
+      pair?.key.startsWith(prefix);
+      pair = this.#pairs.nextHigherPair(pair.key)?.[1]
+    ) {
+      if (visit(pair) === false) return;
+    }
+  }
+
+  /**
+   * Returns the pairs whose names begin with `prefix`, in order; these include every match of a glob with that literal
+   * prefix.
+   */
+  withPrefix(prefix: string): Pair[] {
+    const found: Pair[] = [];
+    const take = (_name: string, pair: Pair): void => {
+      found.push(pair);
+    };
+    const end = successor(prefix);
+    if (end === undefined) this.#pairs.forEachPair(take);
+    else this.#pairs.forRange(prefix, end, false, take);
+    return found;
+  }
+
+  /**
+   * Returns the names directly under a directory (`/a/b`; the root is '' or `/`). The cost depends on the number of
+   * names, not of pairs below them.
+   */
+  children(directory: string): Children {
+    const base = directory.endsWith('/') ? directory : `${directory}/`;
+    const leaves: string[] = [];
+    const directories: string[] = [];
+    let pair = this.#from(base);
+    while (pair?.key.startsWith(base)) {
+      const slash = pair.key.indexOf('/', base.length);
+      if (slash < 0) {
+        if (pair.key !== base) leaves.push(pair.key.slice(base.length));
+        pair = this.#pairs.nextHigherPair(pair.key)?.[1];
+      } else {
+        directories.push(pair.key.slice(base.length, slash));
+        pair = this.#from(`${pair.key.slice(0, slash)}${AFTER_SLASH}`);
+      }
+    }
+    // Sorted again, because `a-b/x` sorts before `a/x` although `a` sorts before `a-b`.
+    return { leaves, directories: directories.sort() };
+  }
+
+  /** Returns a copy that stays at this revision. Both share the tree until one of them changes. */
+  clone(): Mirror {
+    const copy = new Mirror();
+    copy.#pairs = this.#pairs.clone();
+    copy.#namesakes = new Map(this.#namesakes);
+    copy.#origin = this.#origin;
+    copy.#revision = this.#revision;
+    copy.#since = this.#since;
+    copy.#epoch = this.#epoch;
+    copy.newest = this.newest;
+    return copy;
+  }
+
+  /** Returns the first pair whose name is `name` or later. */
+  #from(name: string): Pair | undefined {
+    return this.#pairs.get(name) ?? this.#pairs.nextHigherPair(name)?.[1];
+  }
+
+  #build(pairs: readonly Pair[]): void {
+    const names: string[] = [];
+    const clean: Pair[] = [];
+    const unclean: Pair[] = [];
+    let sorted = true;
+    let last = '';
+    for (const pair of pairs) {
+      if (cleanKey(pair.key) !== pair.key) {
+        unclean.push(pair);
+        continue;
+      }
+      if (isLeftOut(pair.key)) continue;
+      sorted &&= last < pair.key;
+      last = pair.key;
+      names.push(pair.key);
+      clean.push(pair);
+    }
+    this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : inserted(clean);
+    this.#namesakes = new Map();
+    for (const pair of unclean) this.#set(pair.key, pair);
+  }
+
+  /** Puts a key, or deletes it if there is no pair. Returns its name, unless that is certain to look as before. */
+  #set(key: string, pair: Pair | undefined): string | undefined {
+    const name = cleanKey(key);
+    if (isLeftOut(name)) return undefined;
+    if (name !== key || this.#namesakes.has(name)) return this.#setNamesake(name, key, pair);
+    if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
+    this.#pairs.set(name, pair);
+    return name;
+  }
+
+  /** The same for a name that several keys may have. */
+  #setNamesake(name: string, key: string, pair: Pair | undefined): string | undefined {
+    const alone = this.#pairs.get(name);
+    const before = this.#namesakes.get(name) ?? (alone === undefined ? [] : [alone]);
+    const pairs = before.filter((other) => other.key !== key);
+    if (pair !== undefined) pairs.push(pair);
+    else if (pairs.length === before.length) return undefined;
+    if (pairs.some((one) => one.key !== name)) this.#namesakes.set(name, pairs);
+    else this.#namesakes.delete(name);
+
+    const exact = pairs.find((one) => one.key === name);
+    if (exact !== undefined && key !== name) return undefined;
+    const visible = exact ?? pairs.sort((a, b) => compare(a.key, b.key))[0];
+    if (visible === undefined) this.#pairs.delete(name);
+    else this.#pairs.set(name, { ...visible, key: name });
+    return name;
+  }
+}
+
+/** sorted-btree's map type, derived because its CommonJS default export can't be imported as a type. */
+type Tree = ReturnType<typeof bulkLoad<string, Pair>>;
+
+/** Entries per node; measured faster for loading and scanning than 32 and 256. */
+const NODE_SIZE = 64;
+/** The character after the slash: `/a0` is the first name after everything under `/a/`. */
+const AFTER_SLASH = '0';
+
+/** A template that joins the name `..` to a path would leave the directory in which the key was written. */
+function isLeftOut(name: string): boolean {
+  return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
+}
+
+function compare(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
+
+function inserted(pairs: readonly Pair[]): Tree {
+  const tree = bulkLoad<string, Pair>([], [], NODE_SIZE, compare);
+  for (const pair of pairs) tree.set(pair.key, pair);
+  return tree;
+}
+
+/** Returns the first string after all strings that begin with `prefix`, or undefined if there is none. */
+function successor(prefix: string): string | undefined {
+  for (let at = prefix.length - 1; at >= 0; at--) {
+    const unit = prefix.charCodeAt(at);
+    if (unit < 0xffff) return prefix.slice(0, at) + String.fromCharCode(unit + 1);
+  }
+  return undefined;
+}

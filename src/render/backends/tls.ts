@@ -1,0 +1,101 @@
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import type { TlsOptions } from '../../client/index.js';
+import { tlsOptions } from '../../client/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { PemFile } from '../../lib/node/index.js';
+import { followTlsFiles, serverName } from '../../lib/node/index.js';
+
+/**
+ * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the
+ * renderer's thread.
+ */
+export interface TlsFiles {
+  readonly certFile?: string;
+  readonly keyFile?: string;
+  readonly caFile?: string;
+  /** Without `caFile`: CA certificates as PEM text. */
+  readonly caText?: string;
+  /** Without either: a directory of files with CA certificates. */
+  readonly caDirectory?: string;
+  /** The name that the server's certificate must have, if it isn't that of the node. */
+  readonly serverName?: string;
+  /** The environment variables that were used instead of flags, for messages. */
+  readonly variables?: Partial<TlsFlagNames>;
+  /** Whether to accept any server certificate. */
+  readonly skipVerify?: boolean;
+}
+
+/** Called before each connection, because certificates may be renewed while this process runs. */
+export type LatestTls = () => Promise<TlsOptions>;
+
+/** The flags that the files were given by, for messages. */
+export interface TlsFlagNames {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string;
+}
+
+const SOURCE_FLAGS: TlsFlagNames = { cert: 'client-cert', key: 'client-key', ca: 'client-ca-keys' };
+
+/** Reads the files, and reads them again when they have changed. Fails with `usage` if they can't be used. */
+export async function openTls(
+  files: TlsFiles,
+  ports: { readonly clock: Clock; readonly log: Log },
+  names = SOURCE_FLAGS,
+): Promise<LatestTls> {
+  const paths = [files.certFile, files.keyFile, files.caFile ?? files.caDirectory].filter(
+    (path) => path !== undefined,
+  );
+  return await followTlsFiles(paths, { ...ports, read: () => readTls(files, names) });
+}
+
+/** Converts the options for Node.js's TLS and HTTPS modules. */
+export function nodeTlsOptions({ skipVerify = false, serverName: name, ...pem }: TlsOptions) {
+  const identity = name !== undefined && {
+    servername: serverName(name),
+    checkServerIdentity: (_host: string, certificate: PeerCertificate) =>
+      checkServerIdentity(name, certificate),
+  };
+  return { ...pem, ...identity, ...(skipVerify ? { rejectUnauthorized: false } : {}) };
+}
+
+async function readTls(files: TlsFiles, flags: TlsFlagNames): Promise<TlsOptions> {
+  const { certFile, keyFile, caFile, caText, caDirectory, skipVerify, variables } = files;
+  const setting = (file: keyof TlsFlagNames): string => variables?.[file] ?? `--${flags[file]}`;
+  const cert = await read(setting('cert'), certFile);
+  const key = await read(setting('key'), keyFile);
+  const ca =
+    (await read(setting('ca'), caFile)) ??
+    (caText === undefined ? undefined : { name: setting('ca'), pem: Buffer.from(caText) }) ??
+    (await read(setting('ca'), caDirectory, readDirectory));
+  const options = tlsOptions({ cert, key, ca, skipVerify }, flags);
+  return files.serverName === undefined ? options : { ...options, serverName: files.serverName };
+}
+
+async function read(
+  setting: string,
+  path: string | undefined,
+  contents: (path: string) => Promise<Buffer> = readFile,
+): Promise<PemFile | undefined> {
+  if (path === undefined) return undefined;
+  try {
+    return { name: `${setting} ${path}`, pem: await contents(path) };
+  } catch (error) {
+    throw new ConfetdError('usage', `${setting} ${path} can't be read: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+/** Concatenates the files in a directory and its subdirectories. */
+async function readDirectory(directory: string): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  for (const name of await readdir(directory, { recursive: true })) {
+    const path = join(directory, name);
+    if ((await stat(path)).isFile()) parts.push(await readFile(path), Buffer.from('\n'));
+  }
+  return Buffer.concat(parts);
+}

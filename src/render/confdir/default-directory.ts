@@ -1,0 +1,33 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { systemCode } from '../../lib/index.js';
+
+export const CONFETD_DIRECTORY = '/etc/confetd';
+export const CONFD_DIRECTORY = '/etc/confd';
+
+/** Ends the search in a loop of symbolic links. */
+const MAX_DEPTH = 8;
+
+/** The configuration directory if --confdir isn't given, and warnings to show. */
+export function defaultDirectory(): { readonly directory: string; readonly warnings: readonly string[] } {
+  const hasResources = (directory: string): boolean => hasTomlFile(join(directory, 'conf.d'), MAX_DEPTH);
+  if (!hasResources(CONFD_DIRECTORY)) return { directory: CONFETD_DIRECTORY, warnings: [] };
+  if (!hasResources(CONFETD_DIRECTORY)) return { directory: CONFD_DIRECTORY, warnings: [] };
+  return {
+    directory: CONFETD_DIRECTORY,
+    warnings: [
+      `${CONFD_DIRECTORY}/conf.d is ignored, because ${CONFETD_DIRECTORY}/conf.d has resources too: move them into one directory, or choose one with --confdir`,
+    ],
+  };
+}
+
+function hasTomlFile(directory: string, depth: number): boolean {
+  try {
+    return readdirSync(directory)
+      .filter((name) => !name.startsWith('.'))
+      .some((name) => name.endsWith('.toml') || (depth > 0 && hasTomlFile(join(directory, name), depth - 1)));
+  } catch (error) {
+    // An ordinary user should get an error about the daemon's directory, not results for the other one.
+    return systemCode(error) === 'EACCES';
+  }
+}

@@ -1,0 +1,60 @@
+import { readdir, realpath, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../lib/index.js';
+import { fileProblem, type Problem } from './types.js';
+
+/** Limits for a directory tree; files beyond them are skipped, with a problem. */
+const MAX_FILES = 10_000;
+const MAX_DEPTH = 32;
+
+/**
+ * Returns the sorted paths of the `.toml` files under a directory, relative to it. Symbolic links are followed, but
+ * each directory is visited once. Hidden directories are skipped, such as `..data` of a Kubernetes volume, whose files
+ * also appear as links under their own names, and so are `.#NAME` and `._NAME`, which editors and macOS create. Fails
+ * with a Node.js system error if the directory itself can't be read.
+ */
+export async function findFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
+  const files: string[] = [];
+  const problems: Problem[] = [];
+  const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
+  const visited = new Set([await realpath(directory)]);
+  const pending: { path: string; depth: number }[] = [{ path: '', depth: 0 }];
+  for (let at = pending.pop(); at !== undefined; at = pending.pop()) {
+    const here = join(directory, at.path);
+    let entries: Awaited<ReturnType<typeof list>>;
+    try {
+      entries = await list(here);
+    } catch (error) {
+      if (at.path === '') throw error;
+      problem(here, `the directory can't be read: ${messageOf(error)}`);
+      continue;
+    }
+    for (const entry of entries) {
+      const path = join(at.path, entry.name);
+      let isDirectory = entry.isDirectory();
+      if (entry.isSymbolicLink() || isDirectory) {
+        // A dangling link counts as a file, so that reading it reports the error.
+        const real = await realpath(join(directory, path)).catch(() => undefined);
+        isDirectory = real !== undefined && (isDirectory || (await stat(real)).isDirectory());
+        if (isDirectory && (real === undefined || visited.has(real))) continue;
+        if (isDirectory && real !== undefined) visited.add(real);
+      }
+      if (isDirectory) {
+        if (at.depth < MAX_DEPTH) pending.push({ path, depth: at.depth + 1 });
+        else problem(join(directory, path), `nested deeper than ${MAX_DEPTH} directories: move it up`);
+      } else if (path.endsWith('.toml')) {
+        files.push(path);
+      }
+    }
+    if (files.length > MAX_FILES) {
+      problem(directory, `holds more than ${MAX_FILES} .toml files: only those read first are used`);
+      return { files: files.slice(0, MAX_FILES).sort(), problems };
+    }
+  }
+  return { files: files.sort(), problems };
+}
+
+async function list(directory: string) {
+  const entries = await readdir(directory, { withFileTypes: true });
+  return entries.filter(({ name }) => !name.startsWith('.') || /^\.[^.#_].*\.toml$/.test(name));
+}

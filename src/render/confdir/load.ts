@@ -1,0 +1,172 @@
+import { join, resolve } from 'node:path';
+import { inParts, messageOf, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Environment, recorded } from './environment.js';
+import { readFile } from './file.js';
+import { findFiles } from './find.js';
+import type { Reserved } from './ownership.js';
+import { isRecipe, readOwnRecipes, recipesOf } from './recipes/own-recipes.js';
+import type { Recipes } from './recipes/recipes.js';
+import { NO_DEFAULTS } from './reloading.js';
+import type { PrefixMode, Secrets, Selection } from './resource.js';
+import { settle } from './settle.js';
+import { contents } from './toml/contents.js';
+import {
+  type ConfdFile,
+  type ConfdFiles,
+  fileProblem,
+  type Generation,
+  NOTHING_DEFINED,
+  type Problem,
+  type ResourceDefaults,
+} from './types.js';
+
+export interface LoadOptions {
+  /** Value of `--prefix`, which replaces the prefix of every resource. */
+  readonly prefix?: string | undefined;
+  /** Default for resources without a `prefix_mode`; `replace`, as in confd, if undefined. */
+  readonly prefixMode?: PrefixMode | undefined;
+  /** What `keys` selects in the backend; `paths` if undefined. */
+  readonly selection?: Selection | undefined;
+  /** If undefined, only its own settings and its file make a resource sensitive. */
+  readonly secrets?: Secrets | undefined;
+  /** Environment for `${NAME}` references; the process's own by default. */
+  readonly env?: Environment | undefined;
+  /** Defaults for settings that a resource doesn't have. */
+  readonly defaults?: ResourceDefaults | undefined;
+  /** The data directory. Like conf.d and templates, it may not contain any destination. */
+  readonly dataDirectory?: string | undefined;
+  /** Base directory for relative destinations; the process's working directory by default. */
+  readonly cwd?: string | undefined;
+}
+
+/** Maximum number of files open at a time. */
+const READ_AT_ONCE = 32;
+
+/**
+ * Reads the `.toml` files under `CONFDIR/conf.d`. Never fails: errors are returned as problems, and a file with an
+ * error contributes nothing else.
+ */
+export async function load(confdir: string, options: LoadOptions = {}): Promise<Generation> {
+  return settle(await readFiles(confdir, options), { reserved: reservedDirectories(confdir, options) });
+}
+
+/**
+ * Like {@link load}, but parses each file separately; `settle` then decides which files own their destinations. The
+ * recipes of CONFDIR/services are among the files. `previous`: the files in effect until now.
+ */
+export async function readFiles(
+  confdir: string,
+  options: LoadOptions,
+  previous: readonly ConfdFile[] = [],
+): Promise<ConfdFiles> {
+  const directory = resolve(confdir, 'conf.d');
+  const { recipes, ...own } = await readOwnRecipes(confdir, previous);
+  let found: Awaited<ReturnType<typeof findFiles>>;
+  try {
+    found = await findFiles(directory);
+  } catch (error) {
+    const missing = systemCode(error) === 'ENOENT';
+    return { files: own.files, problems: [...own.problems, unreadableDirectory(directory, error)], missing };
+  }
+  const files: ConfdFile[] = [...own.files];
+  const problems: Problem[] = [...own.problems, ...found.problems];
+  const read = await inParts(found.files, READ_AT_ONCE, async (name) => {
+    const bytes = await contents(join(directory, name));
+    if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
+    return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };
+  });
+  for (const { file, problems: found } of read) {
+    if (file !== undefined) files.push(file);
+    problems.push(...found);
+  }
+  if (found.files.length === 0)
+    problems.push(fileProblem(directory, 'Found no templates: put NAME.toml files into it', 'warning'));
+  return { files, problems, missing: found.files.length === 0 };
+}
+
+/** Parses saved copies of files. Copies that this version of confetd no longer accepts are skipped. */
+export function readCopies(
+  copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[],
+  confdir: string,
+  options: LoadOptions,
+): readonly ConfdFile[] {
+  const recipes = recipesOf(copies);
+  return copies.flatMap((copy) => {
+    const { name, text, env } = copy;
+    if (isRecipe(copy)) return { ...copy, file: resolve(confdir, 'conf.d', name), ...NOTHING_DEFINED };
+    return parse(name, Buffer.from(text), recipes, confdir, { ...options, env }).file ?? [];
+  });
+}
+
+function parse(
+  name: string,
+  bytes: Buffer,
+  recipes: Recipes,
+  confdir: string,
+  options: LoadOptions,
+): { readonly problems: readonly Problem[]; readonly file?: ConfdFile } {
+  const file = resolve(confdir, 'conf.d', name);
+  const used: Record<string, string> = {};
+  const { problems, ...defined } = readFile(bytes, {
+    file,
+    name: name.slice(0, -'.toml'.length),
+    templates: resolve(confdir, 'templates'),
+    cwd: options.cwd ?? process.cwd(),
+    prefix: options.prefix === undefined || options.prefix === '' ? undefined : options.prefix,
+    prefixMode: options.prefixMode ?? 'replace',
+    selection: options.selection ?? 'paths',
+    secrets: options.secrets,
+    env: recorded(options.env ?? process.env, used),
+    defaults: options.defaults ?? NO_DEFAULTS,
+    recipes,
+  });
+  if (problems.some(({ severity }) => severity === 'error')) return { problems };
+  return { problems, file: { file, name, text: bytes.toString('utf8'), env: used, ...defined } };
+}
+
+/** The directories that must not contain any destination of this configuration. */
+export function reservedDirectories(confdir: string, options: LoadOptions): readonly Reserved[] {
+  const data = options.dataDirectory;
+  return [
+    { directory: resolve(confdir, 'conf.d'), name: 'the conf.d directory' },
+    { directory: resolve(confdir, 'templates'), name: 'the templates directory' },
+    ...(data === undefined ? [] : [{ directory: resolve(data), name: 'the data directory' }]),
+  ];
+}
+
+/** Formats a problem as `file:line:column: message`. */
+export function formatProblem({ file, line, column, message }: Problem): string {
+  const place = line === 0 ? '' : `:${line}:${column}`;
+  return `${file}${place}: ${message}`;
+}
+
+/** Whether a problem makes a command fail: an error does, and under --strict a warning. */
+export function isFault({ severity }: Problem, strict: boolean): boolean {
+  return strict || severity === 'error';
+}
+
+/** Logs the problems of conf.d. Returns the number of faults among them. */
+export function logProblems({ problems }: Generation, strict: boolean, log: Log): number {
+  for (const problem of problems)
+    log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));
+  return problems.filter((problem) => isFault(problem, strict)).length;
+}
+
+function unreadableDirectory(directory: string, error: unknown): Problem {
+  const code = systemCode(error);
+  if (code === 'ENOENT') {
+    const message =
+      'Found no templates: the directory does not exist; create it, or set its parent with --confdir';
+    return fileProblem(directory, message, 'warning');
+  }
+  if (code === 'ENOTDIR') {
+    return fileProblem(
+      directory,
+      'not a directory: --confdir must name the directory that contains conf.d and templates',
+    );
+  }
+  if (code === 'EACCES')
+    return fileProblem(directory, 'no permission to read the directory: change its mode or its owner');
+  return fileProblem(directory, `the directory can't be read: ${messageOf(error)}`);
+}

@@ -1,0 +1,95 @@
+import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import { substitute } from '../../../lib/subprocess/index.js';
+import type { Probe, Proof, Question, ServiceSpec } from '../../service/index.js';
+import { fillCommand, fillPattern, fillText, type Values } from './placeholders.js';
+import type { Recipe } from './types.js';
+
+/** A recipe with all settings filled in. */
+export interface FilledRecipe {
+  readonly spec: Omit<ServiceSpec, 'reloadTimeoutMs'>;
+  /** The service's main file, which `checkCmd` checks. */
+  readonly config: string | undefined;
+  readonly versionCmd: CommandSpec | undefined;
+  readonly checkCmd: CommandSpec | undefined;
+  readonly verifyCmd: CommandSpec | undefined;
+  /** Set if the main file was recognized by its name: what to do if it is only a part of another one. */
+  readonly partHint?: string | undefined;
+}
+
+export function fillRecipe(recipe: Recipe, values: Values): FilledRecipe {
+  const command = (spec: CommandSpec | undefined) => spec && fillCommand(spec, values);
+  const setting = (name: string) => values.get(name) || undefined;
+  const changed = [...recipe.settings].filter(
+    ([name, { fallback }]) => values.get(name) !== fillText(fallback ?? '', values),
+  );
+  const { reload } = recipe;
+  const config = setting('config');
+  const checkCmd = command(recipe.checkCmd);
+  return {
+    config,
+    versionCmd: command(recipe.versionCmd),
+    checkCmd,
+    verifyCmd:
+      command(recipe.verifyCmd) ??
+      (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
+    spec: {
+      name: recipe.name,
+      // Two running services with the same recipe differ in at least one setting. With the defaults, it is the name.
+      id: [recipe.name, ...changed.map(([name]) => `${name}=${values.get(name)}`)].join(' '),
+      config,
+      programs: recipe.programs.map((program) => fillText(program, values)),
+      pidFile: setting('pid_file'),
+      unit: setting('unit'),
+      logFile: setting('log_file'),
+      reload:
+        typeof reload === 'object' && 'command' in reload
+          ? { command: fillCommand(reload.command, values) }
+          : reload,
+      restartFor: recipe.restartFor.map((pattern) => fillPattern(pattern, values)),
+      startCmd: command(recipe.startCmd),
+      listen: recipe.listen.map((pattern) => fillPattern(pattern, values)),
+      proof: fillProof(recipe.proof, values),
+      probe: recipe.probe && fillProbe(recipe.probe, values),
+      proofTimeoutMs: recipe.proofTimeoutMs,
+    },
+  };
+}
+
+function fillProof(proof: Proof, values: Values): Proof {
+  switch (proof.type) {
+    case 'workers':
+      return { ...proof, title: fillPattern(proof.title, values) };
+    case 'log':
+      return {
+        ...proof,
+        taken: fillPattern(proof.taken, values),
+        refused: proof.refused && fillPattern(proof.refused, values),
+      };
+    case 'haproxy':
+      return { ...proof, socket: fillText(proof.socket, values) };
+    case 'answer':
+      return {
+        ...proof,
+        ask: fillQuestion(proof.ask, values),
+        changes: fillPattern(proof.changes, values),
+        refused: proof.refused && fillPattern(proof.refused, values),
+      };
+    default:
+      return proof;
+  }
+}
+
+function fillQuestion(ask: Question, values: Values): Question {
+  if ('command' in ask) return { command: fillCommand(ask.command, values) };
+  if ('http' in ask) return { http: fillText(ask.http, values) };
+  return { socket: fillText(ask.socket, values), send: fillText(ask.send, values) };
+}
+
+function fillProbe({ http, tcp, command, timeoutMs }: Probe, values: Values): Probe {
+  return {
+    http: http && fillText(http, values),
+    tcp: tcp && fillText(tcp, values),
+    command: command && fillCommand(command, values),
+    timeoutMs,
+  };
+}

@@ -1,0 +1,90 @@
+import { stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { inParts, messageOf, systemCode } from '../../../lib/index.js';
+import { findFiles } from '../find.js';
+import { SHIPPED, shippedRecipes } from '../shipped-recipes.js';
+import { contents } from '../toml/contents.js';
+import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';
+import { type ReadRecipe, readRecipe } from './read-recipe.js';
+import { Recipes } from './recipes.js';
+import type { Recipe } from './types.js';
+
+export interface OwnRecipes {
+  readonly recipes: Recipes;
+  /** The files without an error. */
+  readonly files: readonly ConfdFile[];
+  readonly problems: readonly Problem[];
+}
+
+/** Recipes are listed with the files of conf.d, by their path relative to that directory. */
+const PREFIX = '../services/';
+const READ_AT_ONCE = 32;
+
+export function isRecipe({ name }: Pick<ConfdFile, 'name'>): boolean {
+  return name.startsWith(PREFIX);
+}
+
+/**
+ * Reads CONFDIR/services, whose recipes extend those of the package or add to them. If one has an error, its version in
+ * `previous` stays in use.
+ */
+export async function readOwnRecipes(confdir: string, previous: readonly ConfdFile[]): Promise<OwnRecipes> {
+  const directory = resolve(confdir, 'services');
+  // The sample configuration lies in the package itself.
+  if (directory === SHIPPED) return { recipes: new Recipes(), files: [], problems: [] };
+  const problems: Problem[] = [];
+  const before = new Map(previous.filter(isRecipe).map((file) => [file.name.slice(PREFIX.length), file]));
+  let names: readonly string[] = [];
+  try {
+    const found = await findFiles(directory);
+    names = found.files;
+    problems.push(...found.problems);
+  } catch (error) {
+    const code = systemCode(error);
+    const isFile = code === 'ENOTDIR' && (await stat(directory).catch(() => undefined)) !== undefined;
+    // If CONFDIR itself is a file, that is reported for conf.d.
+    if (isFile || (code !== 'ENOENT' && code !== 'ENOTDIR')) {
+      const reason = isFile
+        ? 'not a directory: expected one that contains recipes of services'
+        : `the directory can't be read: ${messageOf(error)}`;
+      problems.push(fileProblem(directory, reason));
+      names = [...before.keys()];
+    }
+  }
+  const files: ConfdFile[] = [];
+  const own = new Map<string, Recipe | undefined>();
+  const read = await inParts(names, READ_AT_ONCE, (name) => contents(join(directory, name)));
+  for (const [at, name] of names.entries()) {
+    const file = join(directory, name);
+    const bytes = read[at] ?? '';
+    const found =
+      typeof bytes === 'string'
+        ? { problems: [fileProblem(file, bytes)], recipe: undefined }
+        : parse(name, bytes, file);
+    problems.push(...found.problems.map((problem) => ({ ...problem, service: nameOf(name) })));
+    if (found.recipe !== undefined)
+      files.push({ file, name: PREFIX + name, text: String(bytes), env: {}, ...NOTHING_DEFINED });
+    const last = before.get(name);
+    own.set(nameOf(name), found.recipe ?? (last && parse(name, Buffer.from(last.text), file).recipe));
+  }
+  return { recipes: new Recipes(own), files, problems };
+}
+
+/** Parses saved copies of the recipes. */
+export function recipesOf(copies: readonly Pick<ConfdFile, 'name' | 'text'>[]): Recipes {
+  const own = copies.filter(isRecipe).map(({ name, text }) => {
+    const path = name.slice(PREFIX.length);
+    return [nameOf(path), parse(path, Buffer.from(text), path).recipe] as const;
+  });
+  return new Recipes(new Map(own));
+}
+
+function parse(path: string, bytes: Buffer, file: string): ReadRecipe {
+  const name = nameOf(path);
+  const base = shippedRecipes.names.includes(name) ? shippedRecipes.read(name) : undefined;
+  return readRecipe(bytes, file, name, base === undefined || 'wrong' in base ? undefined : base);
+}
+
+function nameOf(path: string): string {
+  return path.slice(0, -'.toml'.length);
+}

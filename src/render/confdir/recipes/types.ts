@@ -1,0 +1,40 @@
+import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import type { ServiceSpec } from '../../service/index.js';
+
+/**
+ * How confetd checks, reloads and proves one kind of service. All texts and commands may contain placeholders for the
+ * settings. Durations are in milliseconds.
+ */
+export interface Recipe
+  extends Omit<
+    ServiceSpec,
+    'id' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
+  > {
+  /** The file that it was read from, after the file that it extends. */
+  readonly files: readonly string[];
+  readonly title: string;
+  /** The versions with which the recipe was tested, such as `nginx 1.22.1`. */
+  readonly tested: readonly string[];
+  /** What the proof doesn't show, in whole sentences; '' if nothing. */
+  readonly limits: string;
+  /** Prints the version of the installed program. */
+  readonly versionCmd: CommandSpec | undefined;
+  /** Checks the main file before it replaces the old one. */
+  readonly checkCmd: CommandSpec | undefined;
+  /** Checks the whole configuration after a file that the main file includes was replaced. */
+  readonly verifyCmd: CommandSpec | undefined;
+  readonly settings: ReadonlyMap<string, Setting>;
+}
+
+/** A recipe, or why it can't be used. */
+export type FoundRecipe = Recipe | { readonly wrong: string };
+
+/** A value that a resource may set for its service. */
+export interface Setting {
+  /** Undefined if every resource has to set it. */
+  readonly fallback: string | undefined;
+  /** Replaces `fallback` if the main file is not in its usual directory but in `{{directory}}`. */
+  readonly elsewhere?: string | undefined;
+  /** '' for the settings that all recipes have in common. */
+  readonly help: string;
+}

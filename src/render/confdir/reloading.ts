@@ -1,0 +1,156 @@
+import { namesAFile } from '../../lib/subprocess/index.js';
+import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
+import type { FilledRecipe } from './recipes/fill.js';
+import { readService, type ServiceSurroundings } from './recipes/service.js';
+import type { Fields } from './toml/fields.js';
+import type { ReloadingSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
+
+/** Settings for what happens after the swap of one file, or of all files of a group. */
+export interface Reloading extends ReloadingSettings {
+  /** The recipe of its service. */
+  readonly recipe: FilledRecipe | undefined;
+}
+
+export const NO_DEFAULTS: ResourceDefaults = {
+  renderTimeoutMs: 10_000,
+  maxOutputBytes: 64 * 1024 * 1024,
+  checkTimeoutMs: 30_000,
+  reloadTimeoutMs: 60_000,
+  wait: undefined,
+};
+
+export interface ReloadingSurroundings extends ServiceSurroundings {
+  /** Defaults for settings that a resource doesn't have. */
+  readonly defaults: ResourceDefaults;
+}
+
+export function readReloading(fields: Fields, around: ReloadingSurroundings): Reloading {
+  const { defaults } = around;
+  const reloadCmd = fields.command('reload_cmd', 'unset');
+  const recipe = readService(fields, around);
+  const reloadTimeoutMs = fields.duration('reload_cmd_timeout') ?? defaults.reloadTimeoutMs;
+  const rollback = fields.boolean('rollback_on_reload_failure') ?? false;
+  const reloads = reloadCmd !== undefined || fields.has('service');
+  if (fields.has('service') && fields.has('rollback_on_reload_failure')) {
+    fields.error(
+      'rollback_on_reload_failure',
+      'a service always gets its previous file back if it refuses the new one: remove rollback_on_reload_failure',
+    );
+  } else if (rollback && !reloads)
+    fields.error('rollback_on_reload_failure', 'rollback_on_reload_failure requires a reload_cmd');
+  if (recipe !== undefined && reloadCmd !== undefined && namesAFile(reloadCmd)) {
+    fields.error(
+      'reload_cmd',
+      'reload_cmd applies to the whole service, not to one file: write the path itself',
+    );
+  }
+  const asked = fields.duration('min_reload_interval', 'zero');
+  const minReloadIntervalMs = asked ?? (rollback ? 0 : MIN_RELOAD_INTERVAL_MS);
+  if (asked !== undefined && asked > 0 && !reloads)
+    fields.error('min_reload_interval', 'min_reload_interval requires a reload_cmd or a service');
+  // A rollback restores the file from before the last swap, but a delayed reload may cover several swaps.
+  if (minReloadIntervalMs > 0 && rollback) {
+    fields.error(
+      'min_reload_interval',
+      'min_reload_interval delays reloads, but rollback_on_reload_failure needs them immediately: keep one of the two',
+    );
+  }
+  return {
+    verifyCmd: fields.command('verify_cmd', 'unset'),
+    verifyTimeoutMs: fields.duration('verify_cmd_timeout') ?? defaults.checkTimeoutMs,
+    reloadCmd,
+    service: recipe && {
+      ...recipe.spec,
+      reload: reloadCmd === undefined ? recipe.spec.reload : { command: reloadCmd },
+      reloadTimeoutMs,
+    },
+    reloadTimeoutMs,
+    minReloadIntervalMs,
+    wait: readWait(fields, defaults.wait),
+    rollbackOnReloadFailure: rollback,
+    reloadSplayMs: fields.duration('reload_splay', 'zero') ?? 0,
+    rollout: readRollout(fields, recipe?.spec.name),
+    groupName: undefined,
+    recipe,
+  };
+}
+
+/**
+ * The commands that check one file of a service; `own`: those that the resource sets. The main file is checked before
+ * the swap. Any other file is only a part of the configuration, which is verified as a whole after the swap.
+ */
+export function commandsOf(
+  recipe: FilledRecipe,
+  dest: string | undefined,
+  own: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
+): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'partHint'> {
+  // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
+  const isAlone = recipe.config === undefined || dest === recipe.config;
+  const isWhole = isAlone && recipe.checkCmd !== undefined;
+  return {
+    checkCmd: own.checkCmd ?? (isWhole ? recipe.checkCmd : undefined),
+    verifyCmd: own.verifyCmd ?? (isWhole ? undefined : recipe.verifyCmd),
+    partHint: recipe.partHint,
+  };
+}
+
+/**
+ * Default wait for resources that set none, from --debounce and --batch-interval; 0 means that the flag isn't given.
+ */
+export function defaultWait(debounceMs: number, batchMs: number): Wait | undefined {
+  if (batchMs > 0) {
+    const minMs = debounceMs > 0 ? Math.min(debounceMs, batchMs) : batchMs;
+    return { minMs, maxMs: batchMs, together: true };
+  }
+  return debounceMs > 0 ? waitOf(debounceMs) : undefined;
+}
+
+/** `max` defaults to four times `min`. */
+function waitOf(minMs: number): Wait {
+  return { minMs, maxMs: minMs * 4 };
+}
+
+/** Reads `wait`, or `debounce`, which sets the `min` of a wait. */
+function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined {
+  const debounceMs = fields.duration('debounce', 'zero');
+  const wait = fields.table('wait', '{ min = "1s", max = "5s" }');
+  if (fields.has('debounce') && fields.has('wait')) {
+    return fields.error(
+      'debounce',
+      'debounce and wait both set the debounce window: keep one (debounce = "1s" is wait = { min = "1s" })',
+    );
+  }
+  if (wait === undefined) {
+    if (debounceMs === undefined) return fallback;
+    return debounceMs === 0 ? undefined : waitOf(debounceMs);
+  }
+  const minMs = wait.duration('min', 'zero');
+  if (!wait.has('min')) wait.error('min', 'wait has no min: write wait = { min = "1s", max = "5s" }');
+  const maxMs = wait.duration('max');
+  wait.refuseUnknown();
+  if (minMs === undefined) return undefined;
+  if (maxMs !== undefined && maxMs < minMs)
+    wait.error('max', 'max is shorter than min: raise max or lower min');
+  return { minMs, maxMs: maxMs ?? minMs * 4 };
+}
+
+const MAX_PARALLEL = 1_000;
+const HEALTHY_FOR_MS = 10_000;
+
+/** Only a service shows whether it is well, so a rollout needs one. */
+function readRollout(fields: Fields, service: string | undefined): Rollout | undefined {
+  const rollout = fields.table('rollout', '{ parallel = 1, healthy_for = "10s" }');
+  if (rollout === undefined) return undefined;
+  const name = rollout.name('name') ?? service ?? '';
+  const parallel = rollout.integer('parallel', 1, MAX_PARALLEL) ?? 1;
+  const healthyForMs = rollout.duration('healthy_for', 'zero') ?? HEALTHY_FOR_MS;
+  rollout.refuseUnknown();
+  if (!fields.has('service'))
+    return fields.error(
+      'rollout',
+      'rollout requires a service, such as service = "nginx": a reload_cmd doesn’t show whether the service stays healthy',
+    );
+  if (name.includes('/'))
+    return rollout.error('name', `name = ${JSON.stringify(name)} must not contain a slash`);
+  return service === undefined ? undefined : { name, parallel, healthyForMs };
+}

@@ -1,0 +1,71 @@
+// Imports only the parser: loading the whole package, with its streams and writer, would add 3 ms to every one-shot
+// run.
+import parse from '@iarna/toml/parse-string.js';
+import { messageOf } from '../../../lib/index.js';
+import { placeAt, type TextPlace } from '../../../lib/text/index.js';
+
+export type TomlTable = Readonly<Record<string, unknown>>;
+
+export type Parsed =
+  | { readonly table: TomlTable; readonly fault?: never }
+  | { readonly table?: never; readonly fault: TextPlace & { readonly message: string } };
+
+/** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
+export function parseToml(text: string): Parsed {
+  try {
+    return { table: parse(text) };
+  } catch (error) {
+    const offset = faultAt(error) ?? faultyLine(text);
+    return { fault: { ...placeAt(text, offset), message: explain(text, offset, messageOf(error)) } };
+  }
+}
+
+/**
+ * Offset of a syntax error. The parser's row and column are inconsistent, but its `pos`, which starts at 1, is exact.
+ */
+function faultAt(error: unknown): number | undefined {
+  return error instanceof Error && 'pos' in error && typeof error.pos === 'number'
+    ? Math.max(0, error.pos - 1)
+    : undefined;
+}
+
+/**
+ * Finds the start of the faulty line for errors without a position, such as impossible dates: the first line up to
+ * which parsing fails with the same error. The parser reads from front to back, so a binary search finds it.
+ */
+function faultyLine(text: string): number {
+  const ends = [...text.matchAll(/\n/g)].map(({ index }) => index + 1);
+  let [low, high] = [0, ends.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (failsWithoutPosition(text.slice(0, ends[middle]))) high = middle;
+    else low = middle + 1;
+  }
+  return low === 0 ? 0 : (ends[low - 1] ?? 0);
+}
+
+function failsWithoutPosition(text: string): boolean {
+  try {
+    parse(text);
+    return false;
+  } catch (error) {
+    return faultAt(error) === undefined;
+  }
+}
+
+function explain(text: string, offset: number, message: string): string {
+  const lineStart = text.lastIndexOf('\n', offset - 1) + 1;
+  const line = /^[^\n]*/.exec(text.slice(lineStart, lineStart + 1000))?.[0] ?? '';
+  const number = /^\s*([\w-]+)\s*=\s*[+-]?(0\d+)/.exec(line);
+  if (number !== null) {
+    const [, key, digits] = number;
+    if (key === 'mode') return `mode: TOML numbers can't begin with 0: write mode = "${digits}"`;
+    return `${key}: TOML numbers can't begin with 0: write the number without it, or text in quotes`;
+  }
+  const bare = /^\s*([\w-]+)\s*=\s*([A-Za-z/.][^"'[\]{}#,=\\]*?)\s*$/.exec(line);
+  if (bare !== null && !/^(?:true|false|inf|nan)$/.test(bare[2] ?? '')) {
+    return `${bare[1]}: text needs quotes: write ${bare[1]} = "${bare[2]}"`;
+  }
+  const reason = (message.split('\n')[0] ?? '').replace(/ at row \d+, col \d+, pos \d+:$/, '');
+  return `not valid TOML: ${reason}`;
+}

@@ -1,0 +1,241 @@
+import type { CommandSpec } from '../../lib/subprocess/index.js';
+import type { Probe, ServiceSpec } from '../service/index.js';
+
+/** A position in a file. Line and column start at 1; 0 means unknown. */
+export interface Position {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+/**
+ * An error or a warning about a file, in one sentence that says what was expected. With --strict, a warning is an
+ * error.
+ */
+export interface Problem extends Position {
+  readonly severity: 'error' | 'warning';
+  readonly message: string;
+  /** For a problem in CONFDIR/services: the service whose recipe has it. */
+  readonly service?: string;
+}
+
+/** A problem of a file or directory as a whole. */
+export function fileProblem(file: string, message: string, severity: Problem['severity'] = 'error'): Problem {
+  return { severity, file, line: 0, column: 0, message };
+}
+
+/**
+ * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
+ * milliseconds. A resource with `forEach` stands for one file per matching item: see `instanceOf`.
+ */
+export interface Resource extends ReloadingSettings {
+  /**
+   * Unique name: the file's path under conf.d without `.toml`, followed by `#2` and so on if the file has several
+   * templates.
+   */
+  readonly name: string;
+  readonly position: Position;
+  /** Path of the template as written, relative to templates/. */
+  readonly src: string;
+  readonly srcPath: string;
+  /** Absolute path. */
+  readonly dest: string;
+  /** Empty, or with a leading slash and no trailing one. Removed from the keys that the template sees. */
+  readonly prefix: string;
+  /**
+   * The subtrees that the template may read: the prefix joined to each key, or the whole prefix if `keys` is missing.
+   */
+  readonly subtrees: readonly string[];
+  /** Permission bits. If undefined, those of the existing destination are kept; a new file gets 0644. */
+  readonly mode: number | undefined;
+  /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
+  readonly sensitive: boolean | undefined;
+  /**
+   * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and those
+   * of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is private.
+   */
+  readonly workspace: string;
+  /** If undefined, the existing destination's owner is kept; a new file belongs to the process's user. */
+  readonly owner: string | undefined;
+  readonly group: string | undefined;
+  readonly uid: number | undefined;
+  readonly gid: number | undefined;
+  /** Limits for one render: time in milliseconds, and output size in bytes. */
+  readonly renderTimeoutMs: number;
+  readonly maxOutputBytes: number;
+  readonly checkCmd: CommandSpec | undefined;
+  /** What to do if `checkCmd` says that the file is only a part of another one. */
+  readonly partHint?: string | undefined;
+  readonly checkTimeoutMs: number;
+  /**
+   * If its subtrees have fewer pairs than this, the destination isn't changed; 0 disables the check. With `forEach`
+   * this is the minimum number of items below which no file of a removed item is deleted.
+   */
+  readonly minEntries: number;
+  readonly createDestDirs: boolean;
+  readonly onDrift: 'repair' | 'report';
+  /** Whether reading a missing key is an error or returns ''. */
+  readonly missingKey: 'error' | 'zero';
+  /** Whether output that consists only of whitespace leaves the destination unchanged. */
+  readonly refuseEmpty: boolean;
+  /** If set, output that isn't well-formed in this format leaves the destination unchanged. */
+  readonly outputFormat: OutputFormat | undefined;
+  /** Number of previous versions to keep in the state directory. */
+  readonly backup: number;
+  /**
+   * Directory in which the new file is written before it replaces the destination; undefined means the destination's
+   * own directory.
+   */
+  readonly stageDir: string | undefined;
+  /** Whether the existing file is overwritten instead of replaced. */
+  readonly inPlace: boolean;
+  readonly forEach: ForEach | undefined;
+  /** The `for_each` item for which this resource was created. */
+  readonly item: Item | undefined;
+  /** Whether the item has been removed, so that its file must be deleted as well. */
+  readonly absent: boolean;
+}
+
+/** What happens after the swap of a file. All files of a `[[group]]` have the same settings. */
+export interface ReloadingSettings {
+  readonly verifyCmd: CommandSpec | undefined;
+  readonly verifyTimeoutMs: number;
+  readonly reloadCmd: CommandSpec | undefined;
+  /**
+   * The service that reads the file. After each change it must prove that it uses the new file; otherwise the previous
+   * one is restored. If there is a `reloadCmd`, it has replaced the reload of the recipe.
+   */
+  readonly service: ServiceSpec | undefined;
+  readonly reloadTimeoutMs: number;
+  /**
+   * Minimum time between the starts of two reloads of the reload group; an earlier one is delayed. 0 means no limit.
+   */
+  readonly minReloadIntervalMs: number;
+  readonly wait: Wait | undefined;
+  /** Whether a failed reload command restores the previous file and reloads again. */
+  readonly rollbackOnReloadFailure: boolean;
+  /** Maximum random delay before a reload, so that hosts don't all reload at the same time. */
+  readonly reloadSplayMs: number;
+  /** Set if hosts change the service one after another. */
+  readonly rollout: Rollout | undefined;
+  /** Name of its `[[group]]`, whose files are swapped all together or not at all. */
+  readonly groupName: string | undefined;
+}
+
+/** How a change reaches the hosts that run the same service. */
+export interface Rollout {
+  /** Hosts with the same name take turns. */
+  readonly name: string;
+  /** Number of hosts that may change at the same time. */
+  readonly parallel: number;
+  /** How long a service has to stay healthy before the next host may change. */
+  readonly healthyForMs: number;
+}
+
+/** Debounce window: a render waits until there has been no change for `minMs`, but no longer than `maxMs`. */
+export interface Wait {
+  readonly minMs: number;
+  readonly maxMs: number;
+  /**
+   * Whether all resources that wait at the same time share one deadline, counted from the first change to any of them.
+   */
+  readonly together?: boolean;
+}
+
+/** Defaults from the command line for settings that a resource doesn't have. */
+export type ResourceDefaults = Pick<
+  Resource,
+  'renderTimeoutMs' | 'maxOutputBytes' | 'checkTimeoutMs' | 'reloadTimeoutMs' | 'wait'
+>;
+
+export const OUTPUT_FORMATS = ['json', 'yaml', 'toml', 'xml'] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
+
+/**
+ * A `for_each`, which renders one file for each matching key or directory. `dest` and `subtrees` contain its
+ * placeholders.
+ */
+export interface ForEach {
+  /** A path.Match glob for keys as the template sees them. */
+  readonly glob: string;
+  /** The longest path, including the prefix, that contains all items. */
+  readonly root: string;
+  /** `keys` for each item, joined to the prefix; the resource's own subtrees cover those of all items. */
+  readonly subtrees: readonly string[];
+  /** Whether the files of removed items are deleted. */
+  readonly prune: boolean;
+}
+
+/** One match of a `for_each`: the key or directory as the template sees it, and its last part. */
+export interface Item {
+  /** Name of the resource that has the `for_each`. */
+  readonly of: string;
+  readonly key: string;
+  readonly name: string;
+}
+
+/** One `[[hook]]` of conf.d. */
+export interface Hook {
+  readonly name: string;
+  readonly position: Position;
+  readonly prefix: string;
+  readonly subtrees: readonly string[];
+  readonly command: CommandSpec;
+  readonly timeoutMs: number;
+  /** Whether its output is kept out of the log. */
+  readonly sensitive: boolean;
+}
+
+/** One `[[register]]` of conf.d: a key that exists as long as its service is well. */
+export interface Register {
+  readonly name: string;
+  readonly position: Position;
+  readonly key: string;
+  readonly value: string;
+  /** Seconds until the key disappears if this host fails. */
+  readonly ttl: number;
+  /** Without one, the service counts as well. */
+  readonly probe: Probe | undefined;
+  readonly checkIntervalMs: number;
+}
+
+/** A valid file of conf.d, or a recipe of CONFDIR/services, and its source text. */
+export interface ConfdFile {
+  /** Absolute path. */
+  readonly file: string;
+  /** Path relative to conf.d, such as `web.toml` or `../services/nginx.toml`. */
+  readonly name: string;
+  readonly text: string;
+  /** The environment variables that it refers to, with their values at the time it was read. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly resources: readonly Resource[];
+  readonly hooks: readonly Hook[];
+  readonly registers: readonly Register[];
+}
+
+/** What a recipe, or a file with an error, defines. */
+export const NOTHING_DEFINED = { resources: [], hooks: [], registers: [] } as const;
+
+/** The current files of conf.d. */
+export interface ConfdFiles {
+  /** The files without an error. */
+  readonly files: readonly ConfdFile[];
+  readonly problems: readonly Problem[];
+  /** There is no conf.d directory, or no file in it. */
+  readonly missing: boolean;
+}
+
+/** The configuration in conf.d and its problems. Files with an error contribute nothing but their problems. */
+export interface Generation {
+  readonly resources: readonly Resource[];
+  readonly hooks: readonly Hook[];
+  readonly registers: readonly Register[];
+  readonly problems: readonly Problem[];
+  /**
+   * Valid resources that aren't in effect, because their destination has another claimant or lies in a reserved
+   * directory, or because another resource of the same file has such an error.
+   */
+  readonly refused?: readonly Resource[];
+  /** The valid files in effect. A file that now has an error is listed in its previous version. */
+  readonly files?: readonly ConfdFile[];
+}

@@ -1,0 +1,65 @@
+import { isWithin } from '../../../lib/index.js';
+import type { Subtree } from '../../backends/index.js';
+import { inSubtrees, outermost } from '../../backends/index.js';
+import type { Generation, Resource } from '../../confdir/index.js';
+import { formatProblem } from '../../confdir/index.js';
+
+/** An error in conf.d, a template or a `for_each` item. */
+export interface ConfigError {
+  readonly message: string;
+  /** The file or directory with the error; undefined if no resource is affected as a whole. */
+  readonly file?: string | undefined;
+  /** The keys that the affected files may depend on. */
+  readonly subtrees: readonly Subtree[];
+}
+
+/** Collects errors by message: an error that several resources share is listed once. */
+export class ConfigErrorList {
+  readonly #found = new Map<string, { file: string | undefined; subtrees: Subtree[] }>();
+
+  add(message: string, { subtrees }: Pick<Resource, 'subtrees'>, file?: string): void {
+    const known = this.#found.get(message);
+    if (known === undefined) this.#found.set(message, { file, subtrees: [...subtrees] });
+    else known.subtrees.push(...subtrees);
+  }
+
+  all(): readonly ConfigError[] {
+    return [...this.#found].map(([message, { file, subtrees }]) => ({
+      message,
+      file,
+      subtrees: outermost(subtrees),
+    }));
+  }
+}
+
+/**
+ * Returns the errors in conf.d and services. If the keys of a broken file of conf.d are unknown, it may depend on any.
+ */
+export function errorsOf({ problems, resources, refused = [] }: Generation): readonly ConfigError[] {
+  const subtrees = new Map<string, Subtree[]>();
+  for (const resource of [...resources, ...refused]) {
+    const { file } = resource.position;
+    subtrees.set(file, [...(subtrees.get(file) ?? []), ...resource.subtrees]);
+  }
+  const ofService = (name: string): readonly Subtree[] =>
+    resources.filter(({ service }) => service?.name === name).flatMap((resource) => resource.subtrees);
+  return problems
+    .filter(({ severity }) => severity === 'error')
+    .map((problem) => ({
+      message: formatProblem(problem),
+      file: problem.file,
+      subtrees: outermost(
+        problem.service === undefined ? (subtrees.get(problem.file) ?? ['']) : ofService(problem.service),
+      ),
+    }));
+}
+
+/** Whether the error prevents the current version of a resource from being used. */
+export function concerns({ file }: ConfigError, { position, srcPath }: Resource): boolean {
+  return file !== undefined && (isWithin(file, position.file) || file === srcPath);
+}
+
+/** Whether the affected files may read a key; '' stands for any key. */
+export function mayRead({ subtrees }: ConfigError, key: string): boolean {
+  return key === '' || inSubtrees(subtrees, key);
+}

@@ -1,0 +1,159 @@
+import { extname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ConfetdError, messageOf } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import type { Template } from '../../template/index.js';
+import type { RenderPorts } from '../ports/ports.js';
+import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
+
+/** The template to render, and the error in its newest version, if there is one. */
+export interface Usable {
+  /** The newest version, or the last valid one if that has an error. */
+  readonly template?: Template | undefined;
+  readonly error?: string | undefined;
+}
+
+interface Kept {
+  readonly template: Template;
+  /** Versions of its files; empty if it was compiled from saved copies. */
+  readonly versions: readonly string[];
+  /** The file has no bytes. */
+  readonly isEmpty: boolean;
+}
+
+interface Copy {
+  /** Compiled from the texts; undefined until then. */
+  readonly template: Template | undefined;
+  readonly texts: TemplateTexts;
+}
+
+type TemplatePorts = Pick<RenderPorts, 'files' | 'engine'>;
+
+/** The templates of one directory. Each is compiled again only when one of its files has changed. */
+export class Templates {
+  readonly #directory: string;
+  readonly #ports: TemplatePorts;
+  readonly #kept = new Map<string, Kept>();
+  readonly #copies = new Map<string, Copy>();
+  /** Templates that were changed while confetd was stopped. */
+  readonly #renewed = new Set<string>();
+
+  constructor(directory: string, ports: TemplatePorts) {
+    this.#directory = directory;
+    this.#ports = ports;
+  }
+
+  /** Compiles the newest version. Returns the same object as before if none of the template's files has changed. */
+  async compile(path: string): Promise<Usable> {
+    const kept = this.#kept.get(path);
+    if (kept !== undefined && isDeepStrictEqual(kept.versions, await this.#versions(kept.template.files))) {
+      return { template: kept.template };
+    }
+    try {
+      const engine = await this.#ports.engine(extname(path));
+      if (engine === undefined) {
+        throw new ConfetdError(
+          'template',
+          `${path}: no template language here has the extension ${JSON.stringify(extname(path))}: name it *.hbs (Handlebars), or *.tmpl or any other name (Go templates)`,
+        );
+      }
+      // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
+      const before = new Map(
+        await Promise.all(
+          (kept?.template.files ?? [path]).map(
+            async (file) => [file, await this.#ports.files.version(file)] as const,
+          ),
+        ),
+      );
+      if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
+      const template = await engine.compile(path, this.#directory);
+      const content = (await this.#ports.files.read(path))?.content;
+      const isEmpty = content?.length === 0;
+      if (isEmpty && this.#hadText(path)) {
+        throw new ConfetdError(
+          'template',
+          `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
+        );
+      }
+      if (kept === undefined && (await this.#differsFromCopy(path))) this.#renewed.add(path);
+      const versions = template.files.map((file) => before.get(file));
+      const now = await this.#versions(template.files);
+      const known = versions.map((version, at) => version ?? now[at] ?? '');
+      this.#kept.set(path, { template, versions: known, isEmpty });
+      return { template };
+    } catch (error) {
+      return { error: messageOf(error) };
+    }
+  }
+
+  /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
+  async usable(path: string): Promise<Usable> {
+    const { template, error } = await this.compile(path);
+    if (template !== undefined) return { template };
+    return { template: this.#kept.get(path)?.template ?? (await this.#fromCopy(path)), error };
+  }
+
+  /** Whether the template was changed while confetd was stopped. */
+  isRenewed(path: string): boolean {
+    return this.#renewed.has(path);
+  }
+
+  /** Sets the copies saved before a restart, for templates that have an error now. */
+  restore(copies: ReadonlyMap<string, TemplateTexts>): void {
+    for (const [path, texts] of copies) this.#copies.set(path, { template: undefined, texts });
+  }
+
+  /** The texts of the last valid version of each template in use, by its path. */
+  async copies(clock: Pick<Clock, 'yield'>): Promise<ReadonlyMap<string, TemplateTexts>> {
+    const read = new Map<string, string | undefined>();
+    for (const [path, { template, versions }] of [...this.#kept]) {
+      if (this.#copies.get(path)?.template === template) continue;
+      // Files are read synchronously, so renders must get a turn in between.
+      await clock.yield();
+      const texts = await readTexts(template.files, this.#ports.files, read);
+      // If a file has changed since, it isn't what the template was compiled from. The change will be compiled, and
+      // copied, next.
+      if (isDeepStrictEqual(versions, await this.#versions(template.files)))
+        this.#copies.set(path, { template, texts });
+    }
+    return new Map([...this.#copies].map(([path, { texts }]) => [path, texts]));
+  }
+
+  /** Forgets the templates that no resource uses. */
+  keepOnly(paths: ReadonlySet<string>): void {
+    for (const known of [this.#kept, this.#copies])
+      for (const path of known.keys()) if (!paths.has(path)) known.delete(path);
+  }
+
+  async #differsFromCopy(path: string): Promise<boolean> {
+    const saved = this.#copies.get(path)?.texts;
+    if (saved === undefined) return false;
+    return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#ports.files, new Map()));
+  }
+
+  async #fromCopy(path: string): Promise<Template | undefined> {
+    const copy = this.#copies.get(path);
+    if (copy === undefined) return undefined;
+    try {
+      const engine = await this.#ports.engine(extname(path), new TextDisk(copy.texts));
+      const template = await engine?.compile(path, this.#directory);
+      if (template === undefined) return undefined;
+      this.#kept.set(path, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
+      this.#copies.set(path, { template, texts: copy.texts });
+      return template;
+    } catch {
+      // This version of confetd no longer accepts the copy. The error in the newest text is reported anyway.
+      return undefined;
+    }
+  }
+
+  /** Whether the last valid version of a template wasn't empty. */
+  #hadText(path: string): boolean {
+    const kept = this.#kept.get(path);
+    return kept === undefined ? Boolean(this.#copies.get(path)?.texts.get(path)) : !kept.isEmpty;
+  }
+
+  #versions(files: readonly string[]): Promise<readonly string[]> {
+    return Promise.all(files.map((file) => this.#ports.files.version(file)));
+  }
+}

@@ -1,0 +1,42 @@
+import type { ChangedKey } from '../../../proto/generated/render.js';
+import type { ChangeBatch, ChangeOrigin, Mirror } from '../../backends/index.js';
+import { cleanKey } from '../../backends/index.js';
+
+/** A range of revisions, both ends inclusive. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+export const UNKNOWN_ORIGIN: ChangeOrigin = { author: '', changedAt: 0 };
+
+/** The keys in the mirror have changed. */
+export interface KeysChanged {
+  readonly type: 'keys';
+  /** The revisions since the previous notification. */
+  readonly range: Range;
+  /** The changed keys; undefined if all were loaded again. */
+  readonly names: ReadonlySet<string> | undefined;
+  /** The revisions don't continue the previous ones, because the source is another one or was restored. */
+  readonly isOtherHistory: boolean;
+  /** Commit time as far as this host knows: Clock.monotonicMs(), and Unix milliseconds. */
+  readonly committedAtMs: number;
+  readonly committedAt: number;
+  /** Describes the change of one of the names. */
+  of(name: string): ChangedKey;
+}
+
+/** Describes the change of a key in a batch that was just applied to the mirror. */
+export function changedKey(name: string, batch: ChangeBatch, mirror: Pick<Mirror, 'get'>): ChangedKey {
+  const pair = mirror.get(name);
+  if (pair !== undefined) return changedAt(batch, { key: name, revision: pair.modRevision, deleted: false });
+  const deletion = batch.changes.findLast(
+    (change) => change.type === 'delete' && cleanKey(change.key) === name,
+  );
+  const revision = deletion?.type === 'delete' ? deletion.modRevision : 0;
+  return changedAt(batch, { key: name, revision, deleted: true });
+}
+
+function changedAt({ origins }: ChangeBatch, change: Omit<ChangedKey, keyof ChangeOrigin>): ChangedKey {
+  return { ...change, ...(origins?.get(change.revision) ?? UNKNOWN_ORIGIN) };
+}

@@ -1,0 +1,137 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../../lib/io/index.js';
+import type { ChangedKey } from '../../../proto/generated/render.js';
+import type { ChangeBatch, Following, Mirror, Snapshot, Source, Subtree } from '../../backends/index.js';
+import { contains, outermost } from '../../backends/index.js';
+import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
+import { SourceState } from './source-state.js';
+
+/** A notification of the feed: the keys, or the state of the source, have changed. */
+export type KeyEvent =
+  | KeysChanged
+  /** The store's newest revision is known, see {@link Mirror.newest}. */
+  | { readonly type: 'newest' }
+  | { readonly type: 'lost'; readonly reason: string }
+  | { readonly type: 'back'; readonly where: string };
+
+/** One call of Source.follow. */
+interface Subscription {
+  readonly subtrees: readonly Subtree[];
+  following: Following;
+}
+
+/**
+ * Keeps a mirror at the newest revision of a source. When other subtrees are requested, it keeps following the old
+ * ones until the source has delivered the new ones, so an unreachable source doesn't affect what was there before.
+ */
+export class KeyFeed {
+  readonly #source: Source;
+  readonly #mirror: Mirror;
+  readonly #clock: Clock;
+  readonly #notify: (event: KeyEvent) => void;
+  readonly state: SourceState;
+  #current: Subscription | undefined;
+  #next: Subscription | undefined;
+  #closed = false;
+
+  constructor(source: Source, mirror: Mirror, clock: Clock, notify: (event: KeyEvent) => void) {
+    this.#source = source;
+    this.#mirror = mirror;
+    this.#clock = clock;
+    this.#notify = notify;
+    this.state = new SourceState(source.name, clock);
+  }
+
+  /** Whether a snapshot has arrived. */
+  get loaded(): boolean {
+    return this.#current !== undefined;
+  }
+
+  /** Whether the mirror has all keys of the subtrees. */
+  covers(subtrees: readonly Subtree[]): boolean {
+    return subtrees.every(
+      (subtree) =>
+        this.#current?.subtrees.some((have) => have === '' || (subtree !== '' && contains(have, subtree))) ??
+        false,
+    );
+  }
+
+  /** Follows these subtrees from now on. The source may respond before this returns. */
+  follow(subtrees: readonly Subtree[]): void {
+    const wanted = outermost(subtrees);
+    if (wanted.length > 0) this.state.followed();
+    const latest = this.#next ?? this.#current;
+    if (this.#closed || wanted.length === 0) return;
+    if (latest !== undefined && isDeepStrictEqual(latest.subtrees, wanted)) return;
+    void this.#next?.following.close();
+    const next = { subtrees: wanted, following: IDLE };
+    const following = this.#source.follow(wanted, {
+      snapshot: (snapshot) => this.#snapshot(next, snapshot),
+      changes: (batch) => this.#changes(next, batch),
+      newest: (revision) => {
+        if (this.#closed || next !== this.#current) return;
+        this.#mirror.newest = revision;
+        this.#notify({ type: 'newest' });
+      },
+      found: (where) => {
+        if (this.#isLive(next) && this.state.found(where)) this.#notify({ type: 'back', where });
+      },
+      lost: (reason, sinceMs) => {
+        if (this.#isLive(next) && this.state.lost(reason, sinceMs)) this.#notify({ type: 'lost', reason });
+      },
+    });
+    next.following = following;
+    if (this.#current !== next) this.#next = next;
+  }
+
+  /** Brings the mirror to a revision that may not concern it, unless the signal aborts first. Never rejects. */
+  async catchUp(revision: number, signal: AbortSignal): Promise<void> {
+    if (this.#mirror.revision >= revision) return;
+    await (this.#next ?? this.#current)?.following.catchUp?.(revision, signal);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([this.#current?.following.close(), this.#next?.following.close()]);
+  }
+
+  #isLive(one: Subscription): boolean {
+    return !this.#closed && (one === this.#current || this.#next === undefined || one === this.#next);
+  }
+
+  #snapshot(one: Subscription, snapshot: Snapshot): void {
+    if (!this.#isLive(one)) return;
+    if (one !== this.#current) {
+      void this.#current?.following.close();
+      this.#current = one;
+      this.#next = undefined;
+    }
+    const { origin, revision } = this.#mirror;
+    this.#mirror.load(snapshot);
+    const isOtherHistory = origin !== snapshot.origin || revision > snapshot.revision;
+    const range = { from: isOtherHistory ? 0 : revision + 1, to: snapshot.revision };
+    this.#changed({ range, names: undefined, isOtherHistory, of: UNKNOWN });
+  }
+
+  #changes(one: Subscription, batch: ChangeBatch): void {
+    if (this.#closed || one !== this.#current) return;
+    const { revision } = batch;
+    const range = { from: Math.min(this.#mirror.revision + 1, revision), to: revision };
+    const names = this.#mirror.apply(batch);
+    const of = (name: string): ChangedKey => changedKey(name, batch, this.#mirror);
+    this.#changed({ range, names, isOtherHistory: false, of }, batch.committedAtMs);
+  }
+
+  #changed(
+    changes: Pick<KeysChanged, 'range' | 'names' | 'isOtherHistory' | 'of'>,
+    atMs = this.#clock.monotonicMs(),
+  ): void {
+    this.state.reached(changes.range.to);
+    const committedAt = Math.round(this.#clock.wallMs() - (this.#clock.monotonicMs() - atMs));
+    this.#notify({ type: 'keys', ...changes, committedAtMs: atMs, committedAt });
+  }
+}
+
+const UNKNOWN = (key: string): ChangedKey => ({ key, revision: 0, deleted: false, ...UNKNOWN_ORIGIN });
+
+const IDLE: Following = { close: () => Promise.resolve() };

@@ -1,0 +1,61 @@
+import type { Clock } from '../../../lib/io/index.js';
+import type { RenderStatusResponse } from '../../../proto/generated/render.js';
+
+type SourceFields = Pick<RenderStatusResponse, keyof RenderStatusResponse & `source${string}`>;
+
+/**
+ * The state of the connection to the source: whether it delivers changes, since when, and the age of the newest
+ * revision.
+ */
+export class SourceState {
+  /** As the status shows it. */
+  readonly fields: SourceFields;
+  readonly #clock: Clock;
+
+  constructor(name: string, clock: Clock) {
+    this.#clock = clock;
+    this.fields = {
+      source: name,
+      sourceRevision: 0,
+      sourceRevisionAt: 0,
+      sourceState: 'idle',
+      sourceSince: clock.wallMs(),
+      sourceWhere: '',
+      sourceError: '',
+    };
+  }
+
+  /** Called when keys are followed. */
+  followed(): void {
+    if (this.fields.sourceState === 'idle') this.#enter('connecting');
+  }
+
+  /** The source is connected. Returns whether the connection had been lost. */
+  found(where: string): boolean {
+    const wasLost = this.fields.sourceState === 'lost';
+    this.fields.sourceWhere = where;
+    this.fields.sourceError = '';
+    this.#enter('connected');
+    return wasLost;
+  }
+
+  /** The connection is lost. Returns false if that was known already. */
+  lost(reason: string, sinceMs?: number): boolean {
+    this.fields.sourceError = reason;
+    return this.#enter('lost', sinceMs);
+  }
+
+  /** The keys have reached this revision. */
+  reached(revision: number): void {
+    this.fields.sourceRevision = revision;
+    this.fields.sourceRevisionAt = this.#clock.wallMs();
+  }
+
+  /** Returns false if it is in that state already. */
+  #enter(state: 'connecting' | 'connected' | 'lost', sinceMs = this.#clock.wallMs()): boolean {
+    if (this.fields.sourceState === state) return false;
+    this.fields.sourceState = state;
+    this.fields.sourceSince = sinceMs;
+    return true;
+  }
+}

@@ -1,0 +1,216 @@
+import { compileGlob, type Glob } from '../../../lib/index.js';
+import { compareBytes, hasSurrogates, sortAsBytes } from '../../../lib/text/index.js';
+import type { Mirror, Pair } from '../../backends/index.js';
+import { beginningOf, inSubtrees } from '../../backends/index.js';
+import type { Dependencies, KeyView } from '../../template/index.js';
+import { base } from '../../template/index.js';
+
+/** The part of the mirror that a resource's template may see. */
+export interface Visible {
+  /** Trimmed from the keys. Either '' or with a leading slash and no trailing one. */
+  readonly prefix: string;
+  /** Cleaned names that begin with the prefix. */
+  readonly subtrees: readonly string[];
+  readonly missingKey?: 'error' | 'zero';
+}
+
+/**
+ * A resource's keys during one render: the mirror, limited to the resource's subtrees, with the prefix trimmed. The
+ * mirror must not change while a render uses the view. Records every lookup, including those that found nothing, as
+ * {@link Dependencies}.
+ */
+export class MirrorView implements KeyView {
+  readonly #mirror: Mirror;
+  readonly #prefix: string;
+  readonly #subtrees: readonly string[];
+  /** The subtrees include everything under the prefix. */
+  readonly #whole: boolean;
+  readonly #lookups: RecordedLookups;
+  readonly missingKey: 'error' | 'zero';
+  readonly revision: number;
+
+  /** `revision` may be an earlier one, since which nothing has changed for the template. */
+  constructor(
+    mirror: Mirror,
+    { prefix, subtrees, missingKey = 'error' }: Visible,
+    revision = mirror.revision,
+  ) {
+    this.revision = revision;
+    this.missingKey = missingKey;
+    this.#mirror = mirror;
+    this.#prefix = prefix;
+    this.#subtrees = subtrees;
+    this.#whole = subtrees.includes('') || (prefix !== '' && inSubtrees(subtrees, prefix));
+    this.#lookups = new RecordedLookups(prefix, this.#whole ? undefined : subtrees);
+  }
+
+  get prefix(): string {
+    return this.#prefix;
+  }
+
+  /** What has been looked up so far. */
+  get dependencies(): Dependencies {
+    return this.#lookups;
+  }
+
+  get(key: string): Pair | undefined {
+    const name = this.#full(key);
+    if (name === undefined) return undefined;
+    this.#lookups.keys.add(name);
+    const pair = this.#sees(name) ? this.#mirror.get(name) : undefined;
+    if (pair === undefined) return undefined;
+    this.#lookups.read(pair);
+    return this.#trimmed(pair);
+  }
+
+  glob(pattern: string): readonly Pair[] {
+    const glob = compileGlob(pattern);
+    this.#lookups.globs.set(pattern, glob);
+    const from = this.#prefix.length;
+    const beginning = this.#prefix + glob.literal;
+    // Usually, the pattern is for keys in one directory, and then one look tells whether all of them are visible.
+    const seesAll = this.#sees(beginning.slice(0, beginning.lastIndexOf('/')));
+    const found: Pair[] = [];
+    for (const pair of this.#mirror.withPrefix(beginning)) {
+      const matches =
+        pair.key.length === from
+          ? from > 0 && glob.matches('/')
+          : (from === 0 || pair.key.charCodeAt(from) === SLASH) && glob.matches(pair.key, from);
+      if (!matches || !(seesAll || this.#sees(pair.key))) continue;
+      this.#lookups.read(pair);
+      found.push(this.#trimmed(pair));
+    }
+    // The mirror is sorted by UTF-16 code units, not by bytes.
+    if (found.some(({ key }) => hasSurrogates(key))) found.sort((a, b) => compareBytes(a.key, b.key));
+    // The prefix itself is also a key, named `/`, which a scan for the prefix and a literal slash misses.
+    if (glob.literal === '/' && from > 0 && glob.matches('/')) {
+      const root = this.#mirror.get(this.#prefix);
+      if (root !== undefined && this.#sees(root.key)) {
+        this.#lookups.read(root);
+        found.unshift(this.#trimmed(root));
+      }
+    }
+    return found;
+  }
+
+  ls(path: string): readonly string[] {
+    const directory = this.#directory(path);
+    if (directory === undefined) return [];
+    const names = this.#directories(directory);
+    for (const leaf of this.#mirror.children(directory).leaves) {
+      if (this.#sees(`${directory}/${leaf}`)) names.add(leaf);
+    }
+    // A key is listed under its own name, which has no slash at its end.
+    const isKey = !path.endsWith('/') && this.#sees(directory) && this.#mirror.get(directory) !== undefined;
+    if (isKey && directory !== this.#prefix) names.add(base(directory));
+    this.#lookups.found ||= names.size > 0;
+    return sortAsBytes([...names]);
+  }
+
+  lsdir(path: string): readonly string[] {
+    const directory = this.#directory(path);
+    if (directory === undefined) return [];
+    const names = this.#directories(directory);
+    this.#lookups.found ||= names.size > 0;
+    return sortAsBytes([...names]);
+  }
+
+  modRevision(path: string): number {
+    const name = this.#prefix + path;
+    if (!name.endsWith('/')) return this.#mirror.get(name)?.modRevision ?? 0;
+    return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
+  }
+
+  /** The mirror's name for a template's key. A key without a leading slash never matches. */
+  #full(key: string): string | undefined {
+    if (key === '/') return this.#prefix === '' ? '/' : this.#prefix;
+    return key.startsWith('/') ? this.#prefix + key : undefined;
+  }
+
+  /** The mirror's name for a template's directory, without a trailing slash; '' is the root. Records the lookup. */
+  #directory(path: string): string | undefined {
+    const trimmed = path.replace(/\/+$/, '');
+    if (trimmed !== '' && !trimmed.startsWith('/')) return undefined;
+    const directory = this.#prefix + trimmed;
+    this.#lookups.directories.add(directory);
+    return directory;
+  }
+
+  #directories(directory: string): Set<string> {
+    const names = this.#mirror.children(directory).directories;
+    return new Set(this.#whole ? names : names.filter((name) => this.#holds(`${directory}/${name}`)));
+  }
+
+  /** Whether a directory contains anything visible. */
+  #holds(directory: string): boolean {
+    if (inSubtrees(this.#subtrees, directory)) return true;
+    return this.#subtrees.some((subtree) => {
+      if (!subtree.startsWith(`${directory}/`)) return false;
+      const beginning = beginningOf(subtree);
+      if (beginning === undefined && this.#mirror.get(subtree) !== undefined) return true;
+      return this.#mirror.hasPrefix(beginning ?? `${subtree}/`);
+    });
+  }
+
+  #sees(name: string): boolean {
+    return this.#whole || inSubtrees(this.#subtrees, name);
+  }
+
+  #trimmed(pair: Pair): Pair {
+    if (this.#prefix === '') return pair;
+    return {
+      key: pair.key.slice(this.#prefix.length) || '/',
+      value: pair.value,
+      modRevision: pair.modRevision,
+    };
+  }
+}
+
+const SLASH = 47;
+
+/** Everything that a render looked up, by the names in the mirror. */
+class RecordedLookups implements Dependencies {
+  readonly keys = new Set<string>();
+  /** By pattern. They match trimmed keys. */
+  readonly globs = new Map<string, Glob>();
+  readonly directories = new Set<string>();
+  found = false;
+  newest = 0;
+  readonly #prefix: string;
+  readonly #subtrees: readonly string[] | undefined;
+
+  get patterns(): Iterable<string> {
+    return this.globs.keys();
+  }
+
+  constructor(prefix: string, subtrees: readonly string[] | undefined) {
+    this.#prefix = prefix;
+    this.#subtrees = subtrees;
+  }
+
+  read({ modRevision }: Pair): void {
+    this.found = true;
+    this.newest = Math.max(this.newest, modRevision);
+  }
+
+  touchedBy(name: string): boolean {
+    if (this.#subtrees !== undefined && !inSubtrees(this.#subtrees, name)) return false;
+    if (this.keys.has(name)) return true;
+    const key = this.#trim(name);
+    if (key === undefined) return false;
+    for (const glob of this.globs.values()) if (glob.matches(key)) return true;
+    // A directory's listing can change with any key under it, and with a key that has the directory's name.
+    if (this.directories.size === 0) return false;
+    for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1)) {
+      if (this.directories.has(name.slice(0, end))) return true;
+    }
+    return false;
+  }
+
+  /** The name as the template sees it; undefined if it is outside the prefix. */
+  #trim(name: string): string | undefined {
+    if (this.#prefix === '') return name;
+    if (name === this.#prefix) return '/';
+    return name.startsWith(`${this.#prefix}/`) ? name.slice(this.#prefix.length) : undefined;
+  }
+}

@@ -1,0 +1,64 @@
+import { ConfetdError } from '../../../lib/index.js';
+import { namesSrc } from '../../../lib/subprocess/index.js';
+import { goQuote } from '../../../lib/text/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { Target } from '../target/target.js';
+import { missingProgram, runCommand, withOutput } from './command.js';
+import { aboutDestination, complaints, firstPosition } from './complaint.js';
+import type { PassContext } from './context.js';
+
+/** The file that check_cmd examines. */
+export interface Checked {
+  readonly path: string;
+  readonly content: Buffer;
+  readonly revision: number;
+}
+
+/** Runs check_cmd on the staged file. Fails with a `command` error that names the destination. */
+export async function check(
+  target: Target,
+  { path, content, revision }: Checked,
+  context: PassContext,
+): Promise<void> {
+  const { checkCmd, checkTimeoutMs, dest, partHint } = target.resource;
+  if (checkCmd === undefined || context.pass.syncOnly) return;
+  if (namesSrc(checkCmd)) assertNoForeignSyntax(path, target.resource);
+  const subject = { kind: 'check', src: path, targets: [target], revision } as const;
+  const { result, record, unredacted } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
+  const missing = context.pass.skipsUnavailable ? missingProgram(result) : undefined;
+  if (missing !== undefined) {
+    const reason = `${missing} is not installed`;
+    const outcome = `skipped: ${reason}`;
+    // Reported once, not for every change.
+    if (target.state.check?.outcome !== outcome)
+      context.report({ type: 'skipped', kind: 'check', dests: [dest], reason });
+    target.state.check = { ...record, ok: true, outcome, output: '', skipped: true };
+    return;
+  }
+  target.state.check = { ...record, skipped: false };
+  if (result.ok) return;
+  const examined = { path, dest, content };
+  const why =
+    complaints(unredacted, examined) ??
+    withOutput({ ...result, output: aboutDestination(unredacted, examined) });
+  const position = firstPosition(unredacted, [examined]);
+  const summary = position === undefined ? result.outcome : `${result.outcome}: ${position}`;
+  const shown = unredacted === '' ? why : context.sensitivity.outputRedactor([target.resource])(why, summary);
+  // nginx and Apache say this of a directive that belongs into another context.
+  const hint = partHint !== undefined && unredacted.includes('not allowed here') ? `\n${partHint}` : '';
+  throw new ConfetdError('command', `Config check failed: ${shown}${hint}`);
+}
+
+/**
+ * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a character
+ * that means something to a shell only if the operator's own paths have it too.
+ */
+function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource): void {
+  const special = staged.match(/[^\w@%+=:,./\u00a0-\uffff-]/g) ?? [];
+  const foreign = special.find((character) => !`${dest}${stageDir}`.includes(character));
+  if (foreign === undefined) return;
+  throw new ConfetdError(
+    'command',
+    `the check wasn't run, because the path of the staged file, ${goQuote(staged)}, contains ${goQuote(foreign)}: set dest to the file that its links lead to, or write "$CONFETD_SRC" instead of {{.src}}`,
+  );
+}

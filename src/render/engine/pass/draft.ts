@@ -1,0 +1,164 @@
+import { hash } from 'node:crypto';
+import { ConfetdError } from '../../../lib/index.js';
+import { bytesOf } from '../../../lib/text/index.js';
+import type { RenderContext, RenderResult, Template } from '../../template/index.js';
+import { MissingLookups, renderWithLookups } from '../../template/index.js';
+import { MirrorView } from '../keys/view.js';
+import { Inputs } from '../target/inputs.js';
+import type { Stamp } from '../target/record.js';
+import type { Target } from '../target/target.js';
+import { type PassContext, warnOnce } from './context.js';
+import { refuseBackwards, refuseTooFew } from './hold.js';
+
+/** A rendered text for a destination. */
+export interface Draft {
+  /** Undefined if the file is to be removed. */
+  readonly content: Buffer | undefined;
+  readonly stamp: Stamp;
+  readonly origin: string;
+  /** The template found at least one key. */
+  readonly madeFromKeys: boolean;
+  /** Revision of the keys that it was rendered from. */
+  readonly revision: number;
+  /** See {@link RenderResult}. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Renders a resource from the current keys. `@revision` and `datetime` change only if a dependency has changed or the
+ * text differs anyway, so neither they nor a restart change a file by themselves.
+ */
+export async function renderDraft(target: Target, touched: boolean, context: PassContext): Promise<Draft> {
+  const { template, resource, stateError } = target;
+  if (stateError !== undefined) throw new ConfetdError('data_folder', stateError);
+  if (template === undefined) {
+    throw new ConfetdError('template', target.templateError ?? `Missing template: ${resource.srcPath}`);
+  }
+  refuseBackwards(target, context);
+  refuseTooFew(target, context);
+  if (touched) target.answers.clear();
+  if (!touched && target.stamp !== undefined) {
+    const draft = await renderAt(target, template, target.stamp, context);
+    const isSame = draft.stamp.sha256 === target.stamp.sha256;
+    target.unsteady = isSame || target.isRenewed ? 0 : target.unsteady + 1;
+    if (isSame) return draft;
+  }
+  const now = { revision: context.mirror.revision, nowMs: context.ports.clock.wallMs() };
+  const draft = await renderAt(target, template, now, context);
+  target.stamp = draft.stamp;
+  return draft;
+}
+
+/** Shows the template's warnings until the next render. Without a draft there are none. */
+export function warnOfSkippedKeys(target: Target, draft: Draft | undefined, context: PassContext): void {
+  if (draft === undefined || draft.warnings.length === 0) target.warn('skipped keys', '');
+  else warnOnce(target, 'skipped keys', draft.warnings.join('; '), context);
+}
+
+/** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
+export function warnIfUnsteady(target: Target, context: PassContext): void {
+  const { inputs, unsteady } = target;
+  const { src, dest } = target.resource;
+  const types = [...new Set(inputs.lookups.map(({ type }) => type))].join(', ');
+  const warn = (why: string) =>
+    warnOnce(target, 'unsteady', `${src} renders differently each time, because ${why}`, context);
+  if (unsteady > 1 && types !== '')
+    warn(`what it looks up (${types}) keeps changing: see confetctl render why ${dest}`);
+  else if (inputs.time !== '')
+    warn(
+      `it calls ${inputs.time}: hosts get different files, and a put of the same value replaces them too. Take the time from a key instead`,
+    );
+  else target.warn('unsteady', '');
+}
+
+/** Renders the same keys once more, but with another revision or time. Fails like a render. */
+export async function renderAgain(target: Target, stamp: Stamp, context: PassContext): Promise<Draft> {
+  if (target.template === undefined) throw new ConfetdError('template', target.templateError ?? '');
+  const draft = await renderAt(target, target.template, stamp, context);
+  target.stamp = draft.stamp;
+  return draft;
+}
+
+/** Digest that stands for a removed file. */
+export const NOTHING = '';
+
+/** The draft for a destination whose item is gone: no file. Fails like a render. */
+export function absentDraft(target: Target, context: PassContext): Draft {
+  if (target.stateError !== undefined) throw new ConfetdError('data_folder', target.stateError);
+  refuseBackwards(target, context);
+  const { origin, revision } = context.mirror;
+  const stamp: Stamp = { revision, nowMs: context.ports.clock.wallMs(), sha256: NOTHING };
+  return { content: undefined, stamp, origin, madeFromKeys: false, revision, warnings: [] };
+}
+
+async function renderAt(
+  target: Target,
+  template: Template,
+  at: Omit<Stamp, 'sha256'>,
+  context: PassContext,
+): Promise<Draft> {
+  const { mirror, ports, pass, sensitivity } = context;
+  const { origin, revision } = mirror;
+  const inputs = new Inputs();
+  target.inputs = inputs;
+  const contextOf = (view: MirrorView): RenderContext => ({
+    keys: view,
+    env: inputs.watch(environmentOf(target, ports.env)),
+    src: target.resource.src,
+    dest: target.resource.dest,
+    ...(target.resource.item === undefined ? {} : { item: target.resource.item }),
+    nowMs: at.nowMs,
+    deadlineMs: ports.clock.monotonicMs() + target.resource.renderTimeoutMs,
+    maxBytes: target.resource.maxOutputBytes,
+    monotonicMs: () => ports.clock.monotonicMs(),
+    memory: ports.memory,
+    answers: target.answers,
+    asked: inputs.asked,
+    readTime: (name) => (inputs.time = name),
+  });
+  const beganAtMs = ports.clock.monotonicMs();
+  target.renders++;
+  const view = new MirrorView(mirror, target.resource, at.revision);
+  // Set before rendering, so that a failed render is retried when something that it looked up changes.
+  target.dependencies = view.dependencies;
+  let result: RenderResult;
+  try {
+    result = template.render(contextOf(view));
+  } catch (error) {
+    if (!(error instanceof MissingLookups)) throw sensitivity.redactError(target.resource, error);
+    // From here on this is asynchronous, so the render gets a copy of the keys that doesn't change.
+    const still = new MirrorView(mirror.clone(), target.resource, at.revision);
+    target.rendering = true;
+    try {
+      const { clock } = ports;
+      const limits = { timeoutMs: pass.lookupTimeoutMs, clock, answers: target.answers };
+      const signal = context.stopping;
+      result = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
+    } catch (failure) {
+      throw sensitivity.redactError(target.resource, failure);
+    } finally {
+      target.rendering = false;
+      target.dependencies = still.dependencies;
+    }
+  } finally {
+    const tookMs = ports.clock.monotonicMs() - beganAtMs;
+    target.renderMs += tookMs;
+    context.report({ type: 'rendered', durationMs: tookMs });
+  }
+  const { text, warnings } = result;
+  const content = bytesOf(text);
+  const madeFromKeys = target.dependencies.found;
+  return { content, stamp: { ...at, sha256: sha256(content) }, origin, madeFromKeys, revision, warnings };
+}
+
+export function sha256(content: Buffer): string {
+  return hash('sha256', content);
+}
+
+/** Templates in both languages find the item of a for_each in their environment. */
+export function environmentOf(
+  { resource: { item } }: Target,
+  env: RenderContext['env'],
+): RenderContext['env'] {
+  return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+}

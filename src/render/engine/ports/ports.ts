@@ -1,0 +1,31 @@
+import type { Clock, Log, Memory, Random } from '../../../lib/io/index.js';
+import type { RunCommand } from '../../../lib/subprocess/index.js';
+import type { Services } from '../../service/index.js';
+import type { Engine, Resolver, TemplateDisk } from '../../template/index.js';
+import type { isWorldReadable } from '../sensitive/world-readable.js';
+import type { Accounts } from './accounts.js';
+import type { RenderFiles } from './files.js';
+import type { RolloutTurns } from './rollout.js';
+
+/** What the renderer needs from outside. */
+export interface RenderPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Without it, the memory of a render isn't limited. */
+  readonly memory?: Memory;
+  readonly log: Log;
+  readonly files: RenderFiles;
+  readonly isWorldReadable: typeof isWorldReadable;
+  readonly accounts: Accounts;
+  readonly resolver: Resolver;
+  readonly run: RunCommand;
+  readonly services: Services;
+  /** Undefined if other hosts can't be asked, as in a one-shot run: rollouts then have no effect. */
+  readonly turns?: RolloutTurns | undefined;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /**
+   * Returns the template language for a file extension such as `.hbs`, loaded on first use; undefined if there is
+   * none. It reads from `disk`, or else from the host's disk.
+   */
+  engine(extension: string, disk?: TemplateDisk): Promise<Engine | undefined>;
+}

@@ -1,0 +1,331 @@
+import type {
+  RenderStatusResponse,
+  RenderWaitResponse,
+  RenderWhyResponse,
+  ResourceStatus,
+} from '../../../proto/generated/render.js';
+import { inSubtrees } from '../../backends/index.js';
+import { type ConfigError, mayRead } from '../config/config-errors.js';
+import type { KeysChanged } from '../keys/changes.js';
+import type { KeyEvent, KeyFeed } from '../keys/feed.js';
+import type { Reloaded } from '../pass/activate/reload.js';
+import type { PassContext } from '../pass/context.js';
+import { heldBecause } from '../pass/result.js';
+import type { Settled, SettledFile } from '../pass/settle.js';
+import type { Agenda } from '../schedule/agenda.js';
+import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
+import type { ReloadGroup } from '../schedule/reload-group.js';
+import type { Targets } from '../schedule/targets.js';
+import { missedChange } from '../target/missed-change.js';
+import type { Target } from '../target/target.js';
+import type { RenderEvent } from './events.js';
+import { Milestones } from './milestones.js';
+import { Outcomes, type RevisionOutcome } from './outcomes.js';
+import type { Reporter } from './reporter.js';
+import { checkWarning, serviceWarning, statusOf } from './status.js';
+import { why } from './why.js';
+
+/** Maximum number of files listed in a response; the rest are only counted. */
+const MAX_TROUBLES = 100;
+
+export interface ReportParts {
+  readonly context: PassContext;
+  readonly reporter: Reporter;
+  readonly targets: Targets;
+  readonly agenda: Agenda;
+  readonly keys: KeyFeed;
+  /** How far conf.d has been applied; see Adoption. */
+  readonly adoption: {
+    readonly errors: readonly ConfigError[];
+    readonly warnings: readonly ConfigError[];
+    readonly unsettledFrom: number | undefined;
+    readonly isEmpty: boolean;
+    readonly isSettled: boolean;
+  };
+}
+
+/**
+ * Reports what happens, in the log and as events, and answers queries about the state of the files. A failure is
+ * reported once; repetitions are logged at debug level.
+ */
+export class Report {
+  readonly #parts: ReportParts;
+  readonly #outcomes: Outcomes;
+  readonly #milestones: Milestones;
+  /** The newest revision that changed a key which a template may read, until it is settled. */
+  #unsettled: number | undefined;
+  /** The error of each group's last reload; '' if it succeeded. */
+  readonly #reloadErrors = new WeakMap<ReloadGroup, string>();
+
+  constructor(parts: ReportParts) {
+    this.#parts = parts;
+    this.#outcomes = new Outcomes(parts.context.ports.clock);
+    this.#milestones = new Milestones(parts.reporter.emit);
+  }
+
+  /** Reports that the source is lost, or connected again. */
+  source(event: Extract<KeyEvent, { type: 'lost' | 'back' }>): void {
+    const { emit } = this.#parts.reporter;
+    const name = this.#parts.keys.state.fields.source;
+    const { ports, mirror } = this.#parts.context;
+    if (event.type === 'lost') {
+      const { reason } = event;
+      // confd's log format omits the fields, so the message includes the reason.
+      ports.log.warn({ source: name, reason }, `the source is lost, files stay as they are: ${reason}`);
+      emit({ type: 'source lost', source: name, reason });
+    } else {
+      const { revision } = mirror;
+      ports.log.info({ source: name, where: event.where, revision }, 'the source is back');
+      emit({ type: 'source back', source: name, revision });
+    }
+  }
+
+  /** Records a commit, whose effect callers may wait for from now on. */
+  committed({ isOtherHistory, range, names, committedAtMs }: KeysChanged): void {
+    if (names === undefined || names.size > 0) {
+      if (this.#unsettled === undefined) this.#parts.reporter.emit({ type: 'unsettled' });
+      this.#unsettled = range.to;
+    }
+    if (isOtherHistory) this.#outcomes.restart();
+    this.#outcomes.committed(range.to, committedAtMs);
+  }
+
+  /** Called when something may have been settled. Notifies callers that wait for a revision, or for all files. */
+  progress(): void {
+    if (this.#outcomes.isAwaited || this.#unsettled !== undefined) {
+      const revision = this.#settledTo();
+      this.#outcomes.settled(revision);
+      if (this.#unsettled !== undefined && this.#unsettled <= revision) {
+        this.#unsettled = undefined;
+        this.#parts.reporter.emit({ type: 'settled', revision });
+      }
+    }
+    if (this.#filesKnown)
+      this.#milestones.reached([...this.#parts.targets], this.#parts.context.mirror.revision);
+  }
+
+  /** Whether the targets are complete: all files that conf.d and the keys ask for. */
+  get #filesKnown(): boolean {
+    const { adoption, keys } = this.#parts;
+    return adoption.isSettled && (keys.loaded || adoption.isEmpty);
+  }
+
+  /** The newest revision up to which everything affected by changes has been applied or has failed. */
+  #settledTo(): number {
+    const { adoption, keys, context, targets } = this.#parts;
+    let first = (keys.loaded ? context.mirror.revision : -1) + 1;
+    if (adoption.isEmpty) first = Number.POSITIVE_INFINITY;
+    first = Math.min(first, adoption.unsettledFrom ?? first);
+    for (const { unsettledFrom, unreloadedFrom } of targets)
+      first = Math.min(first, unsettledFrom ?? first, unreloadedFrom ?? first);
+    return first - 1;
+  }
+
+  /** Records and reports the outcome of a pass. */
+  passed(group: ReloadGroup, { files, reloaded, reloadInMs, caughtUp, applied }: Settled): void {
+    const { emit } = this.#parts.reporter;
+    const { ports, pauses } = this.#parts.context;
+    const { log, clock } = ports;
+    const stuck = files.find(({ isFirst, result }) => isFirst && waitsForChange(result.target));
+    // The reload was cut off in an earlier process.
+    if (reloaded === undefined && stuck !== undefined)
+      log.warn({ dest: stuck.result.target.resource.dest }, CUT_OFF_TWICE);
+    this.#warnOfLoop(group);
+    const failure = reloaded?.ok === false ? reloaded : undefined;
+    for (const file of files) this.#file(file, failure?.error ?? '');
+    if (caughtUp.length > 0) {
+      const dests = new Set(caughtUp.map(({ resource }) => resource.dest));
+      this.#outcomes.reloaded(dests, clock.monotonicMs(), (dest) =>
+        failure?.dests.includes(dest) === true ? failure.error : (pauses.reason(dest) ?? ''),
+      );
+    }
+    if (reloaded !== undefined) {
+      emit(reloadEvent(reloaded, reloadInMs));
+      const isRetry = !files.some(({ result }) => result.status === 'written');
+      this.#logReload(group, reloaded, reloadInMs, isRetry);
+    }
+    if (applied.length > 0) emit({ type: 'applied', dests: applied.map(({ resource }) => resource.dest) });
+  }
+
+  #logReload(
+    group: ReloadGroup,
+    { command, dests, ok, error, isCutOff, durationMs, service }: Reloaded,
+    reloadInMs: number | undefined,
+    isRetry: boolean,
+  ): void {
+    const { log } = this.#parts.context.ports;
+    const ms = Math.round(durationMs);
+    const isKnown = isRetry && this.#reloadErrors.get(group) === error;
+    this.#reloadErrors.set(group, error);
+    if (!ok) {
+      const level = isKnown ? 'debug' : isCutOff ? 'warn' : 'error';
+      log[level]({ command, dests, ms, retryInMs: rounded(reloadInMs) }, error);
+    } else if (service === undefined) log.info({ command, dests, ms }, 'reloaded');
+    // Anything else that a service did has been logged as a warning.
+    else if (service.status === 'taken')
+      log.info({ service: service.name, dests, ms }, `${service.name} uses the files: ${service.reason}`);
+  }
+
+  #warnOfLoop({ pacing, members }: ReloadGroup): void {
+    const warning = pacing.takeWarning();
+    const [target] = members;
+    if (warning === '' || target === undefined) return;
+    const { name, dest, reloadCmd } = target.resource;
+    this.#parts.context.ports.log.warn({ dest, resource: name, command: reloadCmd }, warning);
+    this.#parts.reporter.emit({ type: 'warning', resource: name, dest, message: warning });
+  }
+
+  #file({ result, isFirst, isNews, retryInMs, waits }: SettledFile, reloadError: string): void {
+    const { emit } = this.#parts.reporter;
+    const { log, clock } = this.#parts.context.ports;
+    const { target, due, status, reason, revision, swappedAtMs } = result;
+    const { name, dest } = target.resource;
+    const at = clock.wallMs();
+    const endedAtMs = clock.monotonicMs();
+    if (status === 'postponed') return;
+    const hasFailed = status === 'failed' || status === 'refused';
+    if (hasFailed) target.failedPasses++;
+    else if (status === 'written' || status === 'in sync') target.succeededAtMs = at;
+    const { trigger = 'change', cause, beganAtMs } = due;
+    const durationMs = endedAtMs - beganAtMs;
+    const blamed = isFirst && hasFailed ? missedChange(target, this.#parts.context.mirror) : undefined;
+    target.history.record(
+      { at, durationMs, trigger, revision, outcome: status, reason },
+      cause,
+      cause ?? blamed,
+    );
+    if (status === 'stopped') return;
+    if (hasFailed) {
+      // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
+      const level = isNews || due.cause !== undefined ? 'error' : 'debug';
+      const fields = { revision, because: target.history.because(due), retryInMs: rounded(retryInMs) };
+      log[level]({ dest, resource: name, ...fields }, reason);
+      if (isNews) emit({ type: 'failed', resource: name, dest, revision, error: reason, retryInMs });
+    } else if (status === 'held' && isNews) {
+      log.warn({ dest, resource: name, because: target.history.because(due) }, reason);
+      emit({ type: 'held', resource: name, dest, reason });
+    } else if (status === 'written') this.#milestones.wrote();
+    else if (status === 'in sync' && (isFirst || isNews))
+      emit({ type: 'in sync', resource: name, dest, revision });
+    if (due.range === undefined) return;
+    const trouble = waitsForChange(target) ? CUT_OFF_TWICE : reloadError;
+    const error = status === 'held' ? heldBecause(reason) : reason || trouble;
+    this.#outcomes.record({ dest, range: due.range, revision, swappedAtMs, endedAtMs, error, waits });
+  }
+
+  status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
+    const { errors } = this.#parts.adoption;
+    return {
+      resources: [...this.#parts.targets].map((target) => this.#statusOf(target, errors)),
+      ...this.#parts.keys.state.fields,
+      configErrors: errors.map(({ message }) => message),
+      filesKnown: this.#filesKnown,
+      histograms: this.#parts.reporter.meters.snapshot(),
+      // The daemon adds what it has to say about itself.
+      warnings: this.#parts.adoption.warnings.map(({ message }) => message),
+      registrations: [],
+      reportedAs: '',
+      hidden: 0,
+    };
+  }
+
+  /** See Renderer.why. */
+  async why(dest: string, resource: string, limit: number, reveal: boolean): Promise<RenderWhyResponse> {
+    const target = this.#parts.targets.find(dest, resource);
+    return why(
+      target,
+      this.#statusOf(target, this.#parts.adoption.errors),
+      { limit, reveal },
+      this.#parts.context,
+    );
+  }
+
+  #statusOf(target: Target, configErrors: readonly ConfigError[]): ResourceStatus {
+    const { context, targets, agenda } = this.#parts;
+    const { revision } = context.mirror;
+    const { clock } = context.ports;
+    const { syncOnly } = context.pass;
+    return statusOf(target, {
+      revision,
+      group: targets.groupOf(target),
+      agenda,
+      configErrors,
+      clock,
+      syncOnly,
+      sensitive: context.sensitivity.isSensitive(target.resource),
+    });
+  }
+
+  /** See Renderer.wait. Adds other problems: as errors if they may affect `key`, otherwise as warnings. */
+  async wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse> {
+    const response = await this.#outcomes.wait(revision, timeoutMs, this.#settledTo());
+    const errors = [...response.errors];
+    const warnings: string[] = [];
+    for (const error of this.#parts.adoption.errors) {
+      if (!mayRead(error, key)) warnings.push(error.message);
+      else if (!errors.some((known) => known.includes(error.message))) errors.push(error.message);
+    }
+    for (const warning of this.#parts.adoption.warnings)
+      if (mayRead(warning, key)) warnings.push(warning.message);
+    const told = [...errors, ...warnings];
+    const troubles = this.#troubles(response.errors).filter(
+      (trouble) => !told.some((known) => trouble.includes(known)),
+    );
+    return {
+      ...response,
+      errors,
+      warnings: [...warnings, ...troubles, ...this.#skippedKeys(key), ...this.#unconfirmed(response)],
+    };
+  }
+
+  /** Answers all waiting callers, since there will be no more outcomes. */
+  close(): void {
+    this.#outcomes.close();
+  }
+
+  /** Files that were written, but weren't checked or aren't known to be in use, one line for each such fact. */
+  #unconfirmed({ files }: RevisionOutcome): string[] {
+    const { syncOnly, skipsUnavailable } = this.#parts.context.pass;
+    const written = new Set(files.map(({ dest }) => dest));
+    return [...this.#parts.targets]
+      .filter((target) => written.has(target.resource.dest))
+      .flatMap((target) =>
+        // The services of the samples aren't expected to be running.
+        [checkWarning(target, syncOnly), skipsUnavailable ? '' : serviceWarning(target)]
+          .filter((warning) => warning !== '')
+          .map((warning) => `${target.resource.dest}: ${warning}`),
+      )
+      .slice(0, MAX_TROUBLES);
+  }
+
+  /** The warnings of the templates that may read `key`, one line for each file; '' stands for any key. */
+  #skippedKeys(key: string): string[] {
+    return [...this.#parts.targets]
+      .filter((target) => target.warningOn('skipped keys') !== '')
+      .filter(({ resource }) => key === '' || inSubtrees(resource.subtrees, key))
+      .slice(0, MAX_TROUBLES)
+      .map((target) => `${target.resource.dest}: ${target.warningOn('skipped keys')}`);
+  }
+
+  /** Files that don't match the keys, one line each, without the lines in `told`. */
+  #troubles(told: readonly string[]): string[] {
+    const known = new Set(told);
+    const lines = [...this.#parts.targets]
+      .filter(({ phase }) => phase === 'held' || phase === 'failed')
+      .map(({ resource, phase, lastError }) => {
+        return `${resource.dest}: ${phase === 'held' ? heldBecause(lastError) : lastError}`;
+      })
+      .filter((line) => !known.has(line));
+    const more = lines.length - MAX_TROUBLES;
+    return more <= 0 ? lines : [...lines.slice(0, MAX_TROUBLES), `and ${more} more`];
+  }
+}
+
+function rounded(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : Math.round(ms);
+}
+
+export function reloadEvent(reloaded: Reloaded, retryInMs: number | undefined): RenderEvent {
+  const { command, dests, ok, outcome, output, durationMs, service } = reloaded;
+  return { type: 'reload', command, dests, ok, outcome, output, durationMs, retryInMs, service };
+}

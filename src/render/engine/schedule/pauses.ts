@@ -1,0 +1,96 @@
+import { messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { StateDirectory } from '../target/state-directory.js';
+
+/** Name of the file in the state directory. */
+const NOTE = 'pauses';
+/** Maximum number of pauses; more are a mistake. */
+const MAX_PAUSES = 10_000;
+/** The wall clock may jump, so expired pauses are looked for at least this often. */
+const MAX_LOOK_MS = 3_600_000;
+/** No pause ends later, so that its end can be shown as a date. */
+const LATEST_END_MS = Date.UTC(9999, 11, 31);
+/** Stands for all destinations. */
+const ALL = '';
+
+export interface PausesOptions {
+  readonly states: StateDirectory;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Destinations paused by an operator. Pauses survive restarts, since an incident may outlast one. */
+export class Pauses {
+  readonly #options: PausesOptions;
+  /** End of each pause in Unix milliseconds, by destination; 0 if it lasts until it is resumed. */
+  readonly #until = new Map<string, number>();
+
+  constructor(options: PausesOptions) {
+    this.#options = options;
+  }
+
+  /** Loads the pauses of earlier processes. If the file is damaged, there are none. */
+  async load(): Promise<void> {
+    const { states, log } = this.#options;
+    try {
+      const parsed: unknown = JSON.parse((await states.note(NOTE)) ?? '{}');
+      if (typeof parsed !== 'object' || parsed === null) return;
+      for (const [dest, until] of Object.entries(parsed))
+        if (typeof until === 'number' && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
+    } catch (error) {
+      this.#until.clear();
+      log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');
+    }
+  }
+
+  /** Why a destination is left alone; undefined if it isn't paused. */
+  reason(dest: string): string | undefined {
+    const nowMs = this.#options.clock.wallMs();
+    for (const paused of [dest, ALL]) {
+      const until = this.#until.get(paused);
+      if (until === undefined || (until !== 0 && until <= nowMs)) continue;
+      const end = until === 0 ? '' : ` until ${new Date(until).toISOString()}`;
+      return `paused${end}: confetctl render resume${paused === ALL ? '' : ` ${paused}`} ends it`;
+    }
+    return undefined;
+  }
+
+  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. */
+  async pause(dest: string, forMs: number): Promise<void> {
+    this.#until.set(dest, forMs === 0 ? 0 : Math.min(this.#options.clock.wallMs() + forMs, LATEST_END_MS));
+    await this.#save();
+  }
+
+  /** Resumes `dest`; '' ends all pauses, including those of single destinations. Returns false if there was none. */
+  async resume(dest: string): Promise<boolean> {
+    const found = dest === ALL ? this.#until.size > 0 : this.#until.delete(dest);
+    if (dest === ALL) this.#until.clear();
+    if (found) await this.#save();
+    return found;
+  }
+
+  /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
+  get nextLookMs(): number | undefined {
+    const ends = [...this.#until.values()].filter((until) => until !== 0);
+    if (ends.length === 0) return undefined;
+    return Math.min(MAX_LOOK_MS, Math.max(1, Math.min(...ends) - this.#options.clock.wallMs()));
+  }
+
+  /** Removes expired pauses. Returns false if there were none. */
+  expire(): boolean {
+    const { clock, log } = this.#options;
+    const nowMs = clock.wallMs();
+    const before = this.#until.size;
+    for (const [dest, until] of this.#until) if (until !== 0 && until <= nowMs) this.#until.delete(dest);
+    if (this.#until.size === before) return false;
+    // If a restart restores the pause, it expires again.
+    this.#save().catch((error: unknown) =>
+      log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
+    );
+    return true;
+  }
+
+  #save(): Promise<void> {
+    return this.#options.states.saveNote(NOTE, JSON.stringify(Object.fromEntries(this.#until)));
+  }
+}

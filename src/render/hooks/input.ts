@@ -1,0 +1,39 @@
+import { fitsVariable } from '../../lib/subprocess/index.js';
+import type { HookEvent, HookInput } from './types.js';
+
+/**
+ * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
+ * value that doesn't fit into a variable is omitted; standard input contains it.
+ */
+export function environmentOf(input: HookInput): Record<string, string> {
+  const last = input.events.at(-1);
+  const env: Record<string, string> = {
+    CONFETD_REVISION: String(input.revision),
+    CONFETD_COUNT: String(input.count),
+    CONFETD_DROPPED: String(input.dropped),
+  };
+  if (last === undefined) return env;
+  env.ETCD_WATCH_ACTION = actionOf(last);
+  env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
+  env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
+  env.ETCD_WATCH_REVISION = String(last.modRevision);
+  if (fitsVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
+  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  return env;
+}
+
+/** The batch as JSON lines, one event each, for standard input. */
+export function linesOf(input: HookInput): string {
+  return input.events
+    .map((event) => {
+      const { type, key, modRevision, createRevision } = event;
+      const value = type === 'put' ? event.value : undefined;
+      return `${JSON.stringify({ type, action: actionOf(event), key, value, modRevision, createRevision })}\n`;
+    })
+    .join('');
+}
+
+/** The action's name in the v2 API. */
+function actionOf({ type }: HookEvent): string {
+  return type === 'put' ? 'set' : 'delete';
+}

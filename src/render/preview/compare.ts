@@ -1,0 +1,111 @@
+import { cleanKey } from '../backends/index.js';
+import { type DiffOptions, type Look, octal, redactedDiff, unifiedDiff, WHOLE } from '../engine/index.js';
+import type { KeyChange } from './keys.js';
+import type { PreviewFile } from './previewer.js';
+
+/** What a render pass would do to a destination. */
+export interface Difference {
+  readonly dest: string;
+  readonly resource: string;
+  readonly status: 'in sync' | 'would change' | 'would be removed' | 'held' | 'failed';
+  /** Why the file is held or failed. */
+  readonly reason: string;
+  /** Changes of mode, owner and group, and whether the file is new, with one sentence for each. */
+  readonly attributes: readonly string[];
+  /** A unified diff of the content; empty if it doesn't change. Undefined if the file is too large or isn't text. */
+  readonly diff: string | undefined;
+  /** The changed keys on which the file depends, and the number of further ones. */
+  readonly keys: readonly KeyChange[];
+  readonly moreKeys: number;
+}
+
+type Context = Pick<DiffOptions, 'context'>;
+
+/** Compares a file with its destination on disk. The destination must have been inspected. */
+export function againstDisk(file: PreviewFile, options: Context): Difference {
+  const { resource, content, held, error, look } = file;
+  const common = { dest: resource.dest, resource: resource.name, keys: [], moreKeys: 0 };
+  const unchanged = { ...common, attributes: [], diff: '' };
+  if (error !== '') return { ...unchanged, status: 'failed', reason: error };
+  if (held !== '') return { ...unchanged, status: 'held', reason: held };
+  if (look === undefined || (content === undefined && look.now === undefined))
+    return { ...unchanged, status: 'in sync', reason: '' };
+  const before = look.now?.content;
+  const diff = contentDiff(file, before, content, options);
+  const attributes = content === undefined ? ['is removed with its item'] : attributesOf(look);
+  const status =
+    content === undefined
+      ? 'would be removed'
+      : diff === '' && attributes.length === 0
+        ? 'in sync'
+        : 'would change';
+  return { ...common, status, reason: '', attributes, diff };
+}
+
+/** Maximum number of changed keys listed per file. */
+const MAX_KEYS = 10;
+
+/**
+ * Compares what a destination would contain at two revisions; a side is undefined if the destination didn't exist at
+ * that revision.
+ */
+export function between(
+  before: PreviewFile | undefined,
+  after: PreviewFile | undefined,
+  changes: readonly KeyChange[],
+  options: Context & { readonly from: number; readonly to: number },
+): Difference | undefined {
+  const newest = after ?? before;
+  if (newest === undefined) return undefined;
+  const { resource } = newest;
+  const own = changes.filter(({ key }) => {
+    const name = cleanKey(key);
+    return [before, after].some((file) => file?.dependencies?.touchedBy(name));
+  });
+  const common = {
+    dest: resource.dest,
+    resource: resource.name,
+    keys: own.slice(0, MAX_KEYS),
+    moreKeys: Math.max(0, own.length - MAX_KEYS),
+    attributes: [],
+  };
+  const sides = [
+    [before, options.from],
+    [after, options.to],
+  ] as const;
+  for (const status of ['failed', 'held'] as const) {
+    for (const [file, revision] of sides) {
+      const why = status === 'failed' ? file?.error : file?.held;
+      if (why !== undefined && why !== '')
+        return { ...common, status, reason: `at revision ${revision}: ${why}`, diff: '' };
+    }
+  }
+  const diff = contentDiff(newest, before?.content, after?.content, options);
+  const [was, is] = [before?.content !== undefined, after?.content !== undefined];
+  // An empty file that was added or removed has no diff.
+  if (diff === '' && was === is) return { ...common, status: 'in sync', reason: '', diff };
+  return { ...common, status: is ? 'would change' : 'would be removed', reason: '', diff };
+}
+
+/** Returns an empty diff if both files exist and are equal; an added or removed file always counts as different. */
+function contentDiff(
+  { resource: { dest }, isSensitive }: PreviewFile,
+  before: Buffer | undefined,
+  after: Buffer | undefined,
+  { context }: Context,
+): string | undefined {
+  if (before !== undefined && after !== undefined && before.equals(after)) return '';
+  if (before === undefined && after === undefined) return '';
+  return isSensitive ? redactedDiff(dest) : unifiedDiff(dest, before, after, { ...WHOLE, context });
+}
+
+function attributesOf({ now, wanted }: Look): readonly string[] {
+  if (now === undefined) return [`is new, mode ${octal(wanted.mode)}`];
+  const found: string[] = [];
+  if (wanted.mode !== now.mode) found.push(`mode ${octal(now.mode)} becomes ${octal(wanted.mode)}`);
+  if (wanted.uid !== undefined && wanted.uid !== now.uid)
+    found.push(`owner ${now.uid} becomes ${wanted.uid}`);
+  if (wanted.gid !== undefined && wanted.gid !== now.gid)
+    found.push(`group ${now.gid} becomes ${wanted.gid}`);
+  return found;
+}

@@ -1,0 +1,77 @@
+import { isUtf8 } from 'node:buffer';
+import type { Problem, Resource } from '../confdir/index.js';
+import type { Difference } from './compare.js';
+import { problemOf } from './faults.js';
+import type { KeyChange } from './keys.js';
+import type { PreviewFile } from './previewer.js';
+
+type Placed = Omit<Problem, 'severity'>;
+
+/** One destination in the output of `--output json`. */
+export interface FileDocument {
+  readonly dest: string;
+  /** The resource's name, its conf.d file with the line, and its template. */
+  readonly resource: string;
+  readonly file: string;
+  readonly line: number;
+  readonly template: string;
+  readonly status: Difference['status'] | 'rendered' | 'ok';
+  /** Why the file is held. */
+  readonly reason?: string;
+  /** Set if the text and the diff are left out. */
+  readonly sensitive?: true;
+  readonly text?: string;
+  /** The content in base64, if it isn't valid UTF-8. */
+  readonly base64?: string;
+  readonly attributes?: readonly string[];
+  /** Null if the file is too large or isn't text. */
+  readonly diff?: string | null;
+  readonly keys?: readonly KeyChange[];
+  readonly moreKeys?: number;
+  /** Result of the check command, if one was run. */
+  readonly check?: { readonly ok: boolean; readonly outcome: string };
+  readonly errors: readonly Placed[];
+}
+
+/** Converts a file and its comparison to a document. */
+export function fileDocument(
+  { resource, content, held, error, isSensitive }: PreviewFile,
+  difference: Difference | undefined,
+  withText: boolean,
+): FileDocument {
+  const plainStatus = error !== '' ? 'failed' : held !== '' ? 'held' : 'rendered';
+  const reason = difference?.status === 'held' ? difference.reason : held;
+  const failure = difference?.status === 'failed' ? difference.reason : error;
+  return {
+    ...namesOf(resource),
+    status: difference?.status ?? plainStatus,
+    ...(reason === '' ? {} : { reason }),
+    ...(isSensitive ? { sensitive: true } : {}),
+    ...(withText && !isSensitive && content !== undefined ? textOf(content) : {}),
+    ...(difference === undefined
+      ? {}
+      : {
+          attributes: difference.attributes,
+          diff: difference.diff ?? null,
+          keys: difference.keys,
+          moreKeys: difference.moreKeys,
+        }),
+    errors: failure === '' ? [] : placesOf([problemOf(failure, resource)], 'error'),
+  };
+}
+
+/** The fields with which each destination begins. */
+export function namesOf({ dest, name, position: { file, line }, srcPath }: Resource) {
+  return { dest, resource: name, file, line, template: srcPath };
+}
+
+function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
+  return isUtf8(content) ? { text: content.toString('utf8') } : { base64: content.toString('base64') };
+}
+
+/** Converts the errors, or the warnings, to the document's form. */
+export function placesOf(problems: readonly Problem[], severity: Problem['severity']): readonly Placed[] {
+  return problems
+    .filter((problem) => problem.severity === severity)
+    .map(({ file, line, column, message }) => ({ file, line, column, message }));
+}

@@ -1,0 +1,39 @@
+import { placeAt } from '../../lib/text/index.js';
+import { type CommandNode, nodesOf, parseTemplate } from '../template/index.js';
+import { asksStore, type KeyReference } from './references.js';
+
+export interface GoReferences {
+  readonly keys: readonly KeyReference[];
+  /**
+   * `{{template "name"}}` calls of names that the file doesn't define. Go reports these only when they are executed.
+   */
+  readonly undefinedTemplates: readonly Omit<KeyReference, 'key'>[];
+}
+
+/** Finds the literal names that a `.tmpl` file refers to. Throws if it doesn't parse. */
+export function goReferences(text: string, fileName: string): GoReferences {
+  const trees = parseTemplate({ name: fileName, text });
+  const keys: KeyReference[] = [];
+  const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
+  for (const node of nodesOf(trees.values())) {
+    if (node.type === 'template' && !trees.has(node.name))
+      undefinedTemplates.push({ name: node.name, ...placeAt(text, node.at) });
+    if (node.type === 'pipe') {
+      for (const [at, command] of node.commands.entries()) {
+        const [first] = command.operands;
+        if (first.type !== 'identifier' || !asksStore(first.name)) continue;
+        const key = firstArgument(command, node.commands[at - 1]);
+        if (key !== undefined) keys.push({ name: first.name, key, ...placeAt(text, first.at) });
+      }
+    }
+  }
+  return { keys, undefinedTemplates };
+}
+
+/** Returns a literal first argument, given directly or piped into the function. */
+function firstArgument({ operands }: CommandNode, before: CommandNode | undefined): string | undefined {
+  const [, argument] = operands;
+  if (argument !== undefined) return argument.type === 'string' ? argument.text : undefined;
+  const [piped, ...more] = before?.operands ?? [];
+  return piped?.type === 'string' && more.length === 0 ? piped.text : undefined;
+}

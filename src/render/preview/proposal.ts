@@ -1,0 +1,86 @@
+import type { PreviewedFile, RenderPreviewResponse } from '../../proto/generated/render.js';
+import type { Pair, Snapshot, Subtree } from '../backends/index.js';
+import { inSubtrees, subtreesOf } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import { unifiedDiff } from '../engine/index.js';
+import { byDest, type Previewer, type PreviewFile } from './previewer.js';
+
+/** A value that a key might get; undefined if it would be deleted. */
+export interface ProposedKey {
+  readonly key: string;
+  readonly value: string | undefined;
+}
+
+/** Bounds for the size of a response. */
+const MAX_FILES = 50;
+const MAX_DIFF_CHARACTERS = 500_000;
+
+/** Loads the keys at a revision; 0 stands for the newest one. */
+type Load = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
+
+/**
+ * Renders the files that may use some keys, with their present and with other values, and compares the results. With
+ * `changedAt`, compares the files before and after that revision instead, whatever the proposed values are.
+ */
+export async function propose(
+  previewer: Previewer,
+  resources: readonly Resource[],
+  load: Load,
+  keys: readonly ProposedKey[],
+  changedAt = 0,
+): Promise<RenderPreviewResponse> {
+  const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
+  if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
+  const subtrees = subtreesOf(concerned);
+  const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
+  const changed =
+    changedAt > 0 ? await load(subtrees, changedAt) : { ...snapshot, pairs: withKeys(snapshot.pairs, keys) };
+  const before = await previewer.at(snapshot, concerned);
+  const after = await previewer.at(changed, concerned);
+  // Only files in the same group as a changed one could be held by others, and they would have the same problem already.
+  const options = { disk: changedAt > 0, alone: true };
+  const were = byDest(await before.render(() => true, options));
+  const are = byDest(await after.render(() => true, options));
+  const files: PreviewedFile[] = [];
+  let more = 0;
+  let room = MAX_DIFF_CHARACTERS;
+  for (const dest of new Set([...are.keys(), ...were.keys()])) {
+    const file = compared(were.get(dest), are.get(dest));
+    if (file === undefined) continue;
+    room -= file.diff?.length ?? 0;
+    if (files.length < MAX_FILES && room >= 0) files.push(file);
+    else more++;
+  }
+  return { revision: snapshot.revision, files, more, errors: [...after.errors] };
+}
+
+function withKeys(pairs: readonly Pair[], keys: readonly ProposedKey[]): readonly Pair[] {
+  const proposed = new Set(keys.map(({ key }) => key));
+  const put = keys.flatMap(({ key, value }) => (value === undefined ? [] : { key, value, modRevision: 0 }));
+  return [...pairs.filter(({ key }) => !proposed.has(key)), ...put];
+}
+
+/** Returns undefined if the file stays as it is. */
+function compared(
+  before: PreviewFile | undefined,
+  after: PreviewFile | undefined,
+): PreviewedFile | undefined {
+  const file = after ?? before;
+  if (file === undefined) return undefined;
+  const { dest } = file.resource;
+  const subtrees = [...file.resource.subtrees];
+  const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
+  const sensitive = file.isSensitive;
+  const common = { dest, subtrees, diffIsPrivate, sensitive };
+  const { error = '', held = '', content } = after ?? {};
+  if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
+  // A file that can't be rendered at present has nothing to compare with.
+  const isKnown = before === undefined || before.error === '';
+  const was = before?.content;
+  if (isKnown && (was === undefined ? content === undefined : content?.equals(was) === true))
+    return undefined;
+  const diff = isKnown && !sensitive ? unifiedDiff(dest, was, content) : '';
+  if (held !== '') return { ...common, status: 'held', reason: held, diff };
+  const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
+  return { ...common, status, reason: '', diff };
+}

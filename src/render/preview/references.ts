@@ -1,0 +1,65 @@
+import { compileGlob, messageOf } from '../../lib/index.js';
+import { inSubtrees } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+
+/** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
+export interface KeyReference {
+  readonly name: string;
+  readonly key: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+/** The kind of the first argument of each function. */
+const ARGUMENT_KINDS: Readonly<Record<string, 'key' | 'glob' | 'directory'>> = {
+  exists: 'key',
+  get: 'key',
+  getv: 'key',
+  keyOrDefault: 'key',
+  gets: 'glob',
+  getvs: 'glob',
+  ls: 'directory',
+  lsdir: 'directory',
+  safeLs: 'directory',
+  tree: 'directory',
+  safeTree: 'directory',
+  validGetv: 'key',
+  validGets: 'glob',
+  validLs: 'directory',
+  validLsdir: 'directory',
+};
+
+/** Whether a function reads from the store. */
+export function asksStore(name: string): boolean {
+  return Object.hasOwn(ARGUMENT_KINDS, name);
+}
+
+/** Returns the error in a reference that can be detected without any keys, or undefined if there is none. */
+export function faultOf(
+  { name, key }: KeyReference,
+  { prefix, subtrees, name: resource }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
+): { readonly severity: 'error' | 'warning'; readonly message: string } | undefined {
+  const call = `${name} ${JSON.stringify(key)}`;
+  const kind = ARGUMENT_KINDS[name];
+  let literal = key;
+  try {
+    if (kind === 'glob') literal = compileGlob(key).literal;
+  } catch (error) {
+    return { severity: 'error', message: `${call}: ${messageOf(error)}` };
+  }
+  // The reference is a listing of the root, or a glob that begins with a wildcard.
+  if (literal === '') return undefined;
+  if (!literal.startsWith('/')) {
+    const message = `${call} matches nothing: keys begin with a slash, so write ${JSON.stringify(`/${key}`)}`;
+    return { severity: 'warning', message };
+  }
+  const full = `${prefix}${literal.length > 1 ? literal.replace(/\/$/, '') : ''}` || '/';
+  if (inSubtrees(subtrees, full)) return undefined;
+  // The visible keys may begin deeper: below a listed directory, or where a glob continues.
+  const goesOn = kind === 'directory' ? prefix + literal.replace(/\/*$/, '/') : prefix + literal;
+  const further = kind === 'directory' || literal !== key;
+  if (further && subtrees.some((subtree) => subtree.startsWith(goesOn))) return undefined;
+  const seen = subtrees.map((subtree) => subtree || '/').join(', ');
+  const message = `${call} finds nothing: ${full} lies outside the keys that ${resource} sees (${seen})`;
+  return { severity: 'warning', message };
+}

@@ -1,0 +1,106 @@
+import { basename, extname, join } from 'node:path';
+import { messageOf } from '../../lib/index.js';
+import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
+import type { RenderPorts } from '../engine/index.js';
+import { Templates } from '../engine/index.js';
+import { problemOf } from './faults.js';
+import { readOnly } from './read-only-files.js';
+import { faultOf, type KeyReference } from './references.js';
+import { templateFiles } from './template-files.js';
+
+export interface ValidationOptions {
+  readonly ports: RenderPorts;
+  /** The directory that contains conf.d and templates. */
+  readonly confdir: string;
+  readonly resources: readonly Resource[];
+  /** Whether to check templates that no resource uses as well. */
+  readonly all: boolean;
+}
+
+export interface Validation {
+  /** All checked templates and partials, sorted. */
+  readonly templates: readonly string[];
+  readonly problems: readonly Problem[];
+  /** Resources whose template doesn't compile. */
+  readonly failed: ReadonlySet<Resource>;
+}
+
+/** Finds errors in templates that can be detected without any keys. Never fails: errors are returned as problems. */
+export async function validateTemplates(options: ValidationOptions): Promise<Validation> {
+  const { ports, confdir, resources, all } = options;
+  const files = readOnly(ports.files);
+  const directory = join(confdir, 'templates');
+  const templates = new Templates(directory, { ...ports, files });
+  const problems: Problem[] = [];
+  const failed = new Set<Resource>();
+  /** For each file, the resources that include it. */
+  const users = new Map<string, Resource[]>();
+  for (const resource of resources) {
+    const { template, error } = await templates.compile(resource.srcPath);
+    if (error !== undefined) {
+      failed.add(resource);
+      problems.push(problemOf(error, resource));
+    }
+    for (const file of template?.files ?? [resource.srcPath])
+      users.set(file, [...(users.get(file) ?? []), resource]);
+  }
+  if (all) {
+    const { paths, cut } = await templateFiles(directory, files);
+    if (cut) problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
+    for (const path of paths) {
+      if (users.has(path)) continue;
+      users.set(path, []);
+      try {
+        // The file may be a template of its own or a partial; it isn't known which.
+        const engine = await ports.engine(extname(path));
+        await engine?.compile(path, directory, 'partial');
+      } catch (error) {
+        problems.push(problemOf(messageOf(error), { position: fileProblem(path, ''), srcPath: path }));
+      }
+    }
+  }
+  for (const [file, by] of users) {
+    const content = (await files.read(file).catch(() => undefined))?.content;
+    if (content !== undefined)
+      problems.push(...(await referenceProblems(file, content.toString('utf8'), by)));
+  }
+  return { templates: [...users.keys()].sort(), problems: distinct(problems), failed };
+}
+
+async function referenceProblems(
+  file: string,
+  text: string,
+  resources: readonly Resource[],
+): Promise<readonly Problem[]> {
+  const problems: Problem[] = [];
+  let keys: readonly KeyReference[] = [];
+  try {
+    if (extname(file) === '.hbs') {
+      const { handlebarsReferences } = await import('./handlebars-references.js');
+      keys = handlebarsReferences(text, file);
+    } else if (extname(file) === '.tmpl') {
+      const { goReferences } = await import('./go-references.js');
+      const found = goReferences(text, basename(file));
+      keys = found.keys;
+      for (const { name, line, column } of found.undefinedTemplates) {
+        const message = `there is no template ${JSON.stringify(name)}: {{define}} it in this file, or include a file by its name`;
+        problems.push({ severity: 'error', file, line, column, message });
+      }
+    }
+  } catch {
+    // A syntax error has already been reported by compilation.
+  }
+  for (const key of keys) {
+    const { line, column } = key;
+    for (const resource of resources) {
+      const fault = faultOf(key, resource);
+      if (fault !== undefined) problems.push({ ...fault, file, line, column });
+    }
+  }
+  return problems;
+}
+
+/** Removes duplicates, because the error of a partial is found by every template that includes it. */
+function distinct(problems: readonly Problem[]): readonly Problem[] {
+  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
+}

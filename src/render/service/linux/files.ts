@@ -1,0 +1,96 @@
+import { closeSync, constants, read } from 'node:fs';
+import { access, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf, systemCode } from '../../../lib/index.js';
+import { isTrusted, type OpenFile, openFile, readToEnd } from '../../../lib/node/index.js';
+import { searchPath } from '../../../lib/subprocess/index.js';
+import type { HostFiles } from '../host.js';
+
+const MAX_SMALL_BYTES = 4 * 1024;
+const MAX_TAIL_BYTES = 16 * 1024;
+const MAX_LINES_BYTES = 1 << 20;
+
+export const hostFiles: HostFiles = {
+  async read(path, maxBytes = MAX_SMALL_BYTES) {
+    let opened: OpenFile;
+    try {
+      opened = openFile(path, constants.O_RDONLY);
+    } catch (error) {
+      if (systemCode(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+    const { file, stats } = opened;
+    try {
+      const text = (await readToEnd(file, maxBytes)).toString();
+      return { text, changedMs: stats.mtimeMs, otherUser: isTrusted(stats.uid) ? undefined : stats.uid };
+    } finally {
+      closeSync(file);
+    }
+  },
+
+  size: async (path) => (await stat(path).catch(() => undefined))?.size ?? 0,
+
+  async tail(path, from) {
+    try {
+      const { file, stats } = openLog(path);
+      try {
+        const start = Math.max(startOf(stats.size, from), stats.size - MAX_TAIL_BYTES);
+        return (await part(file, start, stats.size)).toString();
+      } finally {
+        closeSync(file);
+      }
+    } catch {
+      return '';
+    }
+  },
+
+  async lines(path, from) {
+    let opened: OpenFile;
+    try {
+      opened = openLog(path);
+    } catch (error) {
+      const code = systemCode(error);
+      if (code === 'ENOENT') return { text: '', end: 0 };
+      if (code === 'ELOOP') throw new Error(`${path} is a link: set log_file to the file itself`);
+      throw new Error(`can't read ${path}: ${messageOf(error)}`);
+    }
+    const { file, stats } = opened;
+    try {
+      const start = startOf(stats.size, from);
+      const bytes = await part(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
+      // A line that is longer than the maximum is cut.
+      const length = bytes.lastIndexOf('\n') + 1 || (bytes.length === MAX_LINES_BYTES ? bytes.length : 0);
+      return { text: bytes.toString('utf8', 0, length), end: start + length };
+    } finally {
+      closeSync(file);
+    }
+  },
+
+  async hasProgram(name) {
+    for (const directory of searchPath(process.env.PATH).split(':')) {
+      try {
+        await access(join(directory, name), constants.X_OK);
+        return true;
+      } catch {
+        // Not in this directory.
+      }
+    }
+    return false;
+  },
+};
+
+/** Lines of a log are shown to operators, so it must not be a link to a file that only root may read. */
+function openLog(path: string): OpenFile {
+  return openFile(path, constants.O_RDONLY, { follow: false });
+}
+
+/** A file that is shorter than before was rotated. */
+function startOf(size: number, from: number): number {
+  return size < from ? 0 : from;
+}
+
+async function part(file: number, start: number, end: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await promisify(read)(file, Buffer.alloc(end - start), 0, end - start, start);
+  return buffer.subarray(0, bytesRead);
+}

@@ -1,0 +1,66 @@
+import { spawn } from 'node:child_process';
+import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Clock, within } from '../../../lib/io/index.js';
+import { withChildStartLock } from '../../../lib/node/index.js';
+import { commandEnvironment, endGroup } from '../../../lib/subprocess/index.js';
+import type { Launch } from '../host.js';
+
+const KILL_GRACE_MS = 1_000;
+/** Time for the last output of a command that has exited. A daemon in the background may keep the pipe open. */
+const DRAIN_MS = 100;
+const MAX_READ_BYTES = 64 * 1024;
+
+/**
+ * Runs the command given as its arguments, and writes its exit code to descriptor 3. The first output goes to standard
+ * output and the rest is discarded, so that a daemon that stays in the foreground never fills a disk. All of this goes
+ * on without confetd: the daemon never loses the reader of its output.
+ */
+const SCRIPT =
+  '{ "$@" 3>&-; echo $? >&3; } 2>&1 | { exec 3>&-; dd bs=4096 count=16 2>/dev/null; exec cat >/dev/null; }';
+
+/** The real {@link Launch}. */
+export function launcher(clock: Clock): Launch {
+  return async (command) => {
+    const words = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
+    const directory = await mkdtemp(join(tmpdir(), 'confetd-start-'));
+    const output = await open(join(directory, 'output'), 'w+');
+    const status = await open(join(directory, 'status'), 'w+');
+    // The descriptors remain usable, and nothing is left behind if confetd is killed.
+    await rm(directory, { recursive: true });
+    const child = withChildStartLock(() =>
+      spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...words], {
+        detached: true,
+        env: commandEnvironment(),
+        stdio: ['ignore', output.fd, 'ignore', status.fd],
+      }),
+    );
+    let failure: string | undefined;
+    child.once('error', ({ message }) => {
+      failure = message;
+    });
+    const drained = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+    child.unref();
+    return {
+      async look() {
+        if (failure !== undefined) return { exitCode: 127, output: failure };
+        const code = await textOf(status);
+        if (code === '') return { exitCode: undefined, output: await textOf(output) };
+        await within(clock, DRAIN_MS, drained);
+        return { exitCode: Number(code), output: await textOf(output) };
+      },
+      async end() {
+        if (child.pid !== undefined) await endGroup(child.pid, KILL_GRACE_MS, clock);
+      },
+      async close() {
+        await Promise.all([output.close(), status.close()]);
+      },
+    };
+  };
+}
+
+async function textOf(file: FileHandle): Promise<string> {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_READ_BYTES), 0, MAX_READ_BYTES, 0);
+  return buffer.toString('utf8', 0, bytesRead);
+}

@@ -1,0 +1,154 @@
+import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { constants } from 'node:os';
+import { setImmediate } from 'node:timers/promises';
+import { systemCode } from '../../../lib/index.js';
+import { isTrusted } from '../../../lib/node/index.js';
+import type { Processes, ProcessInfo } from '../host.js';
+
+// This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
+
+/** Number of files that are read in one turn of the event loop, which takes about 2 ms. */
+const SLICE = 64;
+/** Linux counts start times in hundredths of a second on all architectures. */
+const TICK_MS = 10;
+
+/** Processes as /proc shows them. */
+export const linuxProcesses: Processes = {
+  visible: () => Promise.resolve(read('/proc/self/stat') !== ''),
+
+  find: (pid) => Promise.resolve(find(pid)),
+
+  all,
+
+  children: async (pid) => (await all()).filter(({ parent }) => parent === pid),
+
+  // Some daemons write their title over the words, and leave zeros or spaces behind it.
+  commandLine: (pid) => Promise.resolve(read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd()),
+
+  otherUser(pid) {
+    // Not the owner of /proc/PID: a process can make that root.
+    const [, uid] = /^Uid:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
+    return Promise.resolve(uid === undefined || isTrusted(Number(uid)) ? undefined : Number(uid));
+  },
+
+  workingDirectory: (pid) => Promise.resolve(readLink(`/proc/${pid}/cwd`) || '/'),
+
+  errorFile(pid) {
+    const link = `/proc/${pid}/fd/2`;
+    const path = readLink(link);
+    // The mode shows that the process may write the file. Otherwise it could name one that only root may read.
+    const isWritten = (lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o200;
+    // In a mount namespace of its own, a process can give its file the path of any other.
+    const isFile = path.startsWith('/') && !path.startsWith('/dev/') && isSameFile(link, path);
+    return Promise.resolve(isFile && isWritten ? path : undefined);
+  },
+
+  hasOpen: async (pid, path) => (await openFilesOf(pid)).includes(orElse(() => realpathSync(path), path)),
+
+  namespacePids(pid) {
+    const [, pids] = /^NSpid:\s*(.*)$/m.exec(read(`/proc/${pid}/status`)) ?? [];
+    return Promise.resolve(pids === undefined ? [pid] : pids.split(/\s+/).map(Number));
+  },
+
+  uptimeMs() {
+    const seconds = Number.parseFloat(read('/proc/uptime'));
+    return Promise.resolve(seconds * 1000 - (find(1)?.started ?? 0) * TICK_MS);
+  },
+
+  handles(pid, signal) {
+    const bit = 1n << BigInt(constants.signals[signal] - 1);
+    // A signal that is blocked waits until the process asks for it.
+    const status = read(`/proc/${pid}/status`);
+    const masks = [...status.matchAll(/^Sig(?:Cgt|Ign|Blk):\s*(\w+)$/gm)];
+    return Promise.resolve(status === '' || masks.some(([, mask]) => (BigInt(`0x${mask}`) & bit) !== 0n));
+  },
+
+  signal({ pid, started }, signal) {
+    if (find(pid)?.started !== started)
+      throw Object.assign(new Error(`process ${pid} has ended`), { code: 'ESRCH' });
+    process.kill(pid, signal);
+  },
+};
+
+function isSameFile(one: string, other: string): boolean {
+  try {
+    const [a, b] = [statSync(one, { bigint: true }), statSync(other, { bigint: true })];
+    return a.dev === b.dev && a.ino === b.ino;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the inodes of the sockets that a process has open. */
+export async function socketsOf(pid: number): Promise<ReadonlySet<number>> {
+  const files = await openFilesOf(pid);
+  return new Set(
+    files.flatMap((file) => {
+      const [, inode] = /^socket:\[(\d+)\]$/.exec(file) ?? [];
+      return inode === undefined ? [] : [Number(inode)];
+    }),
+  );
+}
+
+/** Returns the paths of the files that a process has open. Others have names such as `socket:[123]`. */
+async function openFilesOf(pid: number): Promise<readonly string[]> {
+  const directory = `/proc/${pid}/fd`;
+  try {
+    return await inSlices(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+async function all(): Promise<readonly ProcessInfo[]> {
+  const names = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return inSlices(names, (name) => find(Number(name)));
+}
+
+/** Parses `pid (name) state parent group …`, where the name may contain any character. */
+function find(pid: number): ProcessInfo | undefined {
+  const stat = read(`/proc/${pid}/stat`);
+  const nameEnd = stat.lastIndexOf(')');
+  const fields = stat.slice(nameEnd + 2).split(' ');
+  const [state, parent, group] = fields;
+  if (nameEnd < 0 || state === 'Z' || state === 'X') return undefined;
+  return {
+    pid,
+    parent: Number(parent),
+    group: Number(group),
+    program: stat.slice(stat.indexOf('(') + 1, nameEnd),
+    started: Number(fields[19]),
+  };
+}
+
+/** Collects the results of many short actions, and lets the event loop have its turn in between. */
+async function inSlices<Item, Result>(
+  items: readonly Item[],
+  action: (item: Item) => Result | undefined,
+): Promise<readonly Result[]> {
+  const results: Result[] = [];
+  for (const [at, item] of items.entries()) {
+    if (at % SLICE === SLICE - 1) await setImmediate();
+    const result = action(item);
+    if (result !== undefined) results.push(result);
+  }
+  return results;
+}
+
+/** Returns '' if the process has ended. */
+function read(path: string): string {
+  return orElse(() => readFileSync(path, 'utf8'), '');
+}
+
+function readLink(path: string): string {
+  return orElse(() => readlinkSync(path), '');
+}
+
+function orElse(action: () => string, fallback: string): string {
+  try {
+    return action();
+  } catch {
+    return fallback;
+  }
+}

@@ -1,0 +1,141 @@
+import type { Clock, Log, Random, Timer } from '../../../lib/io/index.js';
+import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
+import type { ExecChild, ExecEnd, ExecSettings, StartChild } from './types.js';
+
+export interface SupervisorPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly start: StartChild;
+}
+
+/**
+ * Signals that are forwarded to the child. SIGTERM and SIGINT stop the daemon, which then ends the child; SIGHUP
+ * reloads the daemon's configuration.
+ */
+export const FORWARDED_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH', 'SIGCONT', 'SIGALRM'] as const;
+
+/** Grace period for processes that the child has left running after it exited. */
+const LEFT_BEHIND_MS = 1_000;
+
+/**
+ * Supervises one child that uses the files: starts it when they are complete, signals or restarts it when they change,
+ * and ends it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started the
+ * daemon can react.
+ */
+export class Supervisor {
+  readonly #settings: ExecSettings;
+  readonly #ports: SupervisorPorts;
+  /** Resolves when the child exits without having been told to. */
+  readonly ended: Promise<ExecEnd>;
+  #endedByItself: (end: ExecEnd) => void = () => undefined;
+  #child: ExecChild | undefined;
+  /** Timer of a delayed reload. */
+  #waiting: Timer | undefined;
+  /** Clock.monotonicMs() of the last reload. */
+  #reloadedAtMs = Number.NEGATIVE_INFINITY;
+  #restarting: Promise<void> | undefined;
+  #stopping: Promise<ExecEnd | undefined> | undefined;
+
+  constructor(settings: ExecSettings, ports: SupervisorPorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+    this.ended = new Promise((resolve) => {
+      this.#endedByItself = resolve;
+    });
+  }
+
+  /** Called when the files are complete. Only the first call starts the child. */
+  start(): void {
+    if (this.#child === undefined && this.#stopping === undefined) this.#launch();
+  }
+
+  /** Called when files have changed. One reload covers all changes until it begins, or until a new child starts. */
+  changed(): void {
+    if (this.#child === undefined || this.#stopping !== undefined) return;
+    if (this.#waiting !== undefined || this.#restarting !== undefined) return;
+    const { clock, random } = this.#ports;
+    const restMs = this.#reloadedAtMs + MIN_RELOAD_INTERVAL_MS - clock.monotonicMs();
+    const delayMs = Math.max(restMs, random.float() * this.#settings.splayMs);
+    if (delayMs <= 0) this.#reload();
+    else this.#waiting = clock.schedule(delayMs, () => this.#reload());
+  }
+
+  /** Forwards a signal. It is ignored before the child has started and while it is being ended. */
+  signal(signal: NodeJS.Signals): void {
+    if (this.#stopping === undefined && this.#restarting === undefined) this.#child?.signal(signal);
+  }
+
+  /** Ends the child gracefully. Resolves with undefined if there was none. */
+  stop(): Promise<ExecEnd | undefined> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  /** Kills the child and its process group immediately. */
+  async kill(): Promise<void> {
+    await this.#child?.endGroup(0);
+  }
+
+  async #stop(): Promise<ExecEnd | undefined> {
+    this.#waiting?.cancel();
+    await this.#restarting;
+    return this.#child === undefined ? undefined : this.#end(this.#child);
+  }
+
+  #launch(): void {
+    const { command } = this.#settings;
+    const child = this.#ports.start(command);
+    this.#child = child;
+    this.#ports.log.info({ command, pid: child.pid }, 'started the supervised command');
+    void child.ended.then((end) => {
+      if (this.#child !== child || this.#stopping !== undefined || this.#restarting !== undefined) return;
+      const { log } = this.#ports;
+      log.error({ command, ...end }, end.failure ?? 'the supervised command has exited');
+      this.#waiting?.cancel();
+      // Processes that the child started must not outlive it.
+      void child.endGroup(LEFT_BEHIND_MS).then(() => this.#endedByItself(end));
+    });
+  }
+
+  #reload(): void {
+    this.#waiting = undefined;
+    this.#reloadedAtMs = this.#ports.clock.monotonicMs();
+    const { reloadSignal } = this.#settings;
+    if (reloadSignal !== undefined) {
+      this.#ports.log.info({ signal: reloadSignal }, 'files have changed: signalled the supervised command');
+      this.#child?.signal(reloadSignal);
+      return;
+    }
+    this.#ports.log.info({}, 'files have changed: restarting the supervised command');
+    this.#restarting = this.#restart();
+  }
+
+  async #restart(): Promise<void> {
+    const child = this.#child;
+    if (child !== undefined) await this.#end(child);
+    this.#restarting = undefined;
+    if (this.#stopping !== undefined) {
+      this.#child = undefined;
+      return;
+    }
+    this.#launch();
+  }
+
+  async #end(child: ExecChild): Promise<ExecEnd> {
+    const { clock, log } = this.#ports;
+    const { killSignal, killTimeoutMs } = this.#settings;
+    child.signal(killSignal);
+    const timer = clock.schedule(killTimeoutMs, () => {
+      log.warn(
+        { killTimeoutMs, signal: killSignal },
+        'the supervised command did not end in time: killing it',
+      );
+      void child.endGroup(0);
+    });
+    const end = await child.ended;
+    timer.cancel();
+    await child.endGroup(LEFT_BEHIND_MS);
+    return end;
+  }
+}

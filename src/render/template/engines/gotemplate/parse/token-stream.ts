@@ -1,0 +1,108 @@
+import { shortened } from '../../../../../lib/text/index.js';
+import { tokensOf } from './lexer.js';
+import { showToken, type Token, type TokenType } from './tokens.js';
+
+/** A template file: its name in errors, and its text. */
+export interface Source {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Maximum nesting of blocks and parentheses, which is safe for the call stack during both parsing and rendering. */
+export const MAX_NESTING = 400;
+
+/** A syntax error, with Go's message, the file name and the line. */
+export class ParseError extends Error {
+  override readonly name = 'ParseError';
+}
+
+/** Maximum length of an error message. */
+const MAX_SHOWN = 8192;
+
+/** Returns the line of an offset, starting at 1; 0 for a token after the end. */
+export function lineAt(text: string, at: number): number {
+  if (at < 0) return 0;
+  let line = 1;
+  for (let feed = text.indexOf('\n'); feed >= 0 && feed < at; feed = text.indexOf('\n', feed + 1)) line++;
+  return line;
+}
+
+const AFTER_END: Token = { type: 'error', at: -1, value: '' };
+
+/** The tokens of one file, with up to three tokens of lookahead. */
+export class TokenStream {
+  readonly source: Source;
+  /** Start of the current action; -1 outside of an action. */
+  actionAt = -1;
+  readonly #unread: Iterator<Token, undefined>;
+  /** Tokens that were put back; the next one is last. */
+  readonly #pending: Token[] = [];
+  /** The token that was read last. As in Go, errors name its line even if the token was put back. */
+  #newest = AFTER_END;
+
+  constructor(source: Source) {
+    this.source = source;
+    this.#unread = tokensOf(source.text);
+  }
+
+  next(): Token {
+    const pending = this.#pending.pop();
+    if (pending !== undefined) return pending;
+    this.#newest = this.#unread.next().value ?? AFTER_END;
+    return this.#newest;
+  }
+
+  peek(): Token {
+    const token = this.next();
+    this.#pending.push(token);
+    return token;
+  }
+
+  nextNonSpace(): Token {
+    let token = this.next();
+    while (token.type === 'space') token = this.next();
+    return token;
+  }
+
+  peekNonSpace(): Token {
+    const token = this.nextNonSpace();
+    this.#pending.push(token);
+    return token;
+  }
+
+  /** Skips spaces, and reads the next token if it has this type. */
+  take(type: TokenType): boolean {
+    const isNext = this.peekNonSpace().type === type;
+    if (isNext) this.next();
+    return isNext;
+  }
+
+  /** Puts tokens back, so that the first of them is read next. */
+  handBack(...tokens: readonly Token[]): void {
+    this.#pending.push(...tokens.toReversed());
+  }
+
+  expect(types: readonly TokenType[], context: string): Token {
+    const token = this.nextNonSpace();
+    if (!types.includes(token.type)) this.unexpected(token, context);
+    return token;
+  }
+
+  unexpected(token: Token, context: string): never {
+    if (token.type !== 'error') this.fail(`unexpected ${showToken(token)} in ${context}`);
+    const { name, text } = this.source;
+    const began = lineAt(text, this.actionAt);
+    let extra = '';
+    if (this.actionAt >= 0 && began !== lineAt(text, token.at)) {
+      extra = `${token.value.endsWith(' action') ? '' : ' in action'} started at ${name}:${began}`;
+    }
+    this.fail(token.value + extra);
+  }
+
+  fail(message: string): never {
+    const { name, text } = this.source;
+    throw new ParseError(
+      `template: ${name}:${lineAt(text, this.#newest.at)}: ${shortened(message, MAX_SHOWN)}`,
+    );
+  }
+}

@@ -1,0 +1,85 @@
+import { createRequire } from 'node:module';
+import type { RE2JS as Pattern } from 're2js';
+import { messageOf } from '../../../lib/index.js';
+import { define, type FunctionContext, FunctionError } from '../function.js';
+
+/**
+ * Regular expressions in RE2's syntax, as in Go. Matching takes linear time, so no user's pattern can block a render.
+ * Positions are in UTF-16 code units.
+ */
+export const regexFunctions = [
+  define('regexMatch', ['text', 'text'], 'boolean', (context, pattern, text) =>
+    compile(context, pattern).matcher(text).find(),
+  ),
+  define('regexFind', ['text', 'text'], 'text', (context, pattern, text) => {
+    const matcher = compile(context, pattern).matcher(text);
+    return matcher.find() ? (matcher.group() ?? '') : '';
+  }),
+  define('regexReplaceAll', ['text', 'text', 'text'], 'text', (context, pattern, text, replacement) =>
+    replaceAll(context, pattern, text, replacement),
+  ),
+];
+
+function replaceAll(context: FunctionContext, pattern: string, text: string, replacement: string): string {
+  const expression = compile(context, pattern);
+  const parts = template(replacement, expression);
+  const matcher = expression.matcher(text);
+  let result = '';
+  let from = 0;
+  while (matcher.find()) {
+    context.tick();
+    const end = matcher.end();
+    // An empty match directly after another match doesn't count.
+    if (matcher.start() === end && end === from && from > 0) continue;
+    result += text.slice(from, matcher.start());
+    for (const part of parts) result += typeof part === 'string' ? part : (matcher.group(part) ?? '');
+    context.reserve(result.length);
+    from = end;
+  }
+  return result + text.slice(from);
+}
+
+const REFERENCE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
+
+/** Splits a replacement into text and groups: `$1`, `${1}`, `$name`, `$$`. Unknown groups are empty. */
+function template(replacement: string, expression: Pattern): (string | number)[] {
+  const parts: (string | number)[] = [];
+  let from = 0;
+  for (const match of replacement.matchAll(REFERENCE)) {
+    parts.push(replacement.slice(from, match.index));
+    from = match.index + match[0].length;
+    const name = match[1] ?? match[2];
+    if (name === undefined) {
+      parts.push('$');
+      continue;
+    }
+    const group = /^[0-9]+$/.test(name) ? Number(name) : Number(expression.namedGroups()[name] ?? -1);
+    if (group >= 0 && group <= expression.groupCount()) parts.push(group);
+  }
+  parts.push(replacement.slice(from));
+  return parts;
+}
+
+/** Patterns are usually literals in templates, so there are few different ones. */
+const CACHE_SIZE = 256;
+const cache = new Map<string, Pattern>();
+
+function compile(context: FunctionContext, pattern: string): Pattern {
+  const known = cache.get(pattern);
+  if (known !== undefined) return known;
+  context.tick();
+  let compiled: Pattern;
+  try {
+    compiled = library().compile(pattern);
+  } catch (error) {
+    throw new FunctionError(messageOf(error), { cause: error });
+  }
+  if (cache.size >= CACHE_SIZE) cache.clear();
+  cache.set(pattern, compiled);
+  return compiled;
+}
+
+/** Loaded on first use, because it takes 8 ms of a one-shot run. */
+function library(): typeof Pattern {
+  return (createRequire(import.meta.url)('re2js') as typeof import('re2js')).RE2JS;
+}

@@ -1,0 +1,57 @@
+import { compileGlob, messageOf } from '../../../lib/index.js';
+import { sortAsBytes } from '../../../lib/text/index.js';
+import type { Pair } from '../../backends/index.js';
+import { define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { KeyValue } from '../values.js';
+
+/**
+ * Functions that read the store. The key view records each lookup as a dependency, including those that find nothing.
+ */
+export const storeFunctions = [
+  define('exists', ['text'], 'boolean', ({ keys }, key) => keys.get(key) !== undefined),
+  define('get', ['text'], 'pair', (context, key) => {
+    const { keys } = context;
+    const pair = keys.get(key);
+    if (pair !== undefined) return new KeyValue(pair.key, pair.value);
+    if (keys.missingKey === 'zero') return new KeyValue(key, '');
+    throw missing(context, key);
+  }),
+  define('gets', ['text'], 'pairs', (context, pattern) => {
+    return matching(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
+  }),
+  define('getv', ['text', 'text?'], 'text', (context, key, fallback) => {
+    const { keys } = context;
+    const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
+    if (value === undefined) throw missing(context, key);
+    return value;
+  }),
+  define('getvs', ['text'], 'texts', (context, pattern) => {
+    return sortAsBytes(matching(context, pattern).map((pair) => pair.value));
+  }),
+  // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
+  // this behavior.
+  define('ls', ['text'], 'texts', ({ keys, language }, path) => {
+    if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
+    return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
+  }),
+  define('lsdir', ['text'], 'texts', ({ keys, language }, path) =>
+    language === 'handlebars' || !/^\/?$|\/\//.test(path) ? keys.lsdir(path) : [],
+  ),
+];
+
+/** Validates the pattern first, so that the error names the function. Go's error doesn't contain the pattern. */
+export function matching({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
+  try {
+    compileGlob(pattern);
+  } catch (error) {
+    throw new FunctionError(language === 'go' ? 'syntax error in pattern' : messageOf(error), {
+      cause: error,
+    });
+  }
+  return keys.glob(pattern);
+}
+
+export function missing(context: FunctionContext, key: string): FunctionError {
+  const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
+  return new FunctionError(`key does not exist: ${key}${slash}`, { summary: 'key does not exist' });
+}

@@ -1,0 +1,129 @@
+import { goQuote, wellFormed } from '../../../lib/text/index.js';
+import { define, type FunctionContext, FunctionError } from '../function.js';
+import { describe, Float64, newMap, type Value } from '../values.js';
+
+/** String functions. They count bytes or code points where Go does. */
+export const stringFunctions = [
+  define('split', ['text', 'text'], 'texts', (_, text, separator) =>
+    separator === '' ? Array.from(text) : text.split(separator),
+  ),
+  define('join', ['list', 'text'], 'text', (context, list, separator) => {
+    const texts = list.map((item, index) => joined(item, index));
+    context.reserve(texts.reduce((sum, text) => sum + text.length + separator.length, 0));
+    return texts.join(separator);
+  }),
+  define('replace', ['text', 'text', 'text', 'int'], 'text', (context, text, from, to, limit) => {
+    // An empty `from` matches before every character and at the end.
+    const parts = from === '' ? ['', ...Array.from(text), ''] : text.split(from);
+    const count = limit < 0 ? parts.length - 1 : Math.min(limit, parts.length - 1);
+    context.reserve(text.length + count * to.length);
+    return (
+      parts
+        .slice(0, count)
+        .map((part) => part + to)
+        .join('') + parts.slice(count).join(from)
+    );
+  }),
+  define('toUpper', ['text'], 'text', (_, text) => mapped(text, 'toUpperCase')),
+  define('toLower', ['text'], 'text', (_, text) => mapped(text, 'toLowerCase')),
+  define('contains', ['text', 'text'], 'boolean', (_, text, part) => text.includes(part)),
+  define('trimSuffix', ['text', 'text'], 'text', (_, text, suffix) =>
+    text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
+  ),
+  define('trimPrefix', ['text', 'text'], 'text', (_, text, prefix) =>
+    text.startsWith(prefix) ? text.slice(prefix.length) : text,
+  ),
+  define('repeat', ['int', 'text'], 'text', (context, count, text) => {
+    if (count < 0) throw negative(context, `a count of ${count} is negative`);
+    context.reserve(count * text.length);
+    return text.repeat(count);
+  }),
+  define('nospace', ['text'], 'text', (_, text) =>
+    text.replace(/[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/g, ''),
+  ),
+  define('snakecase', ['text'], 'text', (_, text) => lowerWords(text).join('_')),
+  define('kebabcase', ['text'], 'text', (_, text) => lowerWords(text).join('-')),
+  define('camelcase', ['text'], 'text', (_, text) =>
+    words(text)
+      .map((word, index) => {
+        if (index === 0) return word.toLowerCase();
+        const [first = '', ...rest] = word;
+        return first.toUpperCase() + rest.join('').toLowerCase();
+      })
+      .join(''),
+  ),
+  define('indent', ['int', 'text'], 'text', (context, spaces, text) => indented(context, spaces, text)),
+  define(
+    'nindent',
+    ['int', 'text'],
+    'text',
+    (context, spaces, text) => `\n${indented(context, spaces, text)}`,
+  ),
+  define('quote', ['text'], 'text', (_, text) => goQuote(text)),
+  // As in confd, this adds quotes without escaping anything; use shquote for a shell.
+  define('squote', ['text'], 'text', (_, text) => `'${text}'`),
+  define('shquote', ['text'], 'text', (_, text) => {
+    if (text.includes('\0')) throw new FunctionError('a shell word cannot hold a NUL');
+    return `'${text.replaceAll("'", `'\\''`)}'`;
+  }),
+  // The separators are the first arguments, so that text can be piped into the function.
+  define('splitToMap', ['text', 'text', 'text'], 'any', (_, between, within, text) =>
+    newMap(
+      text
+        .trim()
+        .split(between)
+        .filter((part) => part.includes(within))
+        .map((part) => {
+          const at = part.indexOf(within);
+          return [part.slice(0, at), part.slice(at + within.length)] as const;
+        }),
+    ),
+  ),
+];
+
+function joined(item: Value, index: number): string {
+  if (typeof item === 'string') return item;
+  if (typeof item === 'number' || typeof item === 'boolean') return String(item);
+  if (item instanceof Float64) return String(item.value);
+  throw new FunctionError(`a list of texts was expected, but element ${index} is ${describe(item)}`);
+}
+
+/**
+ * Like Go, maps each character separately: JavaScript would turn ß into SS, and treat the last Σ of a word differently.
+ */
+function mapped(bytes: string, how: 'toUpperCase' | 'toLowerCase'): string {
+  const text = wellFormed(bytes);
+  const whole = text[how]();
+  if (whole.length === text.length && !whole.includes('ς')) return whole;
+  return Array.from(text, (char) => {
+    if (char === 'İ' && how === 'toLowerCase') return 'i';
+    const changed = char[how]();
+    return changed.length === char.length ? changed : char;
+  }).join('');
+}
+
+function negative({ language }: FunctionContext, sentence: string): FunctionError {
+  return new FunctionError(language === 'go' ? 'strings: negative Repeat count' : sentence);
+}
+
+function indented(context: FunctionContext, spaces: number, text: string): string {
+  if (spaces < 0) throw negative(context, `an indentation of ${spaces} is negative`);
+  if (text === '') return '';
+  const lines = text.split('\n');
+  context.reserve(text.length + lines.length * spaces);
+  const pad = ' '.repeat(spaces);
+  return lines.map((line) => pad + line).join('\n');
+}
+
+/** Splits at `_`, `-` and spaces, and where an upper-case letter begins a word: HTTPServer becomes HTTP and Server. */
+function words(text: string): string[] {
+  return text
+    .replace(/(\p{Lu})(?=\p{Lu}\p{Ll})/gu, '$1 ')
+    .replace(/([^\p{Lu}_\- ])(?=\p{Lu})/gu, '$1 ')
+    .split(/[_\- ]+/)
+    .filter((word) => word !== '');
+}
+
+function lowerWords(text: string): string[] {
+  return words(text).map((word) => word.toLowerCase());
+}

@@ -1,0 +1,64 @@
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
+import { describeLookup, type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
+import type { RenderContext, RenderResult, Template } from './types.js';
+
+export interface LookupLimits {
+  /** Timeout for each lookup. */
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+  /** Cache that the caller keeps between renders. */
+  readonly answers?: LookupCache;
+  /** Aborts the lookups. */
+  readonly signal?: AbortSignal;
+}
+
+/** Maximum number of runs per render. */
+const MAX_PASSES = 8;
+
+/**
+ * Runs a template until all of its lookups have a result. Time spent on lookups doesn't count towards the render's
+ * deadline. The context's keys must not change meanwhile, so pass a view of a cloned mirror. Fails with `template`.
+ */
+export async function renderWithLookups(
+  template: Template,
+  context: RenderContext,
+  resolver: Resolver,
+  limits: LookupLimits,
+): Promise<RenderResult> {
+  const answers = limits.answers ?? new LookupCache();
+  const budgetMs = context.deadlineMs - context.monotonicMs();
+  for (let pass = 1; ; pass++) {
+    try {
+      return template.render({ ...context, deadlineMs: context.monotonicMs() + budgetMs, answers });
+    } catch (error) {
+      if (!(error instanceof MissingLookups)) throw error;
+      if (pass >= MAX_PASSES) {
+        throw new ConfetdError(
+          'template',
+          `${context.src}: still ${error.message} after ${pass} passes: too many lookups depend on one another`,
+        );
+      }
+      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, answers, resolver, limits)));
+    }
+  }
+}
+
+async function fetchLookup(
+  lookup: Lookup,
+  answers: LookupCache,
+  resolver: Resolver,
+  { clock, timeoutMs, signal }: LookupLimits,
+): Promise<void> {
+  try {
+    // A resolver that ignores its signal must not block the render.
+    const value = await withDeadline(clock, timeoutMs, signal, (limit) =>
+      unlessAborted(resolver.resolve(lookup, limit), limit),
+    );
+    if (value === undefined) throw new Error(`no answer within ${timeoutMs} ms`);
+    answers.set(lookup, { value });
+  } catch (error) {
+    if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
+    answers.set(lookup, { failure: `${describeLookup(lookup)}: ${messageOf(error)}` });
+  }
+}

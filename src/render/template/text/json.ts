@@ -1,0 +1,139 @@
+import { bytesOf, byteText, jsonFault, jsonKind, wellFormed } from '../../../lib/text/index.js';
+import { type FunctionContext, FunctionError } from '../function.js';
+import {
+  Complex128,
+  describe,
+  Float64,
+  isAbsent,
+  isList,
+  KeyValue,
+  newMap,
+  ServiceRecord,
+  Time,
+  Uint,
+  type Value,
+} from '../values.js';
+import { fieldsOf, sortedEntries } from './format/format.js';
+
+/**
+ * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
+ * type, although null is always accepted. In Go templates, errors match those of Go.
+ */
+export function parseJson(text: string, context: Parsing, kind?: 'object' | 'array'): Value {
+  const { language } = context;
+  let parsed: unknown;
+  try {
+    // As in Go, invalid characters are replaced with U+FFFD.
+    parsed = JSON.parse(wellFormed(text));
+  } catch (error) {
+    const { sentence, at } = jsonFault(text);
+    // The message contains only the position, because the text may be a secret.
+    throw new FunctionError(language === 'go' ? sentence : `not valid JSON${place(text, at)}`, {
+      cause: error,
+    });
+  }
+  const found = jsonKind(parsed);
+  const value = shallow(parsed, context);
+  if (kind === undefined || found === kind || found === 'null') return value;
+  if (language === 'go') {
+    const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
+    throw new FunctionError(`json: cannot unmarshal ${found} into Go value of type ${type}`);
+  }
+  throw new FunctionError(`a JSON ${kind} was expected, not ${describe(value)}`);
+}
+
+/** Converts a byte offset to a position such as ` at line 1, column 6`, which counts characters from 1. */
+function place(text: string, at: number | undefined): string {
+  if (at === undefined) return ': it ends too early';
+  const before = byteText(bytesOf(text).subarray(0, at)).split('\n');
+  return ` at line ${before.length}, column ${Array.from(before.at(-1) ?? '').length + 1}`;
+}
+
+type Parsing = Pick<FunctionContext, 'language' | 'tick'>;
+
+/** Rejects nesting that would overflow the call stack, with Go's error. */
+function shallow(parsed: unknown, context: Parsing): Value {
+  try {
+    return toValue(parsed, context);
+  } catch (error) {
+    throw error instanceof RangeError ? new FunctionError('exceeded max depth', { cause: error }) : error;
+  }
+}
+
+function toValue(parsed: unknown, context: Parsing): Value {
+  context.tick();
+  if (typeof parsed === 'number') {
+    if (!Number.isFinite(parsed))
+      throw new FunctionError('json: cannot unmarshal number into Go value of type float64');
+    return new Float64(parsed);
+  }
+  if (typeof parsed === 'string' || typeof parsed === 'boolean' || parsed === null) return parsed;
+  if (Array.isArray(parsed)) return parsed.map((item) => toValue(item, context));
+  return newMap(
+    Object.entries(parsed as object).map(([key, value]) => [key, toValue(value, context)] as const),
+  );
+}
+
+/** Writes JSON like Go's json.Marshal: keys are sorted, and `<`, `>`, `&` and line separators are escaped. */
+export function writeJson(context: FunctionContext, value: Value, pad = ''): string {
+  return write(value, pad, '\n', sizeCounter(context));
+}
+
+/**
+ * Returns a function that passes the parts of a text through, and counts them against the limits of the render: small
+ * values that contain one another many times can produce huge output.
+ */
+export function sizeCounter(context: FunctionContext): (text: string) => string {
+  let size = 0;
+  return (text) => {
+    size += text.length;
+    context.reserve(size);
+    context.tick();
+    return text;
+  };
+}
+
+function write(value: Value, pad: string, newline: string, count: (text: string) => string): string {
+  if (isAbsent(value)) return 'null';
+  if (typeof value === 'string') return text(value);
+  if (typeof value === 'number') return number(value);
+  if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
+  if (value instanceof Float64 || value instanceof Uint) return number(value.value);
+  if (value instanceof Complex128) throw new FunctionError('json: unsupported type: complex128');
+  if (value instanceof Time) return text(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
+  const inner = newline + pad;
+  if (isList(value)) {
+    const items = value.map((item) => count(write(item, pad, inner, count)));
+    return wrap('[', ']', items, pad, newline);
+  }
+  const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
+  const entries = (isStruct ? fieldsOf(value) : sortedEntries(value)).map(
+    ([key, item]) => `${text(key)}:${pad === '' ? '' : ' '}${count(write(item, pad, inner, count))}`,
+  );
+  return wrap('{', '}', entries, pad, newline);
+}
+
+function wrap(open: string, close: string, items: readonly string[], pad: string, newline: string): string {
+  if (items.length === 0) return open + close;
+  if (pad === '') return open + items.join(',') + close;
+  const inner = newline + pad;
+  return `${open}${inner}${items.join(`,${inner}`)}${newline}${close}`;
+}
+
+function text(value: string): string {
+  const quoted = JSON.stringify(value).replace(
+    // Matches invalid bytes; after an escaped backslash the same letters are ordinary text.
+    /\\(?:u[dD][89a-fA-F][0-9a-fA-F]{2}|.)/gs,
+    (found) => (found.length > 2 ? '\\ufffd' : found),
+  );
+  return quoted.replace(
+    /[<>&\u2028\u2029]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+/** Like JavaScript, Go uses an exponent below 1e-6 and from 1e21 on; it also writes e-07 as e-7. */
+function number(value: number): string {
+  if (!Number.isFinite(value)) throw new FunctionError(`JSON has no number for ${value}`);
+  return Object.is(value, -0) ? '-0' : String(value);
+}

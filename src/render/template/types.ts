@@ -1,0 +1,92 @@
+import type { Disk, Memory } from '../../lib/io/index.js';
+import type { Pair } from '../backends/index.js';
+import type { Lookup, LookupCache } from './lookups.js';
+
+/** The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency. */
+export interface KeyView {
+  readonly revision: number;
+  /** What the source's names have in front of the keys: '', or a path without a trailing slash. */
+  readonly prefix: string;
+  /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
+  readonly missingKey?: 'error' | 'zero';
+  get(key: string): Pair | undefined;
+  /** Returns the pairs whose key matches a path.Match glob (`*` never matches a slash), sorted by key. */
+  glob(pattern: string): readonly Pair[];
+  /**
+   * Returns the sorted names of the keys and directories directly under a path, and the base name of the path itself if
+   * it is a key (confd's `ls`).
+   */
+  ls(path: string): readonly string[];
+  /** Returns the sorted names of the directories directly under a path. */
+  lsdir(path: string): readonly string[];
+  /**
+   * Returns the revision of the last put of a key or, for a path with a trailing slash, of any key below it; 0 if there
+   * is none. It is only for messages, so it isn't recorded.
+   */
+  modRevision(path: string): number;
+}
+
+/** What a render looked up: a change that affects none of it can't change the result. */
+export interface Dependencies {
+  touchedBy(key: string): boolean;
+  /** Keys and directories under the source's names; globs match keys without the prefix. */
+  readonly keys: ReadonlySet<string>;
+  readonly directories: ReadonlySet<string>;
+  readonly patterns: Iterable<string>;
+  /** Whether any of the lookups found a key. */
+  readonly found: boolean;
+  /** The newest revision of the values that were read; 0 if the source has no revisions per key. */
+  readonly newest: number;
+}
+
+export interface RenderContext {
+  readonly keys: KeyView;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The template's path and the destination, available as `@src` and `@dest`. */
+  readonly src: string;
+  readonly dest: string;
+  /** The item of a `for_each`, available as `@item` and `@name`. */
+  readonly item?: { readonly key: string; readonly name: string };
+  /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */
+  readonly nowMs: number;
+  /** Called with the name of each function that reads the time. */
+  readonly readTime?: (name: string) => void;
+  /** Clock.monotonicMs() at which the render is aborted. */
+  readonly deadlineMs: number;
+  /** Maximum size of the output in bytes. */
+  readonly maxBytes: number;
+  readonly monotonicMs: () => number;
+  /** Without it, the memory of the render isn't limited. */
+  readonly memory?: Memory | undefined;
+  /** Results of earlier lookups. A render that needs a missing one throws {@link MissingLookups}. */
+  readonly answers?: LookupCache;
+  /** Called once per run with each lookup that the render requested. */
+  readonly asked?: (lookup: Lookup) => void;
+}
+
+export interface RenderResult {
+  readonly text: string;
+  /** A few lines about the keys that the template has skipped. They name keys, but never contain values. */
+  readonly warnings: readonly string[];
+}
+
+/** A compiled template. Rendering is synchronous and depends only on the context. */
+export interface Template {
+  /** The files to watch: the template itself first, then those it includes. */
+  readonly files: readonly string[];
+  /** Throws a `template` ConfetdError that begins with `file:line:column:`, or {@link MissingLookups}. */
+  render(context: RenderContext): RenderResult;
+}
+
+/** The disk operations that a template language needs. */
+export type TemplateDisk = Pick<Disk, 'list' | 'open'>;
+
+/** A template language, selected by file extension. */
+export interface Engine {
+  readonly extension: '.hbs' | '.tmpl';
+  /**
+   * Reads and compiles a template. In a `partial`, fields can't be checked, because only the including files know its
+   * data. Throws a `template` ConfetdError that begins with `file:line:column:`.
+   */
+  compile(path: string, directory: string, role?: 'partial'): Promise<Template>;
+}

@@ -1,0 +1,169 @@
+import { shortened } from '../../lib/text/index.js';
+
+/**
+ * The values in templates, shared by both engines. Go's int is an {@link Int} and its float64 a {@link Float64}, so
+ * that `.tmpl` prints 1000000 from JSON as 1e+06 but from `atoi` as 1000000. Handlebars doesn't distinguish the two.
+ * Bigints, {@link Uint} and {@link Complex128} occur only in Go templates.
+ */
+export type Value =
+  | undefined
+  | null
+  | string
+  | number
+  | bigint
+  | boolean
+  | Float64
+  | Uint
+  | Complex128
+  | Time
+  | KeyValue
+  | ServiceRecord
+  | readonly Value[]
+  | ValueMap;
+
+/** A map without a prototype, so that no key can access one. */
+export interface ValueMap {
+  readonly [key: string]: Value;
+}
+
+/** A 64-bit integer: a number if that is exact, otherwise a bigint. */
+export type Int = number | bigint;
+
+export function asInt(value: bigint): Int {
+  return value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER ? Number(value) : value;
+}
+
+/** A byte of a string (uint8), or a port of a service record (uint16). */
+export class Uint {
+  readonly value: number;
+  readonly bits: 8 | 16;
+
+  constructor(value: number, bits: 8 | 16) {
+    this.value = value;
+    this.bits = bits;
+  }
+}
+
+/** A complex number, such as the literal `2i`. */
+export class Complex128 {
+  readonly real: number;
+  readonly imaginary: number;
+
+  constructor(real: number, imaginary: number) {
+    this.real = real;
+    this.imaginary = imaginary;
+  }
+}
+
+/** A floating-point number; all numbers in JSON are of this type. */
+export class Float64 {
+  readonly value: number;
+
+  constructor(value: number) {
+    this.value = value;
+  }
+}
+
+/** A point in time, in Unix milliseconds. Printed in UTC. */
+export class Time {
+  readonly unixMs: number;
+
+  constructor(unixMs: number) {
+    this.unixMs = unixMs;
+  }
+}
+
+/** A key and its value. Templates can access only these two fields. */
+export class KeyValue {
+  readonly key: string;
+  readonly value: string;
+
+  constructor(key: string, value: string) {
+    this.key = key;
+    this.value = value;
+  }
+}
+
+/** One record returned by `lookupSRV`. */
+export class ServiceRecord {
+  readonly target: string;
+  readonly port: number;
+  readonly priority: number;
+  readonly weight: number;
+
+  constructor(target: string, port: number, priority: number, weight: number) {
+    this.target = target;
+    this.port = port;
+    this.priority = priority;
+    this.weight = weight;
+  }
+}
+
+export function isList(value: Value): value is readonly Value[] {
+  return Array.isArray(value);
+}
+
+const ELEMENTS = Symbol("a list's type in Go");
+
+/** Marks a list as one of Go's typed slices, such as `[]string`. Go templates distinguish them; Handlebars doesn't. */
+export function typedList(type: string, list: readonly Value[]): readonly Value[] {
+  (list as { [ELEMENTS]?: string })[ELEMENTS] = type;
+  return list;
+}
+
+/** Returns a list's type in Go. */
+export function listType(list: readonly Value[]): string {
+  return (list as { [ELEMENTS]?: string })[ELEMENTS] ?? '[]interface {}';
+}
+
+/** Whether a value is a map, from `map`, `dict` or JSON, and not a pair. */
+export function isMap(value: Value): value is ValueMap {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    !isList(value) &&
+    !(value instanceof KeyValue) &&
+    !(value instanceof Float64) &&
+    !(value instanceof Time) &&
+    !(value instanceof ServiceRecord) &&
+    !(value instanceof Uint) &&
+    !(value instanceof Complex128)
+  );
+}
+
+export function isAbsent(value: Value): value is undefined | null {
+  return value === undefined || value === null;
+}
+
+export function newMap(entries: Iterable<readonly [string, Value]>): ValueMap {
+  const map: Record<string, Value> = Object.create(null);
+  for (const [key, value] of entries) map[key] = value;
+  return map;
+}
+
+/** Truth in Go templates: false, 0, absent and empty values are false. */
+export function isTrue(value: Value): boolean {
+  if (value instanceof Float64 || value instanceof Uint) return value.value !== 0;
+  if (value instanceof Complex128) return value.real !== 0 || value.imaginary !== 0;
+  if (isList(value)) return value.length > 0;
+  if (isMap(value)) return Object.keys(value).length > 0;
+  return Boolean(value);
+}
+
+/** Characters of a text in an error, because it may be long or a secret. */
+const MAX_SHOWN = 40;
+
+/** Describes a value for error messages: `the text "x"`, `a list`, `the number 3`. */
+export function describe(value: Value): string {
+  if (isAbsent(value)) return 'absent';
+  if (typeof value === 'string') return `the text ${JSON.stringify(shortened(value, MAX_SHOWN))}`;
+  if (typeof value === 'number' || typeof value === 'bigint') return `the number ${value}`;
+  if (typeof value === 'boolean') return `the boolean ${value}`;
+  if (value instanceof Float64 || value instanceof Uint) return `the number ${value.value}`;
+  if (value instanceof Complex128) return 'a complex number';
+  if (value instanceof Time) return 'a time';
+  if (value instanceof KeyValue) return `the pair of ${JSON.stringify(shortened(value.key, MAX_SHOWN))}`;
+  if (value instanceof ServiceRecord) return 'a service record';
+  if (isList(value)) return 'a list';
+  return 'a map';
+}

@@ -1,0 +1,81 @@
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { messageOf } from '../../lib/index.js';
+import { type Clock, within } from '../../lib/io/index.js';
+import type { Account, ConnectionOwner } from '../../lib/node/index.js';
+
+export interface AdminGroupPorts {
+  readonly clock: Clock;
+  /** The user ID of this process. */
+  readonly ownUid: number;
+  readonly socketOwner: (socket: Socket) => ConnectionOwner;
+  readonly findAccount: (uid: number) => Promise<Account | undefined>;
+  readonly findGroup: (name: string) => Promise<number | undefined>;
+}
+
+/** How long a connection waits for the name service before it is refused. */
+const LOOKUP_TIMEOUT_MS = 3_000;
+/** Number of accounts that may wait for the name service. */
+const MAX_LOOKUPS = 1_000;
+
+/** `--admin-group`: decides which connections from this host may be served without authentication. */
+export class AdminGroup {
+  readonly #name: string;
+  readonly #ports: AdminGroupPorts;
+  /** Lookups in progress, by user ID. Results aren't kept, so a change of the group applies to the next connection. */
+  readonly #lookups = new Map<number, Promise<string | undefined>>();
+  /** One lookup runs at a time: a name service that hangs must not occupy the threads that write to the disk. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(name: string, ports: AdminGroupPorts) {
+    this.#name = name;
+    this.#ports = ports;
+  }
+
+  /**
+   * The message with which to refuse a client. Undefined for root, this process's account, members of the group, clients
+   * with a verified certificate, and other hosts. Never rejects.
+   */
+  async refusal(socket: Socket): Promise<string | undefined> {
+    const { clock, ownUid, socketOwner } = this.#ports;
+    if ((socket as Partial<TLSSocket>).authorized === true) return undefined;
+    const owner = socketOwner(socket);
+    if (owner.kind === 'remote') return undefined;
+    if (owner.kind === 'unknown')
+      return this.#message(`the owner of this connection is unknown (${owner.reason})`);
+    const { uid } = owner;
+    if (uid === 0 || uid === ownUid) return undefined;
+    const lookup = this.#lookUp(uid)?.then((refusal) => ({ refusal }));
+    const result = lookup && (await within(clock, LOOKUP_TIMEOUT_MS, lookup));
+    if (result !== undefined) return result.refusal;
+    return this.#message(`the name service did not respond in time for user ID ${uid}`);
+  }
+
+  /** Undefined if too many lookups are waiting. */
+  #lookUp(uid: number): Promise<string | undefined> | undefined {
+    const pending = this.#lookups.get(uid);
+    if (pending !== undefined || this.#lookups.size >= MAX_LOOKUPS) return pending;
+    const lookup = this.#queue
+      .then(() => this.#checkMembership(uid))
+      .catch((error: unknown) => this.#message(messageOf(error)))
+      .finally(() => this.#lookups.delete(uid));
+    this.#lookups.set(uid, lookup);
+    this.#queue = lookup;
+    return lookup;
+  }
+
+  async #checkMembership(uid: number): Promise<string | undefined> {
+    const account = await this.#ports.findAccount(uid);
+    if (account === undefined) return this.#message(`no account has the user ID ${uid}`);
+    const gid = await this.#ports.findGroup(this.#name);
+    if (gid === undefined) return this.#message("that group doesn't exist", account.name);
+    return account.groups.includes(gid)
+      ? undefined
+      : this.#message(`${account.name} isn't one`, account.name);
+  }
+
+  #message(reason: string, account = 'NAME'): string {
+    const group = this.#name;
+    return `confetd: on this host, only root and members of the group ${group} are served without authentication, and ${reason}: use sudo, or have root run \`adduser ${account} ${group}\``;
+  }
+}

@@ -1,0 +1,93 @@
+import { ConfetdError } from '../../lib/index.js';
+import type { Http2Stream, ServeStream } from '../http2/stream.js';
+import type { CallCounts } from '../metrics/calls.js';
+import {
+  type Definition,
+  type GrpcService,
+  isStreaming,
+  type OpenStream,
+  type UnaryHandler,
+} from './call.js';
+import { toGrpcStatus } from './errors.js';
+import { type CallPorts, IncomingCall, type ServedMethod } from './incoming-call.js';
+import { fail, refuse } from './response.js';
+import { unary } from './unary.js';
+
+/** `grpc-timeout`: at most eight digits, and a unit. */
+const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
+const UNIT_MS: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+};
+const ENCODINGS = new Set([undefined, 'identity', 'gzip', 'deflate']);
+
+/** Serves gRPC calls over HTTP/2. Refusals have the texts of Go's server. */
+export function grpcServer(
+  services: readonly GrpcService[],
+  ports: CallPorts,
+  counts?: CallCounts,
+): ServeStream {
+  const methods = new Map<string, ServedMethod>();
+  for (const { definition: definitions, handlers } of services) {
+    for (const [name, definition] of Object.entries<Definition>(definitions)) {
+      const handler = handlers[name];
+      const open = isStreaming(definition)
+        ? (handler as OpenStream<unknown, unknown>)
+        : unary(handler as UnaryHandler<unknown, unknown>, ports.log);
+      methods.set(definition.path, { definition, open, counts: counts?.of(definition) });
+    }
+  }
+  return (stream) => {
+    if (!isGrpc(stream)) return;
+    const { headers } = stream;
+    try {
+      const method = methods.get(headers.path);
+      if (method === undefined) throw unknownMethod(headers.path, methods);
+      const encoding = headers.get('grpc-encoding');
+      if (!ENCODINGS.has(encoding))
+        throw unimplemented(`grpc: Decompressor is not installed for grpc-encoding "${encoding}"`);
+      const timeout = headers.get('grpc-timeout');
+      const timeoutMs = timeout === undefined ? undefined : millisecondsOf(timeout);
+      const call = new IncomingCall(stream, method, ports);
+      stream.receiveWith(call);
+      if (timeoutMs !== undefined) call.expireAfter(timeoutMs);
+    } catch (error) {
+      fail(stream, toGrpcStatus(error, ports.log));
+    }
+  };
+}
+
+/** Refuses other requests. */
+function isGrpc(stream: Http2Stream): boolean {
+  const { headers } = stream;
+  const type = headers.get('content-type') ?? '';
+  if (headers.method !== 'POST')
+    refuse(stream, 405, `Received a HEADERS frame with :method "${headers.method}" which should be POST`);
+  else if (type !== 'application/grpc' && !/^application\/grpc[+;]/.test(type))
+    refuse(stream, 415, `invalid gRPC request content-type "${type}"`);
+  else return true;
+  return false;
+}
+
+function unknownMethod(path: string, methods: ReadonlyMap<string, unknown>): ConfetdError {
+  const [, service = '', method] = /^\/(.*)\/([^/]*)$/.exec(path) ?? [];
+  if (method === undefined) return unimplemented(`malformed method name: "${path}"`);
+  const isKnown = [...methods.keys()].some((known) => known.startsWith(`/${service}/`));
+  return unimplemented(
+    isKnown ? `unknown method ${method} for service ${service}` : `unknown service ${service}`,
+  );
+}
+
+function unimplemented(message: string): ConfetdError {
+  return new ConfetdError('unimplemented', message);
+}
+
+function millisecondsOf(timeout: string): number {
+  const [, digits, unit = ''] = TIMEOUT.exec(timeout) ?? [];
+  if (digits === undefined) throw new ConfetdError('internal', `malformed grpc-timeout: ${timeout}`);
+  return Number(digits) * (UNIT_MS[unit] ?? 0);
+}

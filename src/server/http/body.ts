@@ -1,0 +1,114 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
+import type { RequestBudget } from '../port/request-budget.js';
+import { json, send } from './answer.js';
+
+/** What a chunk costs besides its bytes. It counts, because a client decides how small the chunks are. */
+const CHUNK_OVERHEAD_BYTES = 512;
+
+/**
+ * The body of a request. It is read or discarded, and its length is limited in both cases: a client must not be able to
+ * send data forever. The server limits the time.
+ */
+export class RequestBody {
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #maxBytes: number;
+  readonly #budget: RequestBudget | undefined;
+  #isTaken = false;
+  /** Ends the reception with an error. */
+  #abort: (error: ConfetdError) => void = () => {};
+
+  constructor(request: IncomingMessage, response: ServerResponse, maxBytes: number, budget?: RequestBudget) {
+    this.#request = request;
+    this.#response = response;
+    this.#maxBytes = maxBytes;
+    this.#budget = budget;
+  }
+
+  /** Must be called in the turn in which the request arrived. Rejects if the body is too long or incomplete. */
+  async read(): Promise<Buffer> {
+    this.#isTaken = true;
+    if (this.#isAnnouncedTooLong()) throw this.#refusal();
+    const chunks: Buffer[] = [];
+    let heldBytes = 0;
+    try {
+      await this.#receive((chunk) => {
+        chunks.push(chunk);
+        heldBytes += chunk.length + CHUNK_OVERHEAD_BYTES;
+        this.#budget?.set(this, heldBytes);
+      });
+      const [first] = chunks;
+      return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);
+    } finally {
+      // The request's listeners would keep the chunks for as long as its response lasts.
+      chunks.length = 0;
+      this.#budget?.set(this, 0);
+    }
+  }
+
+  /** For the budget: responds with status 429, and lets {@link read} reject. */
+  evict(): void {
+    const message = 'confetd: too many unfinished requests, and this one is among the oldest: send it again';
+    const answer = json(429, { error: message, message, code: GRPC_STATUS.resource_exhausted });
+    send(this.#response, { ...answer, headers: { Connection: 'close' } });
+    this.#abort(new ConfetdError('resource_exhausted', message));
+  }
+
+  /** Refuses a request that announces a longer body; returns whether it did. */
+  refuse(): boolean {
+    if (!this.#isAnnouncedTooLong()) return false;
+    send(this.#response, json(413, { error: this.#refusal().message }));
+    return true;
+  }
+
+  /** Discards a body that nothing has read. */
+  discard(): void {
+    const { headers } = this.#request;
+    if (this.#isTaken || (headers['content-length'] ?? headers['transfer-encoding']) === undefined) return;
+    this.#receive(() => {}).catch((error: ConfetdError) => {
+      if (this.#response.headersSent) this.#request.socket.destroy();
+      else send(this.#response, json(413, { error: error.message }));
+    });
+  }
+
+  #isAnnouncedTooLong(): boolean {
+    return Number(this.#request.headers['content-length'] ?? 0) > this.#maxBytes;
+  }
+
+  #receive(take: (chunk: Buffer) => void): Promise<void> {
+    const request = this.#request;
+    return new Promise((complete, failed) => {
+      const left = () => {
+        if (!request.readableEnded) this.#abort(new ConfetdError('cancelled', 'the client has disconnected'));
+      };
+      let bytes = 0;
+      const receive = (chunk: Buffer) => {
+        bytes += chunk.length;
+        if (bytes <= this.#maxBytes) take(chunk);
+        else this.#abort(this.#refusal());
+      };
+      this.#abort = (error) => {
+        request.off('data', receive);
+        failed(error);
+      };
+      request.on('error', left);
+      request.on('close', left);
+      request.on('end', complete);
+      request.on('data', receive);
+    });
+  }
+
+  /** The rest of the body isn't read, so the connection can't be used for another request. */
+  #refusal(): ConfetdError {
+    if (!this.#response.headersSent) {
+      this.#response.setHeader('Connection', 'close');
+      this.#response.once('finish', () => this.#request.socket.destroySoon());
+    }
+    return new ConfetdError('invalid_argument', `the request's body is longer than ${this.#maxBytes} bytes`);
+  }
+}
+
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+}

@@ -1,0 +1,73 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import type { Caller, Credentials } from '../../store/auth/index.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
+import type { HttpRequest } from './route.js';
+
+/** The client of an HTTP request. */
+export class HttpCaller implements Caller {
+  protected readonly request: Pick<HttpRequest, 'headers' | 'response'>;
+
+  constructor(request: Pick<HttpRequest, 'headers' | 'response'>) {
+    this.request = request;
+  }
+
+  get requiresLeader(): boolean {
+    return false;
+  }
+
+  get address(): string {
+    return this.request.response.socket?.remoteAddress ?? '';
+  }
+
+  get restriction(): string | undefined {
+    const { headers, response } = this.request;
+    return restrictionOf(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
+  }
+
+  get credentials(): Credentials {
+    const { certificate } = this;
+    const login = loginOf(this.request.headers, this.address);
+    return login === undefined ? { token: '', certificate } : { token: '', certificate, login };
+  }
+
+  /** Empty for requests through a proxy: the certificate would be that of the proxy. */
+  get certificate(): string {
+    const { headers, response } = this.request;
+    return headers.via === undefined ? commonNameOf(response.socket) : '';
+  }
+}
+
+/** A header that can't be understood is a login that fails, and not a missing one. */
+function loginOf({ authorization }: IncomingHttpHeaders, address: string): Credentials['login'] {
+  if (authorization === undefined) return undefined;
+  const [, encoded = ''] = /^basic +([\w+/=-]+)$/i.exec(authorization) ?? [];
+  const [, user = '', password = ''] =
+    /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
+  return { user, password, address };
+}
+
+/** The common name in the certificate of a socket's peer; empty if there is none. */
+export function commonNameOf(socket: unknown): string {
+  if (!(socket instanceof TLSSocket)) return '';
+  const name: unknown = socket.getPeerCertificate().subject?.CN;
+  return typeof name === 'string' ? name : '';
+}
+
+/** The client of the JSON gateway. Its certificate names no user, as in etcd. */
+export class GatewayCaller extends HttpCaller {
+  override get requiresLeader(): boolean {
+    return this.request.headers['grpc-metadata-hasleader'] === 'true';
+  }
+
+  override get credentials(): Credentials {
+    return { token: this.request.headers.authorization ?? '', certificate: '' };
+  }
+
+  whenLeft(left: () => void): void {
+    const { response } = this.request;
+    response.once('close', () => {
+      if (!response.writableFinished) left();
+    });
+  }
+}

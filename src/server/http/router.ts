@@ -1,0 +1,84 @@
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { ConfetdError } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import type { RequestBudget } from '../port/request-budget.js';
+import { json, NOT_FOUND, send, text } from './answer.js';
+import { RequestBody } from './body.js';
+import type { Route, Verb } from './route.js';
+import { cleanPath, escapePath, parseTarget } from './target.js';
+
+export interface RouterOptions {
+  /** For routes that don't read the body. */
+  readonly maxBodyBytes: number;
+  /** Needed if a route reads its body. */
+  readonly requests?: RequestBudget;
+  readonly log: Log;
+}
+
+/** The HTTP/1.1 handler. Requests for which there is no route get the same responses as from etcd. */
+export function httpRouter(routes: readonly Route[], options: RouterOptions): RequestListener {
+  const { maxBodyBytes, requests, log } = options;
+  const exact = new Map(routes.map((route) => [route.path, route]));
+  const below = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
+  const routeOf = (path: string) =>
+    exact.get(path) ?? below.find((route) => path.startsWith(route.path) || `${path}/` === route.path);
+
+  return (request, response) => {
+    response.on('error', () => {});
+    const target = parseTarget(request.url ?? '/');
+    const path = target && cleanPath(target.path);
+    const route = path === undefined ? undefined : routeOf(path);
+    const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes, requests);
+    if (route?.maxBodyBytes === undefined && body.refuse()) return;
+    if (target === undefined || path === undefined) {
+      send(response, { ...text(400, '400 Bad Request'), headers: { Connection: 'close' } });
+    } else if (path !== target.path) {
+      redirect(request, response, path, target.query);
+    } else if (route === undefined) {
+      send(response, NOT_FOUND);
+    } else if (!serves(route, request.method)) {
+      send(response, { ...text(405, 'Method Not Allowed\n'), headers: { Allow: route.verbs.join(',') } });
+    } else {
+      const { method, headers } = request;
+      const { query } = target;
+      route.serve({ verb: method as Verb, path, query, headers, body: () => body.read(), response }).then(
+        (answer) => answer && send(response, answer),
+        (error: unknown) => fail(response, error, path, log),
+      );
+    }
+    body.discard();
+  };
+}
+
+/** HEAD is served wherever GET is, as HTTP requires. */
+function serves({ verbs }: Route, verb = ''): boolean {
+  return (verbs as readonly string[]).includes(verb === 'HEAD' ? 'GET' : verb);
+}
+
+function redirect(request: IncomingMessage, response: ServerResponse, path: string, query: string): void {
+  const location = escapePath(path) + (query === '' ? '' : `?${query}`);
+  const isRead = request.method === 'GET' || request.method === 'HEAD';
+  send(response, {
+    status: 301,
+    headers: { Location: location },
+    ...(isRead
+      ? {
+          contentType: 'text/html; charset=utf-8',
+          body: `<a href="${escapeHtml(location)}">Moved Permanently</a>.\n\n`,
+        }
+      : { body: '' }),
+  });
+}
+
+function escapeHtml(text: string): string {
+  return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
+}
+
+function fail(response: ServerResponse, error: unknown, path: string, log: Log): void {
+  if (error instanceof ConfetdError && error.code === 'unavailable') {
+    send(response, json(503, { error: error.message }));
+    return;
+  }
+  log.error({ err: error, path }, 'unexpected error in an HTTP request');
+  send(response, json(500, { error: "internal error; see the daemon's log for details" }));
+}

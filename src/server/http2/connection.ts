@@ -1,0 +1,389 @@
+import type { Duplex } from 'node:stream';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { KeepAlive } from '../../lib/io/index.js';
+import type { RequestBudget } from '../port/request-budget.js';
+import { CODE, ConnectionError } from './errors.js';
+import { FrameBudget } from './frame-budget.js';
+import { FrameReader } from './frame-reader.js';
+import { DEFAULT_WINDOW, FLAG, FRAME, MAX_FRAME_BYTES, MAX_WINDOW, PREFACE, SETTING } from './frames.js';
+import { HeaderBlock, withoutPadding } from './header-block.js';
+import { HeaderDecoder, TABLE_BYTES } from './hpack/decoder.js';
+import { CONNECTION_WINDOW, type Http2Limits, MAX_ENDED_EARLY, MAX_HEADER_BYTES } from './limits.js';
+import type { Memory } from './memory.js';
+import { Output } from './output.js';
+import { RequestHeaders } from './request-headers.js';
+import { Http2Stream, type ServeStream, type StreamPort } from './stream.js';
+
+const NOTHING = Buffer.alloc(0);
+const LINGER_MS = 1_000;
+/** How long a client may take to answer the ping that is sent with the first GOAWAY frame. */
+const ROUND_TRIP_MS = 1_000;
+/** For each open stream, so that copying them costs each request a constant time. */
+const DELETIONS_PER_COPY = 8;
+
+export interface ConnectionPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly limits: Http2Limits;
+  readonly memory: Memory;
+  /** A further limit for the parts of requests, which HTTP/1 shares. */
+  readonly requests?: RequestBudget;
+  readonly serve: ServeStream;
+  /** The connection has something to send: {@link Connection.flush} must be called at the end of this turn. */
+  readonly due: (connection: Connection) => void;
+}
+
+/** The server's side of an HTTP/2 connection (RFC 9113). Priorities are ignored, and nothing is pushed. */
+export class Connection implements StreamPort {
+  readonly socket: Duplex;
+  readonly output: Output;
+  readonly requests: RequestBudget | undefined;
+  readonly streamWindow: number;
+  readonly #ports: ConnectionPorts;
+  readonly #budget: FrameBudget;
+  readonly #keepAlive: KeepAlive;
+  readonly #reader: FrameReader;
+  readonly #decoder = new HeaderDecoder(
+    { tableBytes: TABLE_BYTES, listBytes: MAX_HEADER_BYTES },
+    (fields, isComplete) => new RequestHeaders(fields, isComplete),
+  );
+  #streams = new Map<number, Http2Stream>();
+  #deletions = 0;
+  /** Requests whose client has left, but that are still being worked on. */
+  #abandoned = 0;
+  /** Streams that this side ended before the client did, the oldest first. */
+  readonly #endedEarly = new Set<number>();
+  /** Who waits for the response to a ping, by the number in it. */
+  readonly #pings = new Map<number, () => void>();
+  #lastPing = 0;
+  /** Headers that continue in the next frame. */
+  #block: HeaderBlock | undefined;
+  #prefaceBytes = 0;
+  #hasSettings = false;
+  #lastStream = 0;
+  /** Initial window of the client's streams. */
+  #sendWindow = DEFAULT_WINDOW;
+  #receiveWindow = CONNECTION_WINDOW;
+  #isDraining = false;
+  #isClosed = false;
+  #isEnding = false;
+
+  constructor(socket: Duplex, ports: ConnectionPorts) {
+    const { clock, limits, memory } = ports;
+    this.socket = socket;
+    this.#ports = ports;
+    this.requests = ports.requests;
+    this.streamWindow = limits.streamWindow;
+    this.#reader = new FrameReader(limits.maxFrameBytes, (type, flags, id, payload) =>
+      this.#take(type, flags, id, payload),
+    );
+    this.#budget = new FrameBudget(clock);
+    this.output = new Output(socket, this.#budget, memory, () => ports.due(this));
+    this.#keepAlive = new KeepAlive(
+      clock,
+      { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
+      () => this.output.frames.frame(FRAME.ping, 0, 0, Buffer.alloc(8)),
+      () => socket.destroy(),
+    );
+    this.output.frames.settings([
+      [SETTING.maxConcurrentStreams, limits.maxConcurrentStreams],
+      [SETTING.initialWindowSize, limits.streamWindow],
+      [SETTING.maxFrameSize, limits.maxFrameBytes],
+      [SETTING.maxHeaderListSize, MAX_HEADER_BYTES],
+    ]);
+    this.output.frames.windowUpdate(0, CONNECTION_WINDOW - DEFAULT_WINDOW);
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('end', () => {
+      this.#lost();
+      ports.due(this);
+    });
+    socket.on('close', () => this.#lost());
+  }
+
+  flush(): void {
+    this.output.flush();
+    if (this.#isClosed || (this.#isDraining && this.#streams.size === 0)) this.#end();
+  }
+
+  /**
+   * Asks the client to send no more requests, and closes the connection after the last response. Requests that the client
+   * had sent before it was told are still served (RFC 9113, section 6.8).
+   */
+  drain(): void {
+    this.output.frames.goAway(MAX_WINDOW, CODE.none, 'the server is stopping');
+    this.ping(() => this.#refuseRequests());
+    const timer = this.#ports.clock.schedule(ROUND_TRIP_MS, () => this.#refuseRequests());
+    this.socket.once('close', () => timer.cancel());
+  }
+
+  #refuseRequests(): void {
+    if (this.#isDraining || this.#isClosed) return;
+    this.#isDraining = true;
+    this.output.frames.goAway(this.#lastStream, CODE.none, 'the server is stopping');
+  }
+
+  ping(responded: () => void): void {
+    const payload = Buffer.alloc(8);
+    payload.writeUInt32BE(++this.#lastPing);
+    this.#pings.set(this.#lastPing, responded);
+    this.output.frames.frame(FRAME.ping, 0, 0, payload);
+  }
+
+  #responded(ping: number): void {
+    const responded = this.#pings.get(ping);
+    this.#pings.delete(ping);
+    responded?.();
+  }
+
+  occupy(work: Promise<void>): void {
+    this.#abandoned++;
+    void work.finally(() => this.#abandoned--);
+  }
+
+  ended(stream: Http2Stream, isEarly: boolean): void {
+    this.#streams.delete(stream.id);
+    if (++this.#deletions > DELETIONS_PER_COPY * this.#streams.size) this.#copyStreams();
+    if (isEarly) this.#rememberEarly(stream.id);
+    if (this.#isDraining && this.#streams.size === 0) this.#ports.due(this);
+  }
+
+  /**
+   * V8 replaces the table of a Map after every few deletions. Once the Map is old, only a full garbage collection frees
+   * these tables, and until then they keep ended streams and their requests in memory. See docs/decisions/0010.
+   */
+  #copyStreams(): void {
+    this.#streams = this.#streams.size === 0 ? new Map() : new Map(this.#streams);
+    this.#deletions = 0;
+  }
+
+  #rememberEarly(id: number): void {
+    this.#endedEarly.add(id);
+    const [oldest = 0] = this.#endedEarly;
+    if (this.#endedEarly.size > MAX_ENDED_EARLY) this.#endedEarly.delete(oldest);
+  }
+
+  /** Closes the socket when everything is sent, and gives the client a moment to read it and to close its side. */
+  #end(): void {
+    if (this.#isEnding || this.socket.destroyed) return;
+    this.#isEnding = true;
+    const { socket } = this;
+    const linger = () => {
+      const timer = this.#ports.clock.schedule(LINGER_MS, () => socket.destroy());
+      socket.once('close', () => timer.cancel());
+    };
+    if (this.#isClosed) linger();
+    else socket.once('finish', linger);
+    socket.end();
+  }
+
+  #receive(chunk: Buffer): void {
+    if (this.#isClosed) return;
+    this.#keepAlive.heard();
+    try {
+      this.#reader.read(this.#prefaceBytes < PREFACE.length ? this.#withoutPreface(chunk) : chunk);
+    } catch (error) {
+      if (!(error instanceof ConnectionError))
+        this.#ports.log.error({ err: error }, 'unexpected error in an HTTP/2 connection');
+      const { code, message } =
+        error instanceof ConnectionError ? error : { code: CODE.internal, message: '' };
+      this.output.frames.goAway(this.#lastStream, code, message);
+      this.#lost();
+      this.socket.pause();
+    }
+  }
+
+  #withoutPreface(chunk: Buffer): Buffer {
+    const from = this.#prefaceBytes;
+    const bytes = Math.min(PREFACE.length - from, chunk.length);
+    if (PREFACE.compare(chunk, 0, bytes, from, from + bytes) !== 0)
+      throw ConnectionError.protocol('this is not the beginning of an HTTP/2 connection');
+    this.#prefaceBytes += bytes;
+    return chunk.subarray(bytes);
+  }
+
+  /** Ends all streams. What was written is still sent. */
+  #lost(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#keepAlive.stop();
+    for (const stream of this.#streams.values()) stream.abort();
+  }
+
+  #take(type: number, flags: number, id: number, payload: Buffer): void {
+    if (this.#isClosed) return;
+    if (this.#block !== undefined && (type !== FRAME.continuation || id !== this.#block.stream))
+      throw ConnectionError.protocol('expected a CONTINUATION frame');
+    if (!this.#hasSettings && (type !== FRAME.settings || (flags & FLAG.ack) !== 0))
+      throw ConnectionError.protocol('the first frame must be SETTINGS');
+    switch (type) {
+      case FRAME.data:
+        this.#data(flags, id, payload);
+        return;
+      case FRAME.headers:
+        this.#headers(new HeaderBlock(id, flags, payload));
+        return;
+      case FRAME.continuation:
+        if (this.#block === undefined) throw ConnectionError.protocol('CONTINUATION without HEADERS');
+        this.#budget.spend();
+        this.#block.add(flags, payload);
+        this.#headers(this.#block);
+        return;
+      case FRAME.windowUpdate:
+        this.#windowUpdate(id, payload);
+        break;
+      case FRAME.reset:
+        this.#reset(id, payload);
+        break;
+      case FRAME.settings:
+        this.#settings(flags, id, payload);
+        break;
+      case FRAME.ping:
+        if (id !== 0) throw ConnectionError.protocol('PING on a stream');
+        if (payload.length !== 8) throw ConnectionError.frameSize(`PING of ${payload.length} bytes`);
+        if ((flags & FLAG.ack) === 0) this.output.frames.frame(FRAME.ping, FLAG.ack, 0, payload);
+        else this.#responded(payload.readUInt32BE(0));
+        break;
+      case FRAME.priority:
+        if (id === 0) throw ConnectionError.protocol('PRIORITY without a stream');
+        if (payload.length !== 5) throw ConnectionError.frameSize(`PRIORITY of ${payload.length} bytes`);
+        break;
+      case FRAME.goAway:
+        if (id !== 0) throw ConnectionError.protocol('GOAWAY on a stream');
+        if (payload.length < 8) throw ConnectionError.frameSize(`GOAWAY of ${payload.length} bytes`);
+        break;
+      case FRAME.pushPromise:
+        throw ConnectionError.protocol('PUSH_PROMISE from a client');
+      default: // must be ignored (RFC 9113, section 4.1)
+    }
+    this.#budget.spend();
+  }
+
+  #data(flags: number, id: number, payload: Buffer): void {
+    this.#requireKnown(id);
+    const isEnd = (flags & FLAG.endStream) !== 0;
+    const bytes = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
+    if (bytes.length === 0 && !isEnd) this.#budget.spend();
+    this.#receiveWindow -= payload.length;
+    if (this.#receiveWindow < 0)
+      throw new ConnectionError(CODE.flowControl, 'DATA exceeds the window of the connection');
+    if (this.#receiveWindow < CONNECTION_WINDOW / 2) {
+      this.output.frames.windowUpdate(0, CONNECTION_WINDOW - this.#receiveWindow);
+      this.#receiveWindow = CONNECTION_WINDOW;
+    }
+    const stream = this.#streams.get(id);
+    if (stream === undefined || stream.hasRequest) {
+      if (id <= this.#lastStream && !this.#endedEarly.has(id)) this.#refuse(id, CODE.streamClosed);
+      return;
+    }
+    const code = stream.receive(bytes, payload.length, isEnd);
+    if (code !== CODE.none) this.#refuse(id, code);
+  }
+
+  #headers(block: HeaderBlock): void {
+    this.#block = block.isComplete ? undefined : block;
+    if (!block.isComplete) return;
+    const { stream: id, isEnd } = block;
+    // In any case, because it may change the table.
+    const headers = this.#decoder.decode(block.bytes);
+    if (id % 2 === 0) throw ConnectionError.protocol(`a client can't open stream ${id}`);
+    if (id <= this.#lastStream) this.#trailers(id, headers, isEnd);
+    else if (!this.#isDraining) this.#open(id, headers, isEnd);
+  }
+
+  #open(id: number, headers: RequestHeaders, isEnd: boolean): void {
+    this.#lastStream = id;
+    const { limits, serve } = this.#ports;
+    if (!headers.isComplete) this.#refuse(id, CODE.enhanceYourCalm);
+    else if (!headers.areValid) this.#refuse(id, CODE.protocol);
+    else if (this.#streams.size + this.#abandoned >= limits.maxConcurrentStreams)
+      this.#refuse(id, CODE.refusedStream);
+    else {
+      const stream = new Http2Stream(id, headers, this.#sendWindow, this);
+      this.#streams.set(id, stream);
+      serve(stream);
+      stream.hold(headers.bytes);
+      if (isEnd && !stream.isOver) {
+        const code = stream.receive(NOTHING, 0, true);
+        if (code !== CODE.none) this.#refuse(id, code);
+      }
+    }
+  }
+
+  #trailers(id: number, headers: RequestHeaders, isEnd: boolean): void {
+    const stream = this.#streams.get(id);
+    if (stream === undefined || stream.hasRequest) {
+      if (this.#endedEarly.has(id)) return;
+      throw new ConnectionError(CODE.streamClosed, `HEADERS on closed stream ${id}`);
+    }
+    const code = isEnd && headers.areValidTrailers ? stream.receive(NOTHING, 0, true) : CODE.protocol;
+    if (code !== CODE.none) this.#refuse(id, code);
+  }
+
+  /** Resets a stream, which may be closed already, because the client has broken a rule. */
+  #refuse(id: number, code: number): void {
+    this.#budget.spend();
+    const stream = this.#streams.get(id);
+    if (stream !== undefined) {
+      stream.fail(code);
+    } else {
+      this.output.frames.reset(id, code);
+      this.#rememberEarly(id);
+    }
+  }
+
+  #reset(id: number, payload: Buffer): void {
+    this.#requireKnown(id);
+    if (payload.length !== 4) throw ConnectionError.frameSize(`RST_STREAM of ${payload.length} bytes`);
+    this.#streams.get(id)?.abort();
+  }
+
+  #windowUpdate(id: number, payload: Buffer): void {
+    if (payload.length !== 4) throw ConnectionError.frameSize(`WINDOW_UPDATE of ${payload.length} bytes`);
+    const bytes = payload.readUInt32BE(0) & MAX_WINDOW;
+    if (id === 0) {
+      if (bytes === 0) throw ConnectionError.protocol('WINDOW_UPDATE with an increment of 0');
+      if (!this.output.widen(bytes)) throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');
+      return;
+    }
+    this.#requireKnown(id);
+    const stream = this.#streams.get(id);
+    if (stream === undefined) return;
+    if (bytes === 0) this.#refuse(id, CODE.protocol);
+    else if (!stream.widen(bytes)) this.#refuse(id, CODE.flowControl);
+    else this.output.serve();
+  }
+
+  #settings(flags: number, id: number, payload: Buffer): void {
+    if (id !== 0) throw ConnectionError.protocol('SETTINGS on a stream');
+    const isAck = (flags & FLAG.ack) !== 0;
+    if (payload.length % 6 !== 0 || (isAck && payload.length > 0))
+      throw ConnectionError.frameSize(`SETTINGS of ${payload.length} bytes`);
+    if (isAck) return;
+    this.#hasSettings = true;
+    for (let at = 0; at < payload.length; at += 6)
+      this.#setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
+    this.output.frames.frame(FRAME.settings, FLAG.ack, 0);
+    this.output.serve();
+  }
+
+  /** The others concern what this server doesn't use: pushes, the dynamic table, and frames above the minimum. */
+  #setting(name: number, value: number): void {
+    if (name === SETTING.enablePush && value > 1)
+      throw ConnectionError.protocol(`SETTINGS_ENABLE_PUSH is ${value}`);
+    if (name === SETTING.maxFrameSize && (value < MAX_FRAME_BYTES || value >= 2 ** 24))
+      throw ConnectionError.protocol(`SETTINGS_MAX_FRAME_SIZE is ${value}`);
+    if (name !== SETTING.initialWindowSize) return;
+    if (value > MAX_WINDOW)
+      throw new ConnectionError(CODE.flowControl, `SETTINGS_INITIAL_WINDOW_SIZE is ${value}`);
+    for (const stream of this.#streams.values())
+      if (!stream.widen(value - this.#sendWindow))
+        throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');
+    this.#sendWindow = value;
+  }
+
+  /** Frames for streams that have never been opened are an error of the connection. */
+  #requireKnown(id: number): void {
+    if (id === 0 || id % 2 === 0 || (id > this.#lastStream && !this.#isDraining))
+      throw ConnectionError.protocol(`a frame on idle stream ${id}`);
+  }
+}

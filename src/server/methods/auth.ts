@@ -1,0 +1,57 @@
+import type { AuthService } from '../../proto/generated/etcd_rpc.js';
+import { requirePermission } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import type { MemberGate } from './method.js';
+import type { ServiceMethods } from './service-methods.js';
+
+export type AuthMethods = ServiceMethods<typeof AuthService>;
+
+/** Users, roles and log-ins. Everyone may read about himself and his own roles. */
+export function authMethods(
+  { users, rules }: Pick<MemberService, 'users' | 'rules'>,
+  gate: MemberGate,
+): AuthMethods {
+  type ChangeCase = Parameters<typeof users.change>[0]['$case'];
+  type Change<Case> = Extract<Parameters<typeof users.change>[0], { $case: Case }>;
+  const change = <Case extends ChangeCase>($case: Case) =>
+    gate.method({
+      permission: 'root',
+      run: (value: Change<Case>['value'], author) => users.change({ $case, value } as Change<Case>, author),
+    });
+  return {
+    authEnable: change('enable'),
+    authDisable: change('disable'),
+    authStatus: gate.method({ permission: 'root', byLatestRules: true, run: () => users.status() }),
+    authenticate: gate.method({
+      permission: 'none',
+      run: (request, _author, { address }) => users.authenticate(request, address),
+    }),
+    userAdd: change('userAdd'),
+    userGet: gate.method({
+      permission: 'user',
+      byLatestRules: true,
+      run: ({ name }, { user }) => {
+        if (user !== name) requirePermission(rules, user, 'root', undefined);
+        return users.user(name);
+      },
+    }),
+    userList: gate.method({ permission: 'root', byLatestRules: true, run: () => users.users() }),
+    userDelete: change('userDelete'),
+    userChangePassword: change('userChangePassword'),
+    userGrantRole: change('userGrantRole'),
+    userRevokeRole: change('userRevokeRole'),
+    roleAdd: change('roleAdd'),
+    roleGet: gate.method({
+      permission: 'user',
+      byLatestRules: true,
+      run: ({ role }, { user }) => {
+        if (!rules.hasRole(user, role)) requirePermission(rules, user, 'root', undefined);
+        return users.role(role);
+      },
+    }),
+    roleList: gate.method({ permission: 'root', byLatestRules: true, run: () => users.roles() }),
+    roleDelete: change('roleDelete'),
+    roleGrantPermission: change('roleGrantPermission'),
+    roleRevokePermission: change('roleRevokePermission'),
+  };
+}

@@ -1,0 +1,166 @@
+import { ConfetdError, etcdError, messageOf } from '../../lib/index.js';
+import { type Clock, within } from '../../lib/io/index.js';
+import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import {
+  type HealthCheckRequest,
+  type HealthCheckResponse,
+  HealthCheckResponse_ServingStatus as Status,
+} from '../../proto/generated/grpc_health.js';
+import { BY_MEMBER } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import { alarmName } from '../../store/index.js';
+import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
+import type { Messages } from './service-methods.js';
+
+/** How long a check waits for a linearizable read; milliseconds. */
+const READ_INDEX_MS = 1_000;
+const ANY_KEY = RangeRequest.fromPartial({
+  key: Buffer.from('\0'),
+  limit: 1,
+  keysOnly: true,
+  serializable: true,
+});
+
+export interface Health {
+  readonly healthy: boolean;
+  /** Why not. */
+  readonly reason?: string;
+}
+
+/** The result of one check. */
+export interface Checked {
+  readonly name: string;
+  /** Undefined if the check was successful. */
+  readonly failure: string | undefined;
+}
+
+/** Rejects with the reason if something isn't as it should be. */
+type Check = (member: MemberService, clock: Clock) => Promise<unknown>;
+
+const CHECKS = {
+  serializable_read: readAnyKey,
+  linearizable_read: linearizableRead,
+  data_corruption: async (member) => {
+    const raised = await alarmsOf(member);
+    if (raised.includes('CORRUPT')) throw new ConfetdError('data_loss', 'alarm activated: CORRUPT');
+  },
+  non_learner: async ({ isLearner }) => {
+    if (isLearner) throw new ConfetdError('failed_precondition', 'not supported for learner');
+  },
+} as const satisfies Record<string, Check>;
+
+type CheckName = keyof typeof CHECKS;
+
+const LIVEZ: readonly CheckName[] = ['serializable_read'];
+const READYZ: readonly CheckName[] = [
+  'non_learner',
+  'data_corruption',
+  'serializable_read',
+  'linearizable_read',
+];
+
+type CheckMethod = Method<URLSearchParams, readonly Checked[]>;
+
+/** etcd's checks: all together, without those that `?exclude=` names, and each one on a path of its own. */
+export function checkPaths(member: MemberService, clock: Clock) {
+  const only = (name: CheckName): CheckMethod =>
+    method({ permission: 'none', run: async () => [await checked(name, member, clock)] });
+  const all = (names: readonly CheckName[]): CheckMethod =>
+    method({
+      permission: 'none',
+      run: (query) => {
+        const excluded = query.getAll('exclude');
+        const wanted = names.filter((name) => !excluded.includes(name));
+        return Promise.all(wanted.map((name) => checked(name, member, clock)));
+      },
+    });
+  return {
+    '/livez': all(LIVEZ),
+    '/livez/serializable_read': only('serializable_read'),
+    '/readyz': all(READYZ),
+    '/readyz/data_corruption': only('data_corruption'),
+    '/readyz/linearizable_read': only('linearizable_read'),
+    '/readyz/non_learner': only('non_learner'),
+    '/readyz/serializable_read': only('serializable_read'),
+  };
+}
+
+/**
+ * Unhealthy with an active alarm, without a leader, or if a quorum doesn't respond. `?exclude=` ignores an alarm, and
+ * `?serializable=true` asks only about this member.
+ */
+export function memberHealth(member: MemberService, clock: Clock): Method<URLSearchParams, Health> {
+  return method({
+    permission: 'none',
+    run: async (query) => {
+      const excluded = query.getAll('exclude');
+      const alarm = (await alarmsOf(member)).find((raised) => !excluded.includes(raised));
+      if (alarm !== undefined) return { healthy: false, reason: `ALARM ${alarm}` };
+      const isLocal = query.get('serializable') === 'true';
+      if (!isLocal && member.leader === 0n) return { healthy: false, reason: 'RAFT NO LEADER' };
+      const { failure } = await checked(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
+      return failure === undefined ? { healthy: true } : { healthy: false, reason: `RANGE ERROR:${failure}` };
+    },
+  });
+}
+
+async function checked(name: CheckName, member: MemberService, clock: Clock): Promise<Checked> {
+  try {
+    await CHECKS[name](member, clock);
+    return { name, failure: undefined };
+  } catch (error) {
+    return { name, failure: messageOf(error) };
+  }
+}
+
+async function linearizableRead(member: MemberService, clock: Clock): Promise<void> {
+  if (member.leader === 0n) throw etcdError('noLeader');
+  const responded = member.linearizable().then(() => true);
+  if ((await within(clock, READ_INDEX_MS, responded)) === undefined)
+    throw new ConfetdError('unavailable', `no quorum responded within ${READ_INDEX_MS} ms`);
+  await readAnyKey(member);
+}
+
+/** Health checks need no user, and don't learn the key. */
+function readAnyKey(member: MemberService): Promise<unknown> {
+  return member.range(ANY_KEY, BY_MEMBER);
+}
+
+/** The names of the raised alarms. */
+async function alarmsOf(member: MemberService): Promise<readonly string[]> {
+  const { alarms } = await member.alarm(AlarmRequest.fromPartial({}));
+  return alarms.map(({ alarm }) => alarmName(alarm));
+}
+
+/** gRPC's health service. */
+export interface HealthMethods {
+  readonly check: Method<HealthCheckRequest, HealthCheckResponse>;
+  readonly watch: StreamMethod<HealthCheckRequest, Messages<HealthCheckRequest, HealthCheckResponse>>;
+}
+
+/**
+ * As in etcd, the server as a whole is serving as long as it responds, whatever the state of the cluster: clients must
+ * not leave a member because of an election. Calls of `watch` end when the member stops.
+ */
+export function healthMethods(gate: MemberGate): HealthMethods {
+  return {
+    check: method({
+      permission: 'none',
+      run: async ({ service }) => {
+        if (service === '') return { status: Status.Serving };
+        throw new ConfetdError('not_found', 'unknown service');
+      },
+    }),
+    watch: gate.stream({
+      permission: 'none',
+      learner: true,
+      run: async function* ({ service }, _caller, signal) {
+        yield { status: service === '' ? Status.Serving : Status.ServiceUnknown };
+        await new Promise((_, ended) => {
+          signal.addEventListener('abort', () => ended(signal.reason));
+          if (signal.aborted) ended(signal.reason);
+        });
+      },
+    }),
+  };
+}

@@ -1,0 +1,97 @@
+import { codeOf, inSlices, Pace, type Sliced } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type {
+  LeaseService,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
+} from '../../proto/generated/etcd_rpc.js';
+import type { Accesses } from '../../store/auth/index.js';
+import { type Permission, requirePermission } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import { checkLeaseGrant } from './checks/checks.js';
+import type { ResponseHeaders } from './header.js';
+import type { MemberGate } from './method.js';
+import type { ServiceMethods } from './service-methods.js';
+
+/** Judging a lease reads some of its keys, which takes several microseconds. */
+const JUDGED_PER_TURN = 200;
+
+interface LeaseParts {
+  readonly member: MemberService;
+  readonly gate: MemberGate;
+  readonly headers: ResponseHeaders;
+  readonly accesses: Accesses;
+  readonly clock: Clock;
+}
+
+/** The Lease service. A lease belongs to those who may access its keys. */
+export function leaseMethods({
+  member,
+  gate,
+  headers,
+  accesses,
+  clock,
+}: LeaseParts): ServiceMethods<typeof LeaseService> {
+  const { rules } = member;
+  return {
+    leaseGrant: gate.method({
+      permission: 'user',
+      run: async (request, author) => {
+        checkLeaseGrant(request);
+        return await member.leaseGrant(request, author);
+      },
+    }),
+    leaseRevoke: gate.method({
+      permission: accesses.leaseWrite,
+      run: (request, author) => member.leaseRevoke(request, author),
+    }),
+    leaseKeepAlive: gate.stream({
+      permission: accesses.leaseWrite,
+      run: async ({ ID }) => {
+        const TTL = await member.leaseKeepAlive(ID);
+        return { header: headers.now(), ID, TTL };
+      },
+    }),
+    leaseTimeToLive: gate.method({
+      permission: 'user',
+      run: async (request, author) => {
+        const response = await member
+          .leaseTimeToLive(request)
+          .catch((error: unknown) => leaseGone(request, error, headers));
+        if (response.keys.length === 0) return response;
+        // The leader listed the keys, and may know newer ones than this member knows permissions.
+        await member.linearizable();
+        await inSlices(judgeAll(accesses.listed, response.keys, author.user), () => clock.yield());
+        return response;
+      },
+    }),
+    leaseLeases: gate.method({
+      permission: 'user',
+      run: async (_request, author) => {
+        const response = await member.leaseLeases();
+        // As in etcd, the list is for users who may read the keys of all leases.
+        await inSlices(judgeAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
+        return response;
+      },
+    }),
+  };
+
+  function* judgeAll<T>(permission: Permission<T>, requests: readonly T[], user: string): Sliced<void> {
+    if (!rules.isEnabled) return;
+    const pace = new Pace(JUDGED_PER_TURN);
+    for (const request of requests) {
+      requirePermission(rules, user, permission, request);
+      if (pace.spent(1)) yield;
+    }
+  }
+}
+
+/** For etcd's clients, a missing lease is a normal response, not an error. */
+function leaseGone(
+  { ID }: LeaseTimeToLiveRequest,
+  error: unknown,
+  headers: ResponseHeaders,
+): LeaseTimeToLiveResponse {
+  if (codeOf(error) !== 'not_found') throw error;
+  return { header: headers.now(), ID, TTL: -1, grantedTTL: 0, keys: [] };
+}

@@ -1,0 +1,258 @@
+import type { Eventual, Pace, Sliced } from '../../lib/index.js';
+import { ConfetdError, etcdError } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import {
+  ANONYMOUS,
+  type Author,
+  type Caller,
+  NOBODY,
+  type Permission,
+  requirePermission,
+} from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import { refuseRestricted } from '../accounts/restriction.js';
+import { Admission } from './admission.js';
+import { LeaderLoss } from './leader-loss.js';
+import { OpenStreams } from './open-streams.js';
+
+/** The common part of every entry in the method table. */
+interface Row<Request, Run> {
+  readonly permission: Permission<Request>;
+  readonly run: Run;
+}
+
+/** For protocols whose callers may have no credentials. */
+interface ServesGuests {
+  /** The user of such callers, if he exists. */
+  readonly guest?: string;
+}
+
+export interface UnaryRow<Request, Response>
+  extends Row<Request, (request: Request, author: Author, caller: Caller) => Eventual<Response>> {
+  /** Throws etcd's errors for requests that can be refused without any state. */
+  readonly check?: (request: Request) => void;
+  /**
+   * Judges the caller by everything that the cluster has agreed on, even if this member lags behind. For requests that
+   * neither pass through the log nor are judged again after a linearizable read, but concern the whole cluster.
+   */
+  readonly byLatestRules?: boolean;
+}
+
+/**
+ * A method that may take any length of time. If the caller leaves or the method can't continue, `signal` is aborted,
+ * with the error for the caller as its reason.
+ */
+type WaitingRow<Request, Response> = Row<
+  Request,
+  (request: Request, caller: Caller, signal: AbortSignal) => Promise<Response>
+>;
+
+/** Selects the requests that a learner serves as well; by default none. */
+interface LearnerServes<Which> {
+  readonly learner?: Which;
+}
+
+/**
+ * A method as protocols use it, with all checks before the handler built in. Throws or rejects with ConfetdErrors. For
+ * a caller that requires a leader, it fails immediately if there is none.
+ */
+export interface Method<Request, Response> {
+  (request: Request, caller?: Caller): Eventual<Response>;
+  readonly permission: Permission<Request>;
+}
+
+/** A streaming method: opened once, then called with each message of the client. */
+export interface StreamMethod<Request, Ask> {
+  (caller: Caller, stream: StreamEvents): AdmittedStream<Request, Ask>;
+  readonly permission: Permission<Request>;
+}
+
+/** What happens to a stream from outside. */
+export interface StreamEvents {
+  /**
+   * It can't continue: the member stops, a required leader is missing, or its user has been deleted or has another
+   * password.
+   */
+  end(reason: ConfetdError): void;
+  /** Users or roles have changed: whatever {@link AdmittedStream.refusal} refuses now must end. */
+  judgeAgain?(pace: Pace): Sliced<void>;
+}
+
+export interface AdmittedStream<Request, Ask> {
+  /**
+   * Returns the function that makes this request, if the caller may make it. Throws or rejects with etcd's errors.
+   * Returns a promise only if it must wait.
+   */
+  admit(request: Request): Ask | Promise<Ask>;
+  /** Why the caller may not make a request that was admitted before; undefined if it is still permitted. */
+  refusal(request: Request): ConfetdError | undefined;
+  /** Must be called however the stream ended. */
+  close(): void;
+}
+
+/** A method that is available in any state of the cluster. */
+export function method<Request, Response>(row: UnaryRow<Request, Response>): Method<Request, Response> {
+  const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
+    row.check?.(request);
+    return row.run(request, ANONYMOUS, caller);
+  };
+  return Object.assign(ask, { permission: row.permission });
+}
+
+type GateMember = Pick<MemberService, 'isLearner' | 'leader' | 'rules' | 'authenticator' | 'linearizable'>;
+
+/** Creates methods whose availability depends on the member's role in the cluster, and on who calls them. */
+export class MemberGate {
+  readonly #member: GateMember;
+  readonly #admission: Admission;
+  readonly #leaderLoss: LeaderLoss;
+  readonly #streams: OpenStreams;
+  readonly #forgetRules: () => void;
+
+  constructor(member: GateMember, clock: Clock, electionTimeoutMs: number) {
+    this.#member = member;
+    this.#admission = new Admission(member);
+    this.#leaderLoss = new LeaderLoss(member, clock, electionTimeoutMs);
+    this.#streams = new OpenStreams(clock);
+    this.#forgetRules = member.rules.onChange(() => {
+      if (member.rules.isEnabled) void this.#streams.judgeAgain();
+    });
+  }
+
+  /** Every put and range passes through here, so without authentication and TLS it allocates nothing. */
+  method<Request, Response>(
+    row: UnaryRow<Request, Response> & LearnerServes<(request: Request) => boolean> & ServesGuests,
+  ): Method<Request, Response> {
+    const { permission, check = nothingToCheck, learner = never, guest = '', byLatestRules, run } = row;
+    const member = this.#member;
+    const { rules } = member;
+    const runAs = (request: Request, author: Author, caller: Caller): Eventual<Response> => {
+      // As late as possible: authentication may have been disabled while the request was waiting.
+      if (!rules.isEnabled) refuseRestricted(caller);
+      return run(request, author, caller);
+    };
+    const admitted = (request: Request, caller: Caller): Eventual<Response> => {
+      if (permission === 'none') return runAs(request, ANONYMOUS, caller);
+      if (!rules.isEnabled) return runAs(request, this.#admission.withoutUser(caller.certificate), caller);
+      const { credentials } = caller;
+      // What a learner serves needs no agreement of the cluster.
+      const isLocal = learner(request);
+      const author = this.#admission.admit({ credentials, permission, request, guest, isLocal });
+      return author instanceof Promise
+        ? author.then(async (found) => await runAs(request, found, caller))
+        : run(request, author, caller);
+    };
+    const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
+      if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
+      if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
+      check(request);
+      if (byLatestRules) return member.linearizable().then(async () => await admitted(request, caller));
+      return admitted(request, caller);
+    };
+    return Object.assign(ask, { permission });
+  }
+
+  /** A method that may take any length of time. */
+  waiting<Request, Response>(row: WaitingRow<Request, Response>): Method<Request, Response> {
+    const open = this.stream(row);
+    const ask = async (request: Request, caller = NOBODY): Promise<Response> => {
+      const ending = new AbortController();
+      const end = (reason: ConfetdError) => ending.abort(reason);
+      const admitted = open(caller, { end });
+      try {
+        caller.whenLeft?.(() => end(new ConfetdError('cancelled', 'confetd: the client has left')));
+        const run = await admitted.admit(request);
+        return await run(request, caller, ending.signal);
+      } finally {
+        admitted.close();
+      }
+    };
+    return Object.assign(ask, { permission: row.permission });
+  }
+
+  stream<Request, Ask>({
+    permission,
+    learner = false,
+    guest = '',
+    run,
+  }: Row<Request, Ask> & LearnerServes<boolean> & ServesGuests): StreamMethod<Request, Ask> {
+    const open = (caller: Caller, events: StreamEvents): AdmittedStream<Request, Ask> => {
+      const { requiresLeader } = caller;
+      if (this.#member.isLearner && !learner) throw etcdError('learnerUnsupported');
+      if (requiresLeader && this.#member.leader === 0n) throw etcdError('noLeader');
+      const untrack = requiresLeader
+        ? this.#leaderLoss.track(() => events.end(etcdError('noLeader')))
+        : undefined;
+      const { rules } = this.#member;
+      const admission = this.#admission;
+      let author = ANONYMOUS;
+      let passwordTag = '';
+      const recognize = (found: Author): void => {
+        author = found;
+        passwordTag = rules.passwordTag(found.user);
+      };
+      /** Streams that were opened without authentication find out who their caller is when they are judged. */
+      const userNow = (): string => {
+        if (author.user === '') recognize(admission.identifyNow(caller.credentials));
+        return author.user;
+      };
+      const remove = this.#streams.add({
+        end: () => events.end(etcdError('stopped')),
+        *judgeAgain(pace) {
+          const user = userNow();
+          const isKnown = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
+          if (user !== '' && !isKnown) events.end(etcdError('invalidAuthToken'));
+          else if (events.judgeAgain !== undefined) yield* events.judgeAgain(pace);
+        },
+      });
+      const allowed = (): Ask => {
+        if (!rules.isEnabled && permission !== 'none') refuseRestricted(caller);
+        return run;
+      };
+      const admitted = (found: Author): Ask => {
+        recognize(found);
+        return allowed();
+      };
+      return {
+        admit: (request) => {
+          if (!rules.isEnabled || permission === 'none') return allowed();
+          const { credentials } = caller;
+          const found = admission.admit({ credentials, permission, request, guest, isLocal: learner });
+          return found instanceof Promise ? found.then(admitted) : admitted(found);
+        },
+        refusal: (request) =>
+          rules.isEnabled && permission !== 'none'
+            ? refusalOf(() => requirePermission(rules, userNow(), permission, request))
+            : undefined,
+        close: () => {
+          untrack?.();
+          remove();
+        },
+      };
+    };
+    return Object.assign(open, { permission });
+  }
+
+  /** Ends every stream, including any that are opened later. */
+  endStreams(): void {
+    this.#forgetRules();
+    this.#leaderLoss.stop();
+    this.#streams.endAll();
+  }
+}
+
+function refusalOf(judge: () => void): ConfetdError | undefined {
+  try {
+    judge();
+    return undefined;
+  } catch (error) {
+    if (error instanceof ConfetdError) return error;
+    throw error;
+  }
+}
+
+function nothingToCheck(): void {}
+
+function never(): boolean {
+  return false;
+}

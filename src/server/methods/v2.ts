@@ -1,0 +1,76 @@
+import { toByteString } from '../../lib/index.js';
+import type { Member } from '../../proto/generated/etcd_rpc.js';
+import type { V2Request } from '../../proto/generated/member.js';
+import { requirePermission } from '../../store/auth/index.js';
+import type { MemberService, MemberStatistics } from '../../store/index.js';
+import type { Watcher } from '../../store/mvcc/index.js';
+import { checkKey } from '../../store/mvcc/index.js';
+import type { V2Event, V2Outcomes, V2Query, V2WatchSink, V2WatchSpec } from '../../store/v2/index.js';
+import { changeAccesses, nodeAccesses, treeAccesses, V2Error } from '../../store/v2/index.js';
+import type { MemberGate, Method, StreamMethod } from './method.js';
+
+/** In etcd, the role of this name is for callers without credentials; here it is the user of this name. */
+const GUEST = 'guest';
+
+/** The methods of etcd's v2 API. Changes of the membership are in the Cluster service. */
+export interface V2Methods {
+  readonly get: Method<V2Query, V2Event>;
+  readonly change: Method<V2Request, V2Event>;
+  readonly watch: StreamMethod<V2WatchSpec, (spec: V2WatchSpec, sink: V2WatchSink) => Watcher>;
+  /** As this member knows them. */
+  readonly members: Method<void, readonly Member[]>;
+  /** Undefined during an election. */
+  readonly leader: Method<void, Member | undefined>;
+  /** Whether a member with this ID was removed from the cluster. */
+  readonly isRemoved: Method<bigint, boolean>;
+  readonly statistics: Method<void, MemberStatistics>;
+  readonly outcomes: Method<void, V2Outcomes>;
+}
+
+export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
+  const keys = member.v2;
+  const members = async () => (await member.memberList({ linearizable: false })).members;
+  const anywhere = { permission: 'none', learner: () => true } as const;
+  // Needs no access to keys, but a user who exists.
+  const forUsers = { ...anywhere, permission: () => [], guest: GUEST } as const;
+  const { rules } = member;
+  return {
+    get: gate.method({
+      permission: (query) => nodeAccesses(query),
+      guest: GUEST,
+      learner: ({ quorum }) => !quorum,
+      run: async (query, author) => {
+        const event = await keys.get(query);
+        // Only now it is known whether the response shows what is in a directory.
+        requirePermission(rules, author.user, event.node.isDirectory ? treeAccesses : nodeAccesses, query);
+        return event;
+      },
+    }),
+    change: gate.method({
+      permission: changeAccesses,
+      guest: GUEST,
+      check: ({ path }) => checkKey(toByteString(path)),
+      run: (request, author) => keys.change(request, author),
+    }),
+    watch: gate.stream({
+      permission: (spec) => (spec.recursive ? treeAccesses(spec) : nodeAccesses(spec)),
+      guest: GUEST,
+      run: (spec, sink) => {
+        const { compactRevision, revision } = member;
+        if (spec.startIndex !== 0 && spec.startIndex < compactRevision) {
+          const range = `${compactRevision}/${spec.startIndex}`;
+          throw new V2Error(401, `the requested history has been cleared [${range}]`, revision);
+        }
+        return keys.watch(spec, sink);
+      },
+    }),
+    members: gate.method({ ...forUsers, run: members }),
+    leader: gate.method({
+      ...forUsers,
+      run: async () => (await members()).find(({ ID }) => ID === member.leader),
+    }),
+    isRemoved: gate.method({ ...anywhere, run: async (id) => member.isRemoved(id) }),
+    statistics: gate.method({ ...anywhere, run: async () => member.statistics() }),
+    outcomes: gate.method({ ...anywhere, run: async () => keys.outcomes }),
+  };
+}

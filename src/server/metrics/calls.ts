@@ -1,0 +1,97 @@
+import { Counter, type Registry } from 'prom-client';
+import { Histogram } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { Definition } from '../grpc/call.js';
+import { codeName } from '../grpc/status.js';
+import { registerHistogram, registerSeries } from './series.js';
+
+/** Upper bounds in seconds, as in etcd. */
+const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
+/** All status codes of gRPC. */
+const CODES = Array.from({ length: 17 }, (_, code) => code);
+
+/** The part of a method's definition that the labels are made of. */
+type CountedMethod = Pick<Definition, 'path' | 'requestStream' | 'responseStream'>;
+
+/** Calls of one method as plain numbers: labels are built when metrics are scraped, not on each call. */
+export class MethodCounts {
+  readonly labels: Readonly<Record<'grpc_type' | 'grpc_service' | 'grpc_method', string>>;
+  readonly byCode = new Map<number, number>();
+  readonly durations = new Histogram(BOUNDS);
+  started = 0;
+  readonly #clock: Clock;
+
+  constructor({ path, requestStream, responseStream }: CountedMethod, clock: Clock) {
+    this.#clock = clock;
+    const [, service = '', method = ''] = path.split('/');
+    this.labels = {
+      grpc_type: typeOf(requestStream, responseStream),
+      grpc_service: service,
+      grpc_method: method,
+    };
+  }
+
+  /** Returns what {@link ended} needs. */
+  begin(): number {
+    this.started++;
+    return this.#clock.monotonicMs();
+  }
+
+  ended(code: number, beganMs: number): void {
+    this.byCode.set(code, (this.byCode.get(code) ?? 0) + 1);
+    this.durations.observe((this.#clock.monotonicMs() - beganMs) / 1000);
+  }
+}
+
+/** Counts the calls of clients, for the metrics that Go's gRPC servers have. */
+export class CallCounts {
+  readonly #methods = new Map<string, MethodCounts>();
+  readonly #clock: Clock;
+
+  constructor(registry: Registry, clock: Clock) {
+    this.#clock = clock;
+    const methods = this.#methods;
+    const labelNames = ['grpc_type', 'grpc_service', 'grpc_method'];
+
+    const started = { name: 'grpc_server_started_total', help: 'Calls started on the server.', labelNames };
+    registerSeries(registry, Counter, started, () =>
+      [...methods.values()].map((one) => [one.started, one.labels]),
+    );
+    const handled = {
+      name: 'grpc_server_handled_total',
+      help: 'Calls completed on the server, by outcome.',
+      labelNames: [...labelNames, 'grpc_code'],
+    };
+    registerSeries(registry, Counter, handled, () =>
+      [...methods.values()].flatMap(({ labels, started, byCode }) =>
+        // Only a series that exists before the first error shows its rate. Unused methods need none for errors.
+        (started === 0 ? [0] : CODES).map(
+          (code) => [byCode.get(code) ?? 0, { ...labels, grpc_code: codeName(code) }] as const,
+        ),
+      ),
+    );
+    const handling = {
+      name: 'grpc_server_handling_seconds',
+      help: 'Time from the start of a call to its end, in seconds.',
+      labelNames,
+    };
+    registerHistogram(registry, handling, () =>
+      [...methods.values()].filter(({ started }) => started > 0).map((one) => [one.durations, one.labels]),
+    );
+  }
+
+  /** The counts of a method, which is shown from now on. */
+  of(method: CountedMethod): MethodCounts {
+    const known = this.#methods.get(method.path);
+    if (known !== undefined) return known;
+    const counts = new MethodCounts(method, this.#clock);
+    this.#methods.set(method.path, counts);
+    return counts;
+  }
+}
+
+function typeOf(requestStream: boolean, responseStream: boolean): string {
+  if (requestStream) return responseStream ? 'bidi_stream' : 'client_stream';
+  return responseStream ? 'server_stream' : 'unary';
+}

@@ -1,0 +1,97 @@
+import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
+import type { MemberService } from '../../store/index.js';
+import { registerSeries } from './series.js';
+
+/** Measurements that only the member can take; it reports them here. */
+export interface MemberMeters {
+  /** Duration of an fsync of the write-ahead log, in seconds. */
+  walFsync(seconds: number): void;
+  /** Duration of a commit of the state, in seconds. */
+  backendCommit(seconds: number): void;
+}
+
+/** This member's own requests in the log. */
+export interface ProposalCounts {
+  readonly pendingProposals: number;
+  readonly failedProposals: number;
+}
+
+/** For members that save snapshots regularly. */
+export function registerSnapshotMetrics(
+  registry: Registry,
+  scheduled: { readonly lastSuccessMs: number },
+): void {
+  const name = 'confetd_snapshot_last_success_timestamp_seconds';
+  const help = 'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.';
+  registerSeries(registry, Gauge, { name, help }, () => [[scheduled.lastSuccessMs / 1000]]);
+}
+
+/** Registers metrics with etcd's names wherever the meaning is the same, and the process's own metrics. */
+export function registerMetrics(
+  registry: Registry,
+  member: MemberService,
+  proposals: ProposalCounts,
+  quotaBytes: number,
+): MemberMeters {
+  collectDefaultMetrics({ register: registry });
+  const gauge = (name: string, help: string, read: () => number) =>
+    registerSeries(registry, Gauge, { name, help }, () => [[read()]]);
+  const counter = (name: string, help: string, read: () => number) =>
+    registerSeries(registry, Counter, { name, help }, () => [[read()]]);
+  const flag = (condition: boolean) => (condition ? 1 : 0);
+  const { memberId } = member.identity;
+  gauge('etcd_server_has_leader', 'Whether a leader is known (1 or 0).', () => flag(member.leader !== 0n));
+  gauge('etcd_server_is_leader', 'Whether this member is the leader (1 or 0).', () =>
+    flag(member.leader === memberId),
+  );
+  gauge('etcd_server_is_learner', 'Whether this member is a learner (1 or 0).', () =>
+    flag(member.status().isLearner),
+  );
+  gauge('etcd_server_proposals_committed_total', 'Index of the last committed entry.', () => {
+    return member.status().committedIndex;
+  });
+  gauge('etcd_server_proposals_applied_total', 'Index of the last applied entry.', () => {
+    return member.status().appliedIndex;
+  });
+  gauge('etcd_server_proposals_pending', 'Number of proposals waiting to be committed.', () => {
+    return proposals.pendingProposals;
+  });
+  counter('etcd_server_proposals_failed_total', 'Number of failed proposals.', () => {
+    return proposals.failedProposals;
+  });
+  counter('etcd_server_leader_changes_seen_total', 'Number of leader changes seen by this member.', () => {
+    return member.statistics().leaderChanges;
+  });
+  gauge(
+    'etcd_mvcc_db_total_size_in_bytes',
+    'Size of the state on disk in bytes.',
+    () => member.status().dbSize,
+  );
+  gauge(
+    'etcd_mvcc_db_total_size_in_use_in_bytes',
+    'Size of the state on disk in bytes, without free pages.',
+    () => member.status().dbSizeInUse,
+  );
+  gauge(
+    'etcd_server_quota_backend_bytes',
+    'Size of the state in bytes above which puts are refused.',
+    () => quotaBytes,
+  );
+  gauge('etcd_debugging_mvcc_current_revision', 'Current revision of the store.', () => member.revision);
+
+  // etcd's buckets: from 1 ms to 8 s, each twice the previous one.
+  const buckets = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power);
+  const durations = (name: string, of: string) => {
+    const histogram = new Histogram({
+      name,
+      help: `Duration of ${of} in seconds.`,
+      buckets,
+      registers: [registry],
+    });
+    return (seconds: number) => histogram.observe(seconds);
+  };
+  return {
+    walFsync: durations('etcd_disk_wal_fsync_duration_seconds', 'an fsync of the write-ahead log'),
+    backendCommit: durations('etcd_disk_backend_commit_duration_seconds', 'a commit of the state'),
+  };
+}

@@ -1,0 +1,95 @@
+import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Clock, Log } from '../lib/io/index.js';
+import { sparingLog } from '../lib/io/index.js';
+import type { MemberService } from '../store/index.js';
+import type { AdminGroup } from './accounts/admin-group.js';
+import { send, text } from './http/answer.js';
+import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
+import { pathRoutes } from './http/path-routes.js';
+import { httpRouter } from './http/router.js';
+import { PATH_WORDS } from './http/words.js';
+import { peerPaths } from './methods/paths.js';
+import type { ApiVersions } from './methods/versions.js';
+import { ClientListener, type Http2Service, type ListenerLimits, type Upgrade } from './port/listener.js';
+import type { ListenerTls } from './port/tls.js';
+
+const MAX_BODY_BYTES = 64 * 1024;
+
+/** In a lone member's refusal: its client URLs, percent-encoded and separated by commas. */
+export const CLIENT_URLS_HEADER = 'confetd-client-urls';
+
+export interface PeerApiOptions {
+  /** The service that members offer each other, from GrpcNetwork. */
+  readonly service: Http2Service & { readonly upgrade: Upgrade };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly versions: ApiVersions;
+  /** For https:// URLs. */
+  readonly tls?: () => Promise<ListenerTls>;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
+  readonly browsers?: BrowserPolicy | undefined;
+  readonly listener?: Partial<ListenerLimits>;
+}
+
+/**
+ * The API for other members: their gRPC service, the member list and the version of this member. It listens before the
+ * member exists, because members query each other before they start. A lone member refuses all requests.
+ */
+export class PeerApi extends ClientListener {
+  readonly #attached: { member?: MemberService };
+
+  constructor({
+    service,
+    clock,
+    log,
+    versions,
+    tls,
+    adminGroup,
+    browsers,
+    listener: limits = {},
+  }: PeerApiOptions) {
+    const attached: { member?: MemberService } = {};
+    const paths = peerPaths(versions, () => attached.member);
+    const router = httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log });
+    super({
+      grpc: service,
+      upgrade: (request, socket, head) => service.upgrade(request, socket, head),
+      admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
+      http: guardBrowsers((request, response) => {
+        const clientUrls = attached.member?.loneClientUrls;
+        if (clientUrls === undefined) router(request, response);
+        else refuseAsLoneMember(response, clientUrls);
+      }, browsers),
+      clock,
+      log,
+      tls,
+      limits,
+    });
+    this.#attached = attached;
+  }
+
+  /** Makes the member available to requests. */
+  attach(member: MemberService): void {
+    this.#attached.member = member;
+  }
+}
+
+/** A peer is not subject to users and roles, so the group applies here even while authentication is enabled. */
+function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<boolean> {
+  return async (socket) => {
+    const reason = await group.refusal(socket);
+    if (reason !== undefined) log.warn({ reason }, 'refused a connection to the peer port (--admin-group)');
+    return reason === undefined;
+  };
+}
+
+/** A proxy knows only the peer URL, so the refusal says where clients are served. */
+function refuseAsLoneMember(response: ServerResponse, clientUrls: readonly string[]): void {
+  response.on('error', () => {});
+  send(response, {
+    ...text(403, 'this member has no peers, so its peer port serves nobody: use its client port\n'),
+    headers: { [CLIENT_URLS_HEADER]: clientUrls.map(encodeURIComponent).join(), Connection: 'close' },
+  });
+}

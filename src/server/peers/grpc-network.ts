@@ -1,0 +1,83 @@
+import { assert, ConfetdError } from '../../lib/index.js';
+import type { Clock, Log, Random } from '../../lib/io/index.js';
+import { sparingLog } from '../../lib/io/index.js';
+import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
+import type { PeerHost, PeerNetwork, Transport } from '../../store/transport/index.js';
+import {
+  DEFAULT_PEER_LIMITS,
+  dial,
+  MessageEncoder,
+  type PeerLimits,
+  type PeerTls,
+  PeerTraffic,
+  PeerTransport,
+  unaryCall,
+} from '../../store/transport/index.js';
+import { PeerServer } from './peer-server.js';
+
+export interface GrpcNetworkOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Adds jitter between connection attempts; there is none without it. */
+  readonly random?: Random;
+  /** TLS settings for https:// peer URLs. */
+  readonly tls?: () => Promise<PeerTls>;
+  readonly limits?: Partial<PeerLimits>;
+}
+
+/** The network of real members: gRPC over HTTP/2 on their peer ports. */
+export class GrpcNetwork implements PeerNetwork {
+  /** The service for other members; must be passed to the peer port's listener immediately. */
+  readonly service: PeerServer;
+  readonly traffic = new PeerTraffic();
+  readonly #transport: PeerTransport;
+  readonly #options: GrpcNetworkOptions;
+  readonly #limits: PeerLimits;
+  #host: PeerHost | undefined;
+  #dialled = 0;
+
+  constructor(options: GrpcNetworkOptions) {
+    this.#options = { ...options, log: sparingLog(options.log, options.clock) };
+    this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
+    const { clock, log, random, tls } = this.#options;
+    const ports = { clock, log, limits: this.#limits, traffic: this.traffic };
+    this.service = new PeerServer(ports);
+    this.#transport = new PeerTransport(
+      { ...ports, random, tls, encoder: new MessageEncoder() },
+      (url, request, timeoutMs) => this.call(url, request, timeoutMs),
+      this.service,
+    );
+  }
+
+  async call(url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
+    const { clock, tls } = this.#options;
+    if (this.#dialled >= this.#limits.dialledCalls) {
+      throw new ConfetdError('unavailable', `${url}: too many calls to unreachable members are in progress`);
+    }
+    this.#dialled++;
+    try {
+      const beganMs = clock.monotonicMs();
+      const session = await dial(url, { clock, tls, limits: this.#limits }, timeoutMs);
+      try {
+        const hello = request.hello ?? this.#host?.hello;
+        const leftMs = Math.max(1, timeoutMs - (clock.monotonicMs() - beganMs));
+        return await unaryCall(session, { ...request, hello }, clock, leftMs);
+      } finally {
+        session.destroy();
+      }
+    } finally {
+      this.#dialled--;
+    }
+  }
+
+  get transport(): Transport {
+    return this.#transport;
+  }
+
+  connect(host: PeerHost): void {
+    assert(this.#host === undefined, 'a network can be connected only once');
+    this.#host = host;
+    this.#transport.connect(host);
+    this.service.connect(host, this.#transport);
+  }
+}

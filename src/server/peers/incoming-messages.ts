@@ -1,0 +1,151 @@
+import { randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import { ConfetdError, MessageReader, messageOf } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';
+import type { PeerHost, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
+import { answerPing } from '../../store/transport/index.js';
+import type { StreamCall, StreamHandler } from '../grpc/call.js';
+import { type GrpcStatus, Status } from '../grpc/status.js';
+import { checkMessages } from './check-messages.js';
+
+/** Size limit of the first batch, which contains only a hello. */
+const MAX_HELLO_BYTES = 64 * 1024;
+
+export interface IncomingPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly limits: PeerLimits;
+  readonly traffic: PeerTraffic;
+}
+
+/** A peer that may talk to this member. */
+export interface AdmittedPeer {
+  readonly host: PeerHost;
+  readonly hello: Hello;
+}
+
+/** Checks the hello of a peer and the member ID that it wants to reach. */
+export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | Refusal>;
+
+/** Is told of the streams of admitted peers. */
+export interface StreamTracker {
+  began(stream: IncomingMessages, hello: Hello): void;
+  ended(stream: IncomingMessages, hello: Hello): void;
+}
+
+/**
+ * A peer's stream of messages, from its hello to its end. After the hello, the peer can send them over a direct connection
+ * (transport/calls/direct.ts).
+ */
+export class IncomingMessages implements StreamHandler<Buffer> {
+  /** Names this stream in the request for a direct connection. */
+  readonly ticket = randomBytes(16).toString('hex');
+  readonly #call: StreamCall<Welcome>;
+  readonly #ports: IncomingPorts;
+  readonly #admit: Admit;
+  readonly #tracker: StreamTracker;
+  #hasHello = false;
+  #peer: AdmittedPeer | undefined;
+  #direct: Duplex | undefined;
+  #isOver = false;
+
+  constructor(call: StreamCall<Welcome>, ports: IncomingPorts, admit: Admit, tracker: StreamTracker) {
+    this.#call = call;
+    this.#ports = ports;
+    this.#admit = admit;
+    this.#tracker = tracker;
+  }
+
+  request(bytes: Buffer): void {
+    this.#count(bytes);
+    try {
+      this.#take(bytes);
+    } catch (error) {
+      this.#refuse(error);
+    }
+  }
+
+  requestsEnded(): void {
+    this.end();
+  }
+
+  left(): undefined {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#direct?.destroy();
+    if (this.#peer !== undefined) this.#tracker.ended(this, this.#peer.hello);
+  }
+
+  end(failure?: GrpcStatus): void {
+    this.#call.end(failure);
+    this.left();
+  }
+
+  ping(responded: () => void): void {
+    this.#call.ping?.(responded);
+  }
+
+  /** Reads messages also from a direct connection, which ends with this stream. */
+  readDirectly(socket: Duplex): void {
+    this.#direct = socket;
+    const reader = new MessageReader(this.#ports.limits.receiveBytes);
+    socket.on('data', (chunk: Buffer) => {
+      this.#count(chunk);
+      try {
+        for (const bytes of reader.read(chunk)) {
+          if (bytes.length === 0) answerPing(socket);
+          else this.#take(bytes);
+        }
+      } catch (error) {
+        this.#refuse(error);
+      }
+    });
+    socket.on('end', () => socket.destroy());
+  }
+
+  #count({ length }: Buffer): void {
+    if (this.#peer !== undefined) this.#ports.traffic.of(this.#peer.hello.memberId).receivedBytes += length;
+  }
+
+  #take(bytes: Buffer): void {
+    if (this.#isOver) return;
+    const peer = this.#peer;
+    if (peer === undefined && (this.#hasHello || bytes.length > MAX_HELLO_BYTES)) throw notAdmitted();
+    const { hello, to, messages } = MessageBatch.decode(bytes);
+    if (peer !== undefined) {
+      checkMessages(messages, peer.hello.memberId, peer.host.hello.memberId);
+      peer.host.receive(messages);
+    } else {
+      if (messages.length > 0) throw notAdmitted();
+      this.#hasHello = true;
+      void this.#greet(hello, to);
+    }
+  }
+
+  async #greet(hello: Hello | undefined, to: bigint): Promise<void> {
+    const admitted = await this.#admit(hello, to);
+    if (this.#isOver) return;
+    if (typeof admitted === 'object') {
+      this.#peer = admitted;
+      this.#call.send({ refusal: Refusal.ADMITTED, hello: admitted.host.hello, ticket: this.ticket });
+      this.#tracker.began(this, admitted.hello);
+    } else {
+      this.#call.send({ refusal: admitted, hello: undefined, ticket: '' });
+      this.end();
+    }
+  }
+
+  /** Invalid data from a peer ends only that peer's stream. */
+  #refuse(error: unknown): void {
+    const why = messageOf(error);
+    const peer = this.#peer === undefined ? 'unknown' : this.#peer.host.nameOf(this.#peer.hello.memberId);
+    const { address } = this.#call.caller;
+    this.#ports.log.warn({ peer, address }, `closing the stream of a peer that sent invalid data: ${why}`);
+    this.end({ code: Status.INVALID_ARGUMENT, details: `invalid message: ${why}` });
+  }
+}
+
+function notAdmitted(): ConfetdError {
+  return new ConfetdError('invalid_argument', 'messages before it was admitted');
+}

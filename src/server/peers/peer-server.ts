@@ -1,0 +1,159 @@
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { within } from '../../lib/io/index.js';
+import {
+  type Hello,
+  type PeerRequest,
+  type PeerResponse,
+  PeerService,
+  Refusal,
+  type SnapshotReceipt,
+  type Welcome,
+} from '../../proto/generated/peer.js';
+import type { IncomingPeers, Meetings, PeerHost } from '../../store/transport/index.js';
+import { acceptUpgrade, nameOf, requestedTicket } from '../../store/transport/index.js';
+import type { StreamCall } from '../grpc/call.js';
+import { grpcServer } from '../grpc/server.js';
+import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
+import { Http2Server } from '../http2/server.js';
+import type { Http2Service } from '../port/listener.js';
+import { type Admit, IncomingMessages, type IncomingPorts, type StreamTracker } from './incoming-messages.js';
+import { IncomingSnapshot } from './incoming-snapshot.js';
+
+const MAX_STREAMS = 256;
+/** Parts of snapshots fit into one frame, and are copied less often than from frames of 16 KiB. */
+const FRAME_BYTES = 256 * 1024;
+
+/** Batches are decoded by their stream, because they may also arrive without gRPC. */
+const DEFINITION = {
+  ...PeerService,
+  messages: { ...PeerService.messages, requestDeserialize: (bytes: Buffer) => bytes },
+};
+
+/** The gRPC service that members offer each other, on connections that a listener accepts. */
+export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
+  readonly #ports: IncomingPorts;
+  readonly #server: Http2Server;
+  /** The newest stream of each admitted member. */
+  readonly #streams = new Map<bigint, IncomingMessages>();
+  /** The streams without a direct connection, by their tickets. */
+  readonly #tickets = new Map<string, IncomingMessages>();
+  #host: PeerHost | undefined;
+  #meetings: Meetings | undefined;
+  /** The newest snapshot transfer to this member. */
+  #transfer: IncomingSnapshot | undefined;
+
+  constructor(ports: IncomingPorts) {
+    const { clock, log, limits } = ports;
+    this.#ports = ports;
+    const handlers = {
+      messages: (call: StreamCall<Welcome>) => new IncomingMessages(call, ports, this.#admit, this),
+      installSnapshot: (call: StreamCall<SnapshotReceipt>) =>
+        new IncomingSnapshot(call, ports, this.#admit, this.#replaceTransfer),
+      call: (request: PeerRequest) => this.#answer(request),
+    };
+    this.#server = new Http2Server({
+      serve: grpcServer([{ definition: DEFINITION, handlers }], {
+        clock,
+        log,
+        maxReceiveBytes: limits.receiveBytes,
+        firstRequestMs: limits.handshakeMs,
+      }),
+      limits: {
+        ...DEFAULT_HTTP2_LIMITS,
+        maxConcurrentStreams: MAX_STREAMS,
+        maxFrameBytes: FRAME_BYTES,
+        streamWindow: limits.windowBytes,
+        keepaliveIntervalMs: limits.pingMs,
+        keepaliveTimeoutMs: limits.silenceMs - limits.pingMs,
+      },
+      clock,
+      log,
+    });
+  }
+
+  /** Sets the host that handles requests. Before this, peers are told that the member is starting. */
+  connect(host: PeerHost, meetings: Meetings): void {
+    this.#host = host;
+    this.#meetings = meetings;
+  }
+
+  take(socket: Duplex): void {
+    this.#server.take(socket);
+  }
+
+  /** Takes over a connection from an HTTP/1.1 server if the request to upgrade it has a valid ticket. */
+  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): boolean {
+    const ticket = requestedTicket(request) ?? '';
+    const stream = this.#tickets.get(ticket);
+    if (stream === undefined) return false;
+    this.#tickets.delete(ticket);
+    socket.unshift(head);
+    acceptUpgrade(socket);
+    stream.readDirectly(socket);
+    return true;
+  }
+
+  async drain(): Promise<void> {
+    for (const stream of this.#streams.values()) stream.end();
+    this.#transfer?.stop();
+    await this.#server.drain();
+  }
+
+  part(id: bigint): void {
+    this.#streams.get(id)?.end();
+  }
+
+  async answers(id: bigint): Promise<boolean> {
+    const stream = this.#streams.get(id);
+    if (stream === undefined) return false;
+    const { clock, limits } = this.#ports;
+    const responded = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
+    return (await within(clock, limits.pingMs, responded)) ?? false;
+  }
+
+  began(stream: IncomingMessages, hello: Hello): void {
+    const earlier = this.#streams.get(hello.memberId);
+    this.#streams.set(hello.memberId, stream);
+    this.#tickets.set(stream.ticket, stream);
+    // The remains of an earlier stream are older than anything on the new one.
+    earlier?.end();
+    this.#meetings?.met(hello);
+  }
+
+  ended(stream: IncomingMessages, { memberId: id }: Hello): void {
+    this.#tickets.delete(stream.ticket);
+    if (this.#streams.get(id) !== stream) return;
+    this.#streams.delete(id);
+    this.#meetings?.parted(id);
+  }
+
+  readonly #admit: Admit = async (hello, to) => {
+    const host = this.#host;
+    if (host === undefined) return Refusal.STARTING;
+    if (hello === undefined) return Refusal.OTHER_PROTOCOL;
+    if (to !== 0n && to !== host.hello.memberId) return Refusal.OTHER_MEMBER;
+    const refusal = await host.admit(hello);
+    return refusal === Refusal.ADMITTED ? { host, hello } : refusal;
+  };
+
+  /** The newer state supersedes the older one, and a leader that starts again has abandoned its first transfer. */
+  readonly #replaceTransfer = async (transfer: IncomingSnapshot): Promise<void> => {
+    const earlier = this.#transfer;
+    this.#transfer = transfer;
+    earlier?.stop();
+    await earlier?.ended;
+  };
+
+  async #answer(request: PeerRequest): Promise<PeerResponse> {
+    const isDescribe = request.kind?.$case === 'describe';
+    if (isDescribe && this.#host !== undefined) return await this.#host.answer(request);
+    const admitted = await this.#admit(request.hello, request.to);
+    if (typeof admitted === 'object') return await admitted.host.answer(request);
+    const message =
+      admitted === Refusal.STARTING
+        ? 'the member is starting'
+        : `the member refused the request: ${nameOf(admitted)}`;
+    return { refusal: admitted, error: { code: 'unavailable', message }, kind: undefined };
+  }
+}

@@ -1,0 +1,211 @@
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { certificateIn, certificateWithKey, followTlsFiles, type PemFile } from '../../lib/node/index.js';
+import { parseRevocationList, type RevokedSerials } from './revocation.js';
+
+export const DAY_MS = 24 * 60 * 60 * 1000;
+export const EXPIRES_SOON_MS = 30 * DAY_MS;
+
+/** The TLS flags; an empty string means that a flag isn't set. */
+export interface TlsFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** This process makes the certificate when it starts, and replaces it at a start shortly before it expires. */
+  readonly selfSigned?: boolean;
+  readonly trustedCaFile?: string;
+  /** Clients must present a certificate signed by the trusted CA. */
+  readonly clientCertAuth?: boolean;
+  /** Revoked client certificates. */
+  readonly crlFile?: string;
+  readonly allowed?: AllowedNames;
+  readonly protocol?: TlsProtocol;
+}
+
+/** Restricts client certificates to those with one of these names; none given: no restriction. */
+export interface AllowedNames {
+  readonly commonNames: readonly string[];
+  /** Host names and IP addresses in subjectAltName. */
+  readonly hosts: readonly string[];
+}
+
+/** TLS versions and cipher suites, as Node.js names them. */
+export type TlsProtocol = Pick<SecureContextOptions, 'minVersion' | 'maxVersion' | 'ciphers'>;
+
+/** The validated contents of those files, for listeners and for this member's own connections. */
+export interface ListenerTls {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+  readonly ca?: Buffer;
+  readonly clientCertAuth: boolean;
+  readonly revoked?: RevokedSerials;
+  readonly allowed?: AllowedNames;
+  readonly protocol?: TlsProtocol;
+}
+
+export interface TlsPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/**
+ * Reads the files of `--cert-file` and related flags, or with `prefix` 'peer-' those of `--peer-cert-file`. Returns
+ * undefined if none is set. Fails with `usage`, naming the file and the flag. Warns if a certificate isn't valid today.
+ */
+export async function loadTls(
+  files: TlsFiles,
+  prefix: '' | 'peer-',
+  ports: TlsPorts,
+): Promise<ListenerTls | undefined> {
+  const { certFile, keyFile, trustedCaFile = '', clientCertAuth = false, crlFile = '' } = files;
+  const [certFlag, keyFlag] = [`--${prefix}cert-file`, `--${prefix}key-file`];
+  const [caFlag, authFlag] = [`--${prefix}trusted-ca-file`, `--${prefix}client-cert-auth`];
+  const crlFlag = `--${prefix || 'client-'}crl-file`;
+  if (clientCertAuth && trustedCaFile === '') {
+    throw new ConfetdError(
+      'usage',
+      `${authFlag} needs ${caFlag}: the CA certificates to verify clients with`,
+    );
+  }
+  const restriction = crlFile === '' ? allowedFlag(files.allowed, prefix) : crlFlag;
+  if (restriction !== undefined && !clientCertAuth) {
+    throw new ConfetdError(
+      'usage',
+      `${restriction} needs ${caFlag}: without it, clients need no certificate`,
+    );
+  }
+  if (certFile === '' && keyFile === '') {
+    if (trustedCaFile === '') return undefined;
+    throw new ConfetdError(
+      'usage',
+      `${caFlag} needs ${certFlag} and ${keyFlag}: the member's own certificate`,
+    );
+  }
+  if (certFile === '' || keyFile === '') {
+    const [given, missing] = certFile === '' ? [keyFlag, certFlag] : [certFlag, keyFlag];
+    throw new ConfetdError('usage', `${given} needs ${missing}: certificate and key belong together`);
+  }
+  const cert = await read(certFile, certFlag);
+  const key = await read(keyFile, keyFlag);
+  certificateWithKey(cert, key);
+  refuseUnusable(cert, key);
+  const ca = trustedCaFile === '' ? undefined : await read(trustedCaFile, caFlag);
+  if (ca !== undefined) certificateIn(ca);
+  const { allowed, protocol } = files;
+  const tls: ListenerTls = {
+    cert: cert.pem,
+    key: key.pem,
+    clientCertAuth,
+    ...(ca === undefined ? {} : { ca: ca.pem }),
+    ...(crlFile === '' ? {} : { revoked: await readRevoked(crlFile, crlFlag, ports.clock) }),
+    ...(allowed === undefined ? {} : { allowed }),
+    ...(protocol === undefined ? {} : { protocol }),
+  };
+  warnOfDates(tls, files, prefix, ports);
+  return tls;
+}
+
+function allowedFlag(allowed: AllowedNames | undefined, prefix: '' | 'peer-'): string | undefined {
+  if (allowed === undefined) return undefined;
+  const flag = `--${prefix || 'client-'}cert-allowed-`;
+  if (allowed.commonNames.length > 0) return `${flag}cn`;
+  return allowed.hosts.length > 0 ? `${flag}hostname` : undefined;
+}
+
+async function readRevoked(file: string, flag: string, clock: Clock): Promise<RevokedSerials> {
+  const { name, pem } = await read(file, flag);
+  try {
+    return await parseRevocationList(pem, clock);
+  } catch (error) {
+    throw new ConfetdError(
+      'usage',
+      `${name} can't be used: ${messageOf(error)}: expected a CRL in PEM or DER format`,
+      { cause: error },
+    );
+  }
+}
+
+async function read(file: string, flag: string): Promise<PemFile> {
+  try {
+    return { name: `${flag} ${file}`, pem: await readFile(file) };
+  } catch (error) {
+    const why = systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error);
+    throw new ConfetdError('usage', `${flag} ${file}: ${why}`, { cause: error });
+  }
+}
+
+/** Refuses files that parse but that OpenSSL won't use, such as keys that are too short. */
+function refuseUnusable(cert: PemFile, key: PemFile): void {
+  try {
+    createSecureContext({ cert: cert.pem, key: key.pem });
+  } catch (error) {
+    throw new ConfetdError('usage', `${cert.name} can't be used: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** Warns if a certificate isn't valid today, or won't be in a month. */
+function warnOfDates(
+  { cert, ca }: ListenerTls,
+  { certFile, trustedCaFile = '', selfSigned = false }: TlsFiles,
+  prefix: '' | 'peer-',
+  { clock, log }: TlsPorts,
+): void {
+  const now = clock.wallMs();
+  const warn = (
+    pem: Buffer,
+    file: string,
+    what: string,
+    remedy = 'replace it; no restart is needed',
+  ): void => {
+    const { validFrom, validTo } = new X509Certificate(pem);
+    const leftMs = Date.parse(validTo) - now;
+    if (leftMs < 0) {
+      log.warn(
+        { file, validTo },
+        `${what} has expired, so clients that verify it refuse to connect: ${remedy}`,
+      );
+    } else if (now < Date.parse(validFrom)) {
+      log.warn(
+        { file, validFrom },
+        `${what} is not valid yet: clients that verify it will refuse to connect`,
+      );
+    } else if (leftMs < EXPIRES_SOON_MS) {
+      const days = Math.ceil(leftMs / DAY_MS);
+      log.warn({ file, validTo }, `${what} expires in ${days} days: ${remedy}`);
+    }
+  };
+  if (selfSigned) {
+    const remedy = 'restart confetd, which then makes a new one';
+    warn(cert, certFile, `the certificate of --${prefix}auto-tls`, remedy);
+  } else warn(cert, certFile, `--${prefix}cert-file ${certFile}`);
+  if (ca !== undefined) warn(ca, trustedCaFile, `--${prefix}trusted-ca-file ${trustedCaFile}`);
+}
+
+/**
+ * Like {@link loadTls}, for files that may be renewed while this process runs: resolves with a function that returns
+ * the latest contents. It warns once a day of a certificate that has expired, or will soon.
+ */
+export async function renewableTls(
+  files: TlsFiles,
+  prefix: '' | 'peer-',
+  ports: TlsPorts,
+): Promise<(() => Promise<ListenerTls>) | undefined> {
+  const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
+  const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
+  // Finds settings that need a file, even if there is none.
+  if (paths.length === 0) return void (await loadTls(files, prefix, ports));
+  // Undefined only if no file is configured.
+  const read = async () => (await loadTls(files, prefix, ports)) as ListenerTls;
+  const latest = await followTlsFiles(paths, { ...ports, read });
+  let checkedMs = ports.clock.wallMs();
+  return async () => {
+    const tls = await latest();
+    if (ports.clock.wallMs() - checkedMs > DAY_MS) {
+      checkedMs = ports.clock.wallMs();
+      warnOfDates(tls, files, prefix, ports);
+    }
+    return tls;
+  };
+}

@@ -1,0 +1,65 @@
+import type { IncomingMessage } from 'node:http';
+import type { Random } from '../../lib/io/index.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
+
+/** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
+const HOP_BY_HOP = new Set([
+  ...['connection', 'proxy-connection', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade'],
+  ...['proxy-authenticate', 'proxy-authorization', 'expect'],
+]);
+
+/** The headers to pass on, as a flat list of names and values in their original form. `dropped` is for lower case. */
+function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): string[] {
+  const named = (headers.connection ?? '')
+    .toLowerCase()
+    .split(',')
+    .map((name) => name.trim());
+  const kept: string[] = [];
+  for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
+    const [name = '', value = ''] = [rawHeaders[at], rawHeaders[at + 1]];
+    const lower = name.toLowerCase();
+    if (!HOP_BY_HOP.has(lower) && !named.includes(lower) && !dropped.test(lower)) kept.push(name, value);
+  }
+  return kept;
+}
+
+/** The headers of a request to the member at `authority`. */
+export function requestHeaders(request: IncomingMessage, hops: Hops, authority: string): string[] {
+  const { headers, socket } = request;
+  // The proxy has checked Host and Origin, and the member doesn't know the proxy's names.
+  const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
+  const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
+  list.push('X-Forwarded-For', from, 'Via', hops.next(headers.via, '1.1'));
+  if (restrictionOf(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
+  // The length of the body is unknown, and without this header a member would take it for the next request.
+  if (headers['transfer-encoding'] !== undefined) list.push('Transfer-Encoding', 'chunked');
+  return list;
+}
+
+/** The headers of a member's response, for the client. The proxy's own --cors decides about CORS. */
+export function responseHeaders(response: IncomingMessage): string[] {
+  return endToEnd(response, /^access-control-/);
+}
+
+/**
+ * Detects requests that come back, because a member's client URL leads to this proxy or because two proxies use each
+ * other. Each proxy adds its name to the header `Via` (RFC 9110, section 7.6.3).
+ */
+export class Hops {
+  /** Unique to this process. */
+  readonly name: string;
+
+  constructor(random: Random) {
+    this.name = `confetd-${random.uint32().toString(16)}${random.uint32().toString(16)}`;
+  }
+
+  /** Whether a request with this header has been here before. */
+  isCircle(via: string | readonly string[] | undefined): boolean {
+    return via !== undefined && [via].flat().join().includes(this.name);
+  }
+
+  /** The header of the request that is passed on. */
+  next(via: string | readonly string[] | undefined, version: '1.1' | '2.0'): string {
+    return [...(via === undefined ? [] : [via].flat()), `${version} ${this.name}`].join(', ');
+  }
+}

@@ -1,0 +1,108 @@
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { Registry } from 'prom-client';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { RenderService } from '../../proto/generated/render.js';
+import { AccountGate, type Authentication } from '../accounts/account-gate.js';
+import type { AdminGroup } from '../accounts/admin-group.js';
+import { grpcServer } from '../grpc/server.js';
+import { json } from '../http/answer.js';
+import { type BrowserPolicy, guardBrowsers } from '../http/browsers.js';
+import { noPageRoutes } from '../http/page.js';
+import { pathRoutes } from '../http/path-routes.js';
+import type { Route } from '../http/route.js';
+import { httpRouter } from '../http/router.js';
+import { PATH_WORDS } from '../http/words.js';
+import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
+import { Http2Server } from '../http2/server.js';
+import type { ServeStream } from '../http2/stream.js';
+import { livez, metrics, renderReadiness } from '../methods/paths.js';
+import { renderMethods } from '../methods/renderer/render.js';
+import type { RenderControl } from '../methods/renderer/render-control.js';
+import { localRenderGate } from '../methods/renderer/render-gates.js';
+import { ClientListener } from '../port/listener.js';
+import { RequestBudget } from '../port/request-budget.js';
+import type { ListenerTls } from '../port/tls.js';
+import type { GrpcForwarder } from './grpc-forwarder.js';
+
+const MAX_BODY_BYTES = 64 * 1024;
+const RENDER_SERVICE = RenderService.status.path.replace(/[^/]+$/, '');
+
+export interface ProxyApiOptions {
+  /** Undefined if this daemon renders nothing. */
+  readonly render: RenderControl | undefined;
+  readonly registry: Registry;
+  readonly grpc: GrpcForwarder;
+  readonly http: RequestListener;
+  readonly browsers?: BrowserPolicy | undefined;
+  /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
+  readonly logsIn: boolean;
+  /** Without it, every account of this host is served. */
+  readonly adminGroup?: AdminGroup | undefined;
+  /** That of the cluster. */
+  readonly authentication: Authentication;
+  /** Client URLs of members, if this proxy can't serve their web page: its requests look like writes. */
+  readonly pagesAt: (() => readonly string[]) | undefined;
+  /** The response of {@link SELF_PATH}. */
+  readonly self: () => object;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** For https:// URLs. */
+  readonly tls?: (() => Promise<ListenerTls>) | undefined;
+}
+
+/** Where a proxy describes itself; the path is that of etcd's proxy. */
+export const SELF_PATH = '/v2/config/local/proxy';
+
+/** The client ports of a proxy. Requests that concern this host are handled here, all others are passed on. */
+export class ProxyApi extends ClientListener {
+  constructor(options: ProxyApiOptions) {
+    const { render, registry, grpc, http, browsers, logsIn, pagesAt, self, clock, log, tls } = options;
+    const { adminGroup, authentication } = options;
+    const accounts = new AccountGate(adminGroup, authentication);
+    let serve: ServeStream = (stream) => grpc.take(stream);
+    if (render !== undefined) {
+      const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
+      const ports = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
+      const own = grpcServer([{ definition: RenderService, handlers }], ports);
+      serve = (stream) => (stream.headers.path.startsWith(RENDER_SERVICE) ? own(stream) : grpc.take(stream));
+    }
+    const paths = {
+      '/livez': livez,
+      '/metrics': metrics(registry),
+      ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
+    };
+    const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
+    const page =
+      pagesAt === undefined
+        ? []
+        : noPageRoutes(() => {
+            const [url = 'http://MEMBER:2379'] = pagesAt();
+            return `This proxy is read-only. Open the web page on a member: ${url}/ui`;
+          });
+    const routes = [...pathRoutes(paths, PATH_WORDS), describe, ...page];
+    const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
+    const own = new Set(routes.map(({ path }) => path));
+    super({
+      // HTTP/1 needs no budget here: a body is read only as fast as the member takes it.
+      grpc: new Http2Server({
+        serve: accounts.grpc(serve),
+        limits: DEFAULT_HTTP2_LIMITS,
+        requests: new RequestBudget(),
+        clock,
+        log,
+      }),
+      http: guardBrowsers(
+        accounts.http((request: IncomingMessage, response: ServerResponse) => {
+          const [path = ''] = (request.url ?? '').split('?');
+          if (own.has(path)) router(request, response);
+          else http(request, response);
+        }),
+        browsers,
+      ),
+      admit: accounts.admit,
+      clock,
+      log,
+      tls,
+    });
+  }
+}

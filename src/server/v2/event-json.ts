@@ -1,0 +1,61 @@
+import type { V2Event, V2Node } from '../../store/v2/index.js';
+import { goJson, goJsonOfBytes } from '../http/go-json.js';
+
+/** Characters of JSON that are built and sent in one turn of the event loop. */
+const PIECE = 64 * 1024;
+
+/** An event in etcd's format, in pieces of limited size: a directory may contain a million nodes. */
+export function* eventJson(event: V2Event, nowMs: number): Generator<string, void, void> {
+  let text = `{"action":"${event.action}","node":`;
+  /** The open directories, innermost last, with the number of nodes that have been written. */
+  const open: { readonly node: V2Node; written: number }[] = [];
+  const begin = (node: V2Node) => {
+    text += beginning(node, nowMs);
+    if (node.nodes === undefined || node.nodes.length === 0) text += ending(node);
+    else open.push({ node, written: 0 });
+  };
+  begin(event.node);
+  for (let inner = open.at(-1); inner !== undefined; inner = open.at(-1)) {
+    const next = inner.node.nodes?.[inner.written];
+    if (next === undefined) {
+      text += `]${ending(inner.node)}`;
+      open.pop();
+    } else {
+      text += inner.written++ === 0 ? ',"nodes":[' : ',';
+      begin(next);
+    }
+    if (text.length >= PIECE) {
+      yield text;
+      text = '';
+    }
+  }
+  if (event.previous !== undefined) {
+    // Nothing is left of the TTL of a node that has expired, even if the clocks of the members differ.
+    const thenMs = event.action === 'expire' ? Number.POSITIVE_INFINITY : nowMs;
+    text += `,"prevNode":${beginning(event.previous, thenMs)}${ending(event.previous)}`;
+  }
+  yield `${text}}\n`;
+}
+
+/** Everything before the nodes in a directory. The root has no key. */
+function beginning({ path, value, isDirectory, expiresAtMs }: V2Node, nowMs: number): string {
+  let fields = '';
+  if (path !== '/') fields += `,"key":${goJsonOfBytes(path)}`;
+  if (value !== undefined) fields += `,"value":${goJsonOfBytes(value)}`;
+  if (isDirectory) fields += ',"dir":true';
+  if (expiresAtMs !== undefined) {
+    fields += `,"expiration":${goJson(goTime(expiresAtMs))}`;
+    const ttl = Math.ceil((expiresAtMs - nowMs) / 1_000);
+    if (ttl > 0) fields += `,"ttl":${ttl}`;
+  }
+  return `{${fields.slice(1)}`;
+}
+
+function ending({ modifiedIndex, createdIndex }: V2Node): string {
+  return createdIndex === 0 ? '}' : `,"modifiedIndex":${modifiedIndex},"createdIndex":${createdIndex}}`;
+}
+
+/** Go's time.RFC3339Nano, in UTC: without zeros at the end of the fraction. */
+export function goTime(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace(/\.?0*Z$/, 'Z');
+}

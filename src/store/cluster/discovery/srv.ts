@@ -1,0 +1,115 @@
+import { ConfetdError, messageOf } from '../../../lib/index.js';
+import type { Dns, SrvTarget } from '../../../lib/io/index.js';
+
+export interface SrvDiscoveryOptions {
+  readonly domain: string;
+  /** Added to the service's name, as in `_etcd-server-SUFFIX._tcp`; may be empty. */
+  readonly suffix: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+export interface SrvCluster {
+  /** As in --initial-cluster. DNS doesn't know the names of the other members: they are called HOST:PORT. */
+  readonly initialCluster: string;
+  /** This member's URL as DNS has it, from which the IDs are derived. */
+  readonly ownUrl: string;
+}
+
+interface Target {
+  /** HOST:PORT */
+  readonly place: string;
+  readonly url: string;
+}
+
+/**
+ * Reads the members of a new cluster from the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and
+ * `_etcd-server._tcp.DOMAIN` (http). Fails with `usage`, or with `unavailable` if DNS doesn't answer.
+ */
+export async function discoverSrv(
+  { domain, suffix, name, peerUrls }: SrvDiscoveryOptions,
+  dns: Dns,
+): Promise<SrvCluster> {
+  const targets = await listTargets(domain, suffix, dns);
+  const own = await findOwn(targets, peerUrls, dns);
+  if (own === undefined) {
+    throw new ConfetdError(
+      'usage',
+      `--discovery-srv ${domain}: cannot find local etcd member "${name}" in SRV records: they list ${targets.map(({ url }) => url).join(', ')}, but this member is ${peerUrls.join(', ')}: add it, or set --initial-advertise-peer-urls to one of them`,
+    );
+  }
+  const scheme = new URL(own.url).protocol;
+  const others = targets
+    // Both records may list the same members.
+    .filter(
+      ({ url, place }) =>
+        url.startsWith(scheme) || !targets.some((other) => other.place === place && other.url !== url),
+    )
+    .filter(({ place }) => place !== own.place)
+    .map(({ url, place }) => `${place}=${url}`);
+  return { initialCluster: [`${name}=${own.url}`, ...others].join(), ownUrl: own.url };
+}
+
+/** The peer URLs of all members, for a daemon that isn't one of them. Fails like {@link discoverSrv}. */
+export async function findSrvUrls(domain: string, suffix: string, dns: Dns): Promise<readonly string[]> {
+  return (await listTargets(domain, suffix, dns)).map(({ url }) => url);
+}
+
+async function listTargets(domain: string, suffix: string, dns: Dns): Promise<readonly Target[]> {
+  const recordOf = (service: string): string =>
+    `_${service}${suffix === '' ? '' : `-${suffix}`}._tcp.${domain.replace(/\.$/, '')}`;
+  const services = [
+    { scheme: 'https', record: recordOf('etcd-server-ssl') },
+    { scheme: 'http', record: recordOf('etcd-server') },
+  ];
+  const targets: Target[] = [];
+  for (const { scheme, record } of services) {
+    for (const { host, port } of await lookUp(dns, record)) {
+      targets.push({ place: `${host}:${port}`, url: `${scheme}://${host}:${port}` });
+    }
+  }
+  const records = services.map(({ record }) => record).join(' and ');
+  if (targets.length === 0) {
+    throw new ConfetdError(
+      'usage',
+      `--discovery-srv ${domain}: ${records} don't exist: create one of them with a target for each member, or correct the domain`,
+    );
+  }
+  return targets;
+}
+
+async function lookUp(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
+  try {
+    return await dns.srv(record);
+  } catch (error) {
+    // With only one of the records, the members could disagree about the cluster.
+    throw new ConfetdError(
+      'unavailable',
+      `--discovery-srv: error querying DNS for ${record}: ${messageOf(error)}; check this host's resolver`,
+      { cause: error },
+    );
+  }
+}
+
+/** The target with one of this member's URLs or, failing that, with the same scheme, port and IP address. */
+async function findOwn(
+  targets: readonly Target[],
+  peerUrls: readonly string[],
+  dns: Dns,
+): Promise<Target | undefined> {
+  const listed = targets.find(({ url }) => peerUrls.includes(url));
+  if (listed !== undefined) return listed;
+  const mine = await Promise.all(peerUrls.map((url) => placesOf(url, dns)));
+  for (const target of targets) {
+    const places = await placesOf(target.url, dns);
+    if (places.some((place) => mine.flat().includes(place))) return target;
+  }
+  return undefined;
+}
+
+/** The URL with each IP address of its host. */
+async function placesOf(text: string, dns: Dns): Promise<readonly string[]> {
+  const { protocol, hostname, port } = new URL(text);
+  const addresses = await dns.addresses(hostname.replace(/^\[|\]$/g, ''));
+  return addresses.map((address) => `${protocol}//${address}:${port}`);
+}

@@ -1,0 +1,18 @@
+import type { ByteString } from '../../lib/index.js';
+import { toByteString } from '../../lib/index.js';
+import { StoredLease } from '../../proto/generated/store.js';
+import type { RowReads } from '../mvcc/index.js';
+import { isTtlLease, leaseBytes } from '../mvcc/index.js';
+
+/** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
+export function ttlNode(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {
+  const row = leases.get(leaseBytes(id));
+  return row === undefined ? undefined : toByteString(StoredLease.decode(row).path);
+}
+
+/** When a node expires, as shown to clients: Unix time in milliseconds. Undefined if it has no TTL. */
+export function nodeExpiry(leases: Pick<RowReads, 'get'>, lease: bigint): number | undefined {
+  if (!isTtlLease(lease)) return undefined;
+  const row = leases.get(leaseBytes(lease));
+  return row === undefined ? undefined : StoredLease.decode(row).expiresAtMs || undefined;
+}

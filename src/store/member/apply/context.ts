@@ -1,0 +1,24 @@
+import type { AuthState } from '../../auth/index.js';
+import type { Lessor } from '../../lease/index.js';
+import type { ReadView, Store, WriteTxn } from '../../mvcc/index.js';
+import type { Alarms } from './alarms.js';
+
+/** What reads of the state need: an open transaction, or, when nothing will be written, the store at one revision. */
+export interface ReadContext {
+  readonly txn: ReadView;
+}
+
+/**
+ * What applying an entry may see: the replicated state and nothing else. No clock, no randomness, no local flag, so
+ * that the same log leads to the same state and the same errors on every member.
+ */
+export interface ApplyContext {
+  readonly store: Store;
+  readonly lessor: Lessor;
+  readonly alarms: Alarms;
+  readonly auth: AuthState;
+  /** The index of the entry in the log. */
+  readonly index: number;
+  /** All writes of one entry: they share a revision and are written in one batch with the entry's index. */
+  readonly txn: WriteTxn;
+}

@@ -1,0 +1,86 @@
+import type { Sliced } from '../../../lib/index.js';
+import { etcdError, toByteString } from '../../../lib/index.js';
+import type * as rpc from '../../../proto/generated/etcd_rpc.js';
+import { checkKey } from '../../mvcc/index.js';
+import type { ApplyContext, ReadContext } from './context.js';
+import {
+  revisionHeader,
+  toLongRangeResponse,
+  toRangeQuery,
+  toRangeResponse,
+  toRpcKeyValue,
+  toRpcKeyValues,
+} from './convert.js';
+
+/**
+ * Refuses a put in a transaction that the state doesn't allow. All puts are checked before the first one takes effect.
+ * If both the key and the lease are missing, this reports the key, and a put outside a transaction the lease; so does
+ * etcd.
+ */
+export function checkPut(context: ApplyContext, request: rpc.PutRequest): void {
+  checkKey(toByteString(request.key));
+  if (request.ignoreValue || request.ignoreLease) {
+    if (context.txn.get(toByteString(request.key)) === undefined) throw etcdError('keyNotFound');
+  }
+  checkLease(context, request);
+}
+
+function checkLease(context: ApplyContext, { lease }: rpc.PutRequest): void {
+  if (lease !== 0n && !context.lessor.has(lease)) throw etcdError('leaseNotFound');
+}
+
+export function applyPut(context: ApplyContext, request: rpc.PutRequest): rpc.PutResponse {
+  const key = toByteString(request.key);
+  checkKey(key);
+  checkLease(context, request);
+  const { txn } = context;
+  let { value, lease } = request;
+  if (request.ignoreValue || request.ignoreLease) {
+    const current = txn.get(key);
+    if (current === undefined) throw etcdError('keyNotFound');
+    if (request.ignoreValue) value = current.value;
+    if (request.ignoreLease) lease = current.lease;
+  }
+  const previous = txn.put(key, value, lease);
+  if (previous !== undefined && previous.lease !== lease) context.lessor.endTtl(txn, previous.lease);
+  return {
+    header: revisionHeader(txn.revision),
+    prevKv: request.prevKv && previous !== undefined ? toRpcKeyValue(previous) : undefined,
+  };
+}
+
+/** Deletes a single key. */
+export function applyDelete(
+  { txn, lessor }: ApplyContext,
+  request: rpc.DeleteRangeRequest,
+): rpc.DeleteRangeResponse {
+  const deleted = txn.delete(toByteString(request.key));
+  if (deleted !== undefined) lessor.endTtl(txn, deleted.lease);
+  return {
+    header: revisionHeader(txn.revision),
+    deleted: deleted === undefined ? 0 : 1,
+    prevKvs: request.prevKv && deleted !== undefined ? [toRpcKeyValue(deleted)] : [],
+  };
+}
+
+export function* applyDeleteRange(
+  { txn, lessor }: ApplyContext,
+  request: rpc.DeleteRangeRequest,
+): Sliced<rpc.DeleteRangeResponse> {
+  const deleted = yield* txn.deleteRange(toByteString(request.key), toByteString(request.rangeEnd));
+  yield* lessor.endTtls(txn, deleted);
+  return {
+    header: revisionHeader(txn.revision),
+    deleted: deleted.length,
+    prevKvs: request.prevKv ? yield* toRpcKeyValues(deleted, txn.pace) : [],
+  };
+}
+
+/** Reads a single key. */
+export function applyGet({ txn }: ReadContext, request: rpc.RangeRequest): rpc.RangeResponse {
+  return toRangeResponse(txn.single(toRangeQuery(request)));
+}
+
+export function* applyRange({ txn }: ReadContext, request: rpc.RangeRequest): Sliced<rpc.RangeResponse> {
+  return yield* toLongRangeResponse(yield* txn.range(toRangeQuery(request)), txn.pace);
+}

@@ -1,0 +1,90 @@
+import { ConfetdError } from '../../../lib/index.js';
+import { MemberChange_Kind } from '../../../proto/generated/member.js';
+import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
+import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
+import type { ModuleTable, Store } from '../../mvcc/index.js';
+import { Layer, rowsOf } from '../../mvcc/index.js';
+import type { Wal, WalContents } from '../../wal/index.js';
+import { applyMemberChange } from '../apply/membership.js';
+import { toConfChange } from '../log/member-changes.js';
+import { removedError } from './expulsion.js';
+import type { DirectoryIdentity } from './identity.js';
+
+export interface ForceNewClusterParts {
+  readonly identity: Pick<DirectoryIdentity, 'memberId'>;
+  readonly wal: Pick<Wal, 'append'>;
+  /** The entries that the state doesn't include yet. */
+  readonly contents: WalContents;
+  readonly store: Pick<Store, 'tables' | 'applied'>;
+  /** The member's new peer URLs; undefined if they stay as they are. */
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
+/**
+ * Makes this member the only one, after the others were lost for good. Entries appended to the log, which count as
+ * committed, promote it if it is a learner, set its new peer URLs and remove all other members. The whole log counts as
+ * committed: any entry may have been acknowledged, and no other member is left to contradict it. Returns the resulting
+ * log, which is durable. Fails with `data_folder` if the directory can't be used for this.
+ */
+export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalContents> {
+  const { identity, wal, contents, store, peerUrls } = parts;
+  const { memberId } = identity;
+  // The changes in the log are only tried here: the layer is dropped, so the tables stay as they are.
+  const layer = new Layer(store.tables);
+  const txn = { table: (name: ModuleTable) => rowsOf(layer, name) };
+  for (const { type, data } of contents.entries) {
+    if (type === EntryType.CONF_CHANGE) applyMemberChange(txn, ConfChange.decode(data));
+  }
+  if (isRemoved(txn.table('removedMembers'), memberId)) throw removedError(memberId);
+  const members = listMembers(txn.table('members'));
+  const self = members.find(({ id }) => id === memberId);
+  if (self === undefined) {
+    throw new ConfetdError(
+      'data_folder',
+      `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster’s data, so there is nothing to go on with; use the data directory of another member`,
+    );
+  }
+  const changes = changesTo(self, members, peerUrls ?? self.peerUrls);
+  if (changes.length === 0) return contents;
+  const { index, term } = endOf(contents, store.applied);
+  const entries = changes.map(
+    (change, at): Entry => ({
+      type: EntryType.CONF_CHANGE,
+      term: term + 1,
+      index: index + 1 + at,
+      data: ConfChange.encode(change).finish(),
+    }),
+  );
+  // A new term in which this member has voted for itself: no other member's entries can have these indexes and this
+  // term.
+  const hardState: HardState = { term: term + 1, vote: memberId, commit: index + entries.length };
+  await wal.append(entries, hardState);
+  return { ...contents, entries: [...contents.entries, ...entries], hardState };
+}
+
+/** The promotion comes first: a configuration must never be without a voter. */
+function changesTo(self: Member, members: readonly Member[], peerUrls: readonly string[]): ConfChange[] {
+  const change = (kind: MemberChange_Kind, member: Member) =>
+    toConfChange({ id: undefined, requester: undefined, kind, member });
+  const others = members.filter(({ id }) => id !== self.id);
+  return [
+    ...(self.isLearner ? [change(MemberChange_Kind.PROMOTE, self)] : []),
+    ...others.map((member) => change(MemberChange_Kind.REMOVE, member)),
+    // This comes last: until then another member may still have this URL.
+    ...(samePeerUrls(self.peerUrls, peerUrls)
+      ? []
+      : [change(MemberChange_Kind.UPDATE, { ...self, peerUrls: [...peerUrls].sort() })]),
+  ];
+}
+
+/** Index of the last entry, and the highest term that this member has seen. */
+function endOf(
+  { entries, snapshot, hardState }: WalContents,
+  applied: Store['applied'],
+): { index: number; term: number } {
+  const last = entries.at(-1);
+  return {
+    index: last?.index ?? Math.max(applied.index, snapshot?.index ?? 0),
+    term: Math.max(hardState?.term ?? 0, last?.term ?? 0, applied.term, snapshot?.term ?? 0),
+  };
+}

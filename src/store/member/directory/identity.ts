@@ -1,0 +1,70 @@
+import { ConfetdError } from '../../../lib/index.js';
+import { formatId } from '../../cluster/index.js';
+import type { Backend, Write } from '../../mvcc/index.js';
+
+/** Increased whenever older versions could no longer read the directory. */
+const FORMAT = 2;
+const IDENTITY_ROW = 'identity';
+
+/**
+ * The identity of the member that a data directory belongs to. Written when the directory is created, and never
+ * changed.
+ */
+export interface DirectoryIdentity {
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  /** Drawn at random when the directory was created. Distinguishes it from other directories of the same member. */
+  readonly instance: bigint;
+  /** The member was added to a running cluster and isn't one of its first members. */
+  readonly joined: boolean;
+  /** Digest of the cluster's token. */
+  readonly tokenDigest: Buffer;
+}
+
+interface Stored {
+  readonly format: number;
+  readonly memberId: string;
+  readonly clusterId: string;
+  readonly instance: string;
+  readonly joined: boolean;
+  readonly tokenDigest: string;
+}
+
+export function writeIdentity(identity: DirectoryIdentity): Write {
+  const { memberId, clusterId, instance, joined, tokenDigest } = identity;
+  const stored: Stored = {
+    format: FORMAT,
+    memberId: formatId(memberId),
+    clusterId: formatId(clusterId),
+    instance: formatId(instance),
+    joined,
+    tokenDigest: tokenDigest.toString('hex'),
+  };
+  return { table: 'meta', key: IDENTITY_ROW, value: Buffer.from(JSON.stringify(stored)) };
+}
+
+/** Reads the identity from the state. Fails with `data_folder` if there is none, or if it has another format. */
+export function readIdentity(directory: string, backend: Backend): DirectoryIdentity {
+  const row = backend.get('meta', IDENTITY_ROW);
+  if (row === undefined) {
+    throw new ConfetdError(
+      'data_folder',
+      `${directory}/member/snap contains no member identity: it is damaged or was not made by confetd; restore it, or give --data-dir another directory`,
+    );
+  }
+  const stored = JSON.parse(row.toString()) as Stored;
+  if (stored.format !== FORMAT) {
+    const writer = stored.format > FORMAT ? 'a newer' : 'an older';
+    throw new ConfetdError(
+      'data_folder',
+      `the data directory ${directory} was written by ${writer} confetd (format ${stored.format}, this one reads ${FORMAT}); start that version`,
+    );
+  }
+  return {
+    memberId: BigInt(`0x${stored.memberId}`),
+    clusterId: BigInt(`0x${stored.clusterId}`),
+    instance: BigInt(`0x${stored.instance}`),
+    joined: stored.joined,
+    tokenDigest: Buffer.from(stored.tokenDigest, 'hex'),
+  };
+}

@@ -1,0 +1,341 @@
+import { ConfetdError, messageOf } from '../../../lib/index.js';
+import type { Log } from '../../../lib/io/index.js';
+import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
+import { ConfState } from '../../../proto/generated/raft.js';
+import type { Backend, Write } from '../../mvcc/index.js';
+import { CONF_STATE_ROW, readApplied } from '../../mvcc/index.js';
+
+/** Rows of table `meta` that belong to this member alone: in a state from another member they are that member's. */
+export const LOCAL_META_ROWS = ['identity', 'boot', 'instances'] as const;
+
+const FIRST = 'db';
+/** Contains the live state's name and a newline. Doesn't exist until the first snapshot is installed. */
+const CURRENT = 'CURRENT';
+const CURRENT_STAGE = 'CURRENT.tmp';
+const STAGE = 'db.tmp';
+const NAME = /^db(-[0-9a-f]{16})?$/;
+/** Temporary files that this class, or a copy of the backend, may have left behind. */
+const LEFTOVER = /^((db(-[0-9a-f]{16})?|db\.tmp)(\.copy-\d+(\.snapshot)?)?|CURRENT\.tmp)$/;
+
+export interface StateDirectoryPorts {
+  readonly disk: Disk;
+  readonly log: Log;
+  /** Opens the state at a path; creates it if it doesn't exist. */
+  openBackend(path: string): Promise<Backend>;
+  /** Writes a copy into a new directory, durably, and opens it. Throws if the copy is incomplete. */
+  importBackend(path: string, chunks: AsyncIterable<Buffer>): Promise<Backend>;
+  /** Removes the state at a path, if there is one. It must be closed. */
+  removeBackend(path: string): Promise<void>;
+}
+
+/**
+ * A state received from another member. It is durable but not in use yet. The fields are read from the state itself.
+ */
+export interface Staged {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
+  readonly name: string;
+}
+
+/**
+ * The directory `member/snap`, which holds the live state, and for a while the one that replaces it. Installing a
+ * snapshot takes three steps, each durable before the next begins:
+ *
+ * 1. {@link stage} writes the state under a name of its own, `db-<index>`;
+ * 2. the log's snapshot record, the caller's, says that the state must be installed;
+ * 3. {@link install} gives it this member's own rows, and names it in `CURRENT`.
+ *
+ * After a crash {@link settle} finishes what the record asks for, or removes what it doesn't.
+ */
+export class StateDirectory {
+  readonly #directory: string;
+  readonly #ports: StateDirectoryPorts;
+  #live: string;
+  #backend: Backend;
+  #staged: Staged | undefined;
+  /** The log may refer to the staged state: nothing else may replace it. */
+  #accepted = false;
+  /** The state that an install has replaced; its files stay until its backend is closed. */
+  #former: string | undefined;
+  #staging = false;
+  /** Set until the previous state's files are removed, because their name is used again. */
+  #defragmenting = false;
+  #isUncertain = false;
+
+  private constructor(directory: string, ports: StateDirectoryPorts, live: string, backend: Backend) {
+    this.#directory = directory;
+    this.#ports = ports;
+    this.#live = live;
+    this.#backend = backend;
+  }
+
+  /** Opens the live state. Fails with `data_folder` if there is none. {@link settle} must follow. */
+  static async open(directory: string, ports: StateDirectoryPorts): Promise<StateDirectory> {
+    // A process that was killed may have renamed `CURRENT` without syncing the name. From here on it is relied on.
+    await ports.disk.syncDirectory(directory);
+    const live = await currentName(directory, ports.disk);
+    if (!(await ports.disk.exists(`${directory}/${live}`))) {
+      throw new ConfetdError(
+        'data_folder',
+        `the state ${directory}/${live} is missing: restore the whole data directory from one backup, or give --data-dir another directory`,
+      );
+    }
+    return new StateDirectory(directory, ports, live, await ports.openBackend(`${directory}/${live}`));
+  }
+
+  /** `CURRENT` may name a state other than the live one: the member must halt, and its next start resolves it. */
+  get isUncertain(): boolean {
+    return this.#isUncertain;
+  }
+
+  /** The live state. */
+  get backend(): Backend {
+    return this.#backend;
+  }
+
+  /**
+   * Receives a state and stages it, replacing an earlier staged one. Fails with `unavailable` if that one is already
+   * {@link accept}ed, if the new state isn't newer than the live one, or while another is being received. An incomplete
+   * copy fails with `data_loss`. A failure leaves nothing behind.
+   */
+  async stage(chunks: AsyncIterable<Buffer>): Promise<Staged> {
+    this.#checkFree();
+    if (this.#staging || this.#defragmenting)
+      throw new ConfetdError('unavailable', 'another snapshot is being received, or the state defragmented');
+    this.#staging = true;
+    const { disk } = this.#ports;
+    const stage = this.#path(STAGE);
+    try {
+      await this.#ports.removeBackend(stage);
+      const staged = await this.#receive(stage, chunks);
+      this.#checkFree();
+      const older = this.#staged;
+      this.#staged = undefined;
+      if (older !== undefined) await this.#ports.removeBackend(this.#path(older.name));
+      await disk.rename(stage, this.#path(staged.name));
+      await disk.syncDirectory(this.#directory);
+      this.#staged = staged;
+      return staged;
+    } catch (error) {
+      await this.#discard(STAGE);
+      throw error;
+    } finally {
+      this.#staging = false;
+    }
+  }
+
+  /**
+   * Must be called before the log's snapshot record is written: from then on the staged state can only be installed.
+   */
+  accept(staged: Staged): void {
+    if (this.#staged !== staged)
+      throw new ConfetdError('internal', 'the snapshot to install is not the one that was staged');
+    this.#accepted = true;
+  }
+
+  /** Removes a staged state that raft didn't need. */
+  async drop(staged: Staged): Promise<void> {
+    if (this.#staged !== staged || this.#accepted) return;
+    this.#staged = undefined;
+    await this.#discard(staged.name);
+  }
+
+  /**
+   * Makes the staged state the live one and opens it; the log's snapshot record must be durable. The previous state's
+   * files stay until {@link forget}. If this fails, the member must halt, and its next start completes the install.
+   */
+  async install(staged: Staged): Promise<Backend> {
+    this.accept(staged);
+    const backend = await this.#replaceLive(staged.name);
+    this.#staged = undefined;
+    this.#accepted = false;
+    return backend;
+  }
+
+  /**
+   * Replaces the live state by a compact copy of itself and opens that. Nothing may be written meanwhile. The previous
+   * state's files stay until {@link forget}, and it remains the live state after a crash until the last step. Fails
+   * with `unavailable` while a snapshot is being received or installed.
+   */
+  async defragment(): Promise<Backend> {
+    if (this.#staging || this.#accepted || (this.#staged ?? this.#former) !== undefined) {
+      throw new ConfetdError(
+        'unavailable',
+        'the state is being replaced by a snapshot of another member; try again later',
+      );
+    }
+    this.#defragmenting = true;
+    const { disk } = this.#ports;
+    const stage = this.#path(STAGE);
+    try {
+      const { index } = readApplied(this.#backend);
+      // The index may be the same as last time, so two names are used in turn.
+      const name = this.#live === FIRST ? nameOf(index) : FIRST;
+      await this.#ports.removeBackend(stage);
+      await this.#ports.removeBackend(this.#path(name));
+      await this.#copyTo(stage, index);
+      await disk.rename(stage, this.#path(name));
+      await disk.syncDirectory(this.#directory);
+      return await this.#replaceLive(name);
+    } catch (error) {
+      await this.#discard(STAGE);
+      this.#defragmenting = false;
+      throw error;
+    }
+  }
+
+  /** Writes a compact copy of the live state, durably. */
+  async #copyTo(path: string, index: number): Promise<void> {
+    const copy = await this.#backend.copy();
+    try {
+      const backend = await this.#ports.importBackend(path, copy.chunks());
+      const copied = readApplied(backend).index;
+      await backend.close();
+      if (copied !== index)
+        throw new ConfetdError('internal', `the copy holds entry ${copied}, and the state ${index}`);
+    } finally {
+      await copy.close();
+    }
+  }
+
+  /** Removes the previous state's files. Its backend must be closed. */
+  async forget(): Promise<void> {
+    const former = this.#former;
+    if (former === undefined) return;
+    await this.#discard(former);
+    if (this.#former === former) this.#former = undefined;
+    this.#defragmenting = false;
+  }
+
+  /**
+   * Brings the directory in line with the log, given the index of the log's newest snapshot record (undefined if there
+   * is none). Must be called before anything uses {@link backend}, which it may replace. Fails with `data_folder` if
+   * the log continues a state that isn't here.
+   */
+  async settle(snapshotIndex: number | undefined): Promise<Backend> {
+    const { disk } = this.#ports;
+    const { index } = readApplied(this.#backend);
+    if (snapshotIndex !== undefined && snapshotIndex > index) {
+      const name = nameOf(snapshotIndex);
+      if (!(await disk.exists(this.#path(name)))) {
+        throw new ConfetdError(
+          'data_folder',
+          `the log goes on from a snapshot at entry ${snapshotIndex}, but ${this.#path(this.#live)} holds entry ${index} and there is no ${name} beside it: restore the whole data directory from one backup, or give --data-dir another directory`,
+        );
+      }
+      const former = this.#backend;
+      this.#backend = await this.#switchTo(name);
+      this.#live = name;
+      await former.close();
+      this.#ports.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
+    }
+    for (const name of await disk.list(this.#directory)) {
+      if (LEFTOVER.test(name) && name !== this.#live) await this.#discard(name);
+    }
+    return this.#backend;
+  }
+
+  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<Staged> {
+    const backend = await this.#ports.importBackend(stage, chunks);
+    let staged: Staged;
+    try {
+      staged = describe(backend);
+    } finally {
+      // LMDB's directory must not be renamed while it is open.
+      await backend.close();
+    }
+    const { index } = staged;
+    const live = readApplied(this.#backend);
+    if (index <= live.index) {
+      throw new ConfetdError(
+        'unavailable',
+        `the snapshot ends at entry ${index}, but the state here holds ${live.index}`,
+      );
+    }
+    return staged;
+  }
+
+  async #replaceLive(name: string): Promise<Backend> {
+    this.#backend = await this.#switchTo(name);
+    this.#former = this.#live;
+    this.#live = name;
+    return this.#backend;
+  }
+
+  /** Can be repeated after a crash at any point: the previous state stays live until the last step. */
+  async #switchTo(name: string): Promise<Backend> {
+    const { disk } = this.#ports;
+    const backend = await this.#ports.openBackend(this.#path(name));
+    try {
+      await backend.write(
+        LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: this.#backend.get('meta', key) })),
+      );
+      const stage = this.#path(CURRENT_STAGE);
+      await disk.remove(stage);
+      await writeFile(disk, stage, [Buffer.from(`${name}\n`)]);
+      this.#isUncertain = true;
+      await disk.rename(stage, this.#path(CURRENT));
+      await disk.syncDirectory(this.#directory);
+      this.#isUncertain = false;
+      return backend;
+    } catch (error) {
+      await backend.close();
+      throw error;
+    }
+  }
+
+  #checkFree(): void {
+    if (this.#accepted) throw new ConfetdError('unavailable', 'a snapshot is being installed');
+  }
+
+  /** If removing fails, the next start removes the state. */
+  async #discard(name: string): Promise<void> {
+    try {
+      await this.#ports.removeBackend(this.#path(name));
+    } catch (error) {
+      this.#ports.log.warn(
+        { path: this.#path(name) },
+        `could not remove an unused state: ${messageOf(error)}`,
+      );
+    }
+  }
+
+  #path(name: string): string {
+    return `${this.#directory}/${name}`;
+  }
+}
+
+function nameOf(index: number): string {
+  return `${FIRST}-${index.toString(16).padStart(16, '0')}`;
+}
+
+/** Reads the metadata of a state from its rows. */
+function describe(backend: Backend): Staged {
+  const row = backend.get('meta', CONF_STATE_ROW);
+  if (row === undefined) {
+    throw new ConfetdError('data_loss', 'the snapshot holds no configuration; send it again');
+  }
+  try {
+    const { index, term } = readApplied(backend);
+    return { name: nameOf(index), index, term, confState: ConfState.decode(row) };
+  } catch (error) {
+    if (error instanceof ConfetdError) throw error;
+    throw new ConfetdError(
+      'data_loss',
+      `the snapshot's metadata can't be read: ${messageOf(error)}; send it again`,
+      { cause: error },
+    );
+  }
+}
+
+async function currentName(directory: string, disk: Disk): Promise<string> {
+  const path = `${directory}/${CURRENT}`;
+  if (!(await disk.exists(path))) return FIRST;
+  const name = (await readFile(disk, path)).toString('latin1').replace(/\n$/, '');
+  if (NAME.test(name)) return name;
+  throw new ConfetdError(
+    'data_folder',
+    `${path} should name the live state (db, or db- and 16 hexadecimal digits) and doesn't: restore the whole data directory from one backup, or give --data-dir another directory`,
+  );
+}

@@ -1,0 +1,115 @@
+import { RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import { type Entry, EntryType } from '../../../proto/generated/raft.js';
+import { clusterId } from '../../cluster/index.js';
+import type { Backend, TableName } from '../../mvcc/index.js';
+import { readApplied, readCompacted } from '../../mvcc/index.js';
+import { Wal } from '../../wal/index.js';
+import { decodeRequest } from '../log/request-codec.js';
+import { type DirectoryIdentity, readIdentity } from './identity.js';
+import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
+import { walDirectoryOf } from './wal-directory.js';
+
+export interface UnusedMemberPorts extends StateDirectoryPorts {
+  readonly clock: Clock;
+}
+
+/**
+ * The identity of the member in a data directory, if it is unused: it has always been alone, and never had users or keys
+ * other than confetd's own. Installing the package leaves such a member. Undefined for any other member, for one that
+ * can't be read, and if there is none. Never rejects. The caller must hold the directory's lock.
+ */
+export async function findUnusedMember(
+  directory: string,
+  ports: UnusedMemberPorts,
+): Promise<DirectoryIdentity | undefined> {
+  try {
+    const { backend } = await StateDirectory.open(`${directory}/member/snap`, ports);
+    try {
+      const identity = readIdentity(directory, backend);
+      const beganAlone = !identity.joined && identity.clusterId === clusterId([identity.memberId]);
+      if (!beganAlone || isStateUsed(backend)) return undefined;
+      // After a crash, the newest changes are only in the log.
+      const { index } = readApplied(backend);
+      const walDirectory = await walDirectoryOf(directory, undefined, ports);
+      const { wal, contents } = await Wal.open(ports.disk, walDirectory, index, { clock: ports.clock });
+      await wal.close();
+      const isComplete = wal.lastIndex >= index && (contents.snapshot?.index ?? 0) <= index;
+      return isComplete && !contents.entries.some(isEntryUse) ? identity : undefined;
+    } finally {
+      await backend.close();
+    }
+  } catch {
+    // A damaged member may hold data. Whoever opens it next reports the damage.
+    return undefined;
+  }
+}
+
+/**
+ * Renames an unused member to `member.unused`, in place of an earlier one, and returns that path. After a crash it is
+ * complete under one of the two names. The caller must hold the directory's lock.
+ */
+export async function moveAside(
+  directory: string,
+  ports: Pick<UnusedMemberPorts, 'disk' | 'log'>,
+): Promise<string> {
+  const { disk } = ports;
+  // The next member needs an empty --wal-dir.
+  await walDirectoryOf(directory, `${directory}/member/wal`, ports);
+  const target = `${directory}/member.unused`;
+  await disk.remove(target);
+  await disk.rename(`${directory}/member`, target);
+  await disk.syncDirectory(directory);
+  return target;
+}
+
+function isStateUsed(state: Backend): boolean {
+  const count = (table: TableName, start = '', end?: string): number =>
+    state.range(table, { start, end, limit: 2, keysOnly: true }).length;
+  const hasKeys = (table: TableName): boolean =>
+    count(table, '', RESERVED.key) + count(table, RESERVED.end) > 0;
+  return (
+    count('members') > 1 ||
+    (['removedMembers', 'auth', 'users', 'roles', 'directories'] as const).some(
+      (table) => count(table) > 0,
+    ) ||
+    hasKeys('latest') ||
+    hasKeys('past') ||
+    // Compaction may have removed all traces of deleted keys.
+    readCompacted(state) > 1
+  );
+}
+
+function isEntryUse({ type, index, data }: Entry): boolean {
+  // The first entry adds the member itself.
+  if (type === EntryType.CONF_CHANGE) return index > 1;
+  if (data.length === 0) return false;
+  const { kind } = decodeRequest(data);
+  switch (kind?.$case) {
+    case 'put':
+      return isUserKey(kind.value.key);
+    case 'txn':
+      return putsUserKey({ request: { $case: 'requestTxn', value: kind.value } });
+    case 'range':
+    case 'deleteRange':
+    case 'leaseGrant':
+    case 'leaseRevoke':
+    case 'memberAttributes':
+    case 'clusterVersion':
+      return false;
+    default:
+      return true;
+  }
+}
+
+function putsUserKey({ request }: RequestOp): boolean {
+  if (request?.$case === 'requestPut') return isUserKey(request.value.key);
+  return (
+    request?.$case === 'requestTxn' && [...request.value.success, ...request.value.failure].some(putsUserKey)
+  );
+}
+
+function isUserKey(key: Buffer): boolean {
+  return !toByteString(key).startsWith(RESERVED_DIRECTORY);
+}

@@ -1,0 +1,88 @@
+import { messageOf } from '../../../lib/index.js';
+import { humanBytes } from '../../../lib/text/index.js';
+import type { AppliedCompaction } from '../apply/apply.js';
+import type { Serving } from '../serving.js';
+import { RevisionAges } from './revision-ages.js';
+
+/** Interval of compactions in revision mode, as in etcd. */
+const REVISION_INTERVAL_MS = 5 * 60_000;
+/** Minimum time between two saves of the revision marks. */
+const SAVE_INTERVAL_MS = 60_000;
+/** With a small quota and many puts, history is compacted several times a second; not all of that is logged. */
+const LOG_INTERVAL_MS = 60_000;
+
+/**
+ * Compacts history automatically: the leader proposes ordinary compactions. Every member records the age of revisions,
+ * so that it knows them when it becomes the leader.
+ */
+export class AutoCompaction {
+  readonly #parts: Serving;
+  readonly #ages: RevisionAges | undefined;
+  #nextSaveMs = 0;
+  #nextMs: number;
+  #nextLogMs = 0;
+  #running = false;
+
+  constructor(parts: Serving) {
+    this.#parts = parts;
+    const { options, clock, local } = parts;
+    const policy = options.autoCompaction;
+    const nowMs = clock.monotonicMs();
+    this.#nextMs = nowMs + REVISION_INTERVAL_MS;
+    if (policy.mode === 'periodic')
+      this.#ages = new RevisionAges(policy.retentionMs, nowMs, local.revisionMarks);
+  }
+
+  /** Must be called regularly, with the size of the history in bytes. */
+  check(nowMs: number, leads: boolean, historyBytes: number): void {
+    const { options, store } = this.#parts;
+    const policy = options.autoCompaction;
+    this.#mark(nowMs);
+    if (!leads || this.#running) return;
+    if (policy.mode === 'revision') {
+      if (nowMs < this.#nextMs) return;
+      this.#nextMs = nowMs + REVISION_INTERVAL_MS;
+      this.#compact(store.revision - policy.revisions, `all but ${policy.revisions} revisions`);
+    } else if (policy.mode === 'periodic') {
+      const { maxBytes = Number.POSITIVE_INFINITY } = policy;
+      if (historyBytes > maxBytes) {
+        const half = Math.ceil((store.compactedRevision + store.revision) / 2);
+        this.#compact(half, `history takes ${humanBytes(historyBytes)}, more than ${humanBytes(maxBytes)}`);
+      } else {
+        this.#compact(this.#ages?.oldRevision(nowMs) ?? 0, 'older than the retention');
+      }
+    }
+  }
+
+  #mark(nowMs: number): void {
+    const { store, local, log } = this.#parts;
+    if (this.#ages?.mark(nowMs, store.revision) !== true || nowMs < this.#nextSaveMs) return;
+    this.#nextSaveMs = nowMs + SAVE_INTERVAL_MS;
+    local.setRevisionMarks(this.#ages.marks).catch((error) => {
+      log.warn({}, `could not save the age of revisions, so history is kept longer: ${messageOf(error)}`);
+    });
+  }
+
+  #compact(revision: number, reason: string): void {
+    const { store, log, clock } = this.#parts;
+    if (revision <= store.compactedRevision || revision > store.revision) return;
+    this.#running = true;
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= this.#nextLogMs) {
+      this.#nextLogMs = nowMs + LOG_INTERVAL_MS;
+      log.info({ revision, reason }, 'compacting history');
+    }
+    this.#propose(revision)
+      .catch((error) => log.warn({ revision }, `could not compact history: ${messageOf(error)}`))
+      .finally(() => {
+        this.#running = false;
+      });
+  }
+
+  /** Compacts through the log. Resolves when the space is free. */
+  async #propose(revision: number): Promise<void> {
+    const kind = { $case: 'compaction', value: { revision, physical: false } } as const;
+    const { physical } = await this.#parts.proposer.proposeAsLeader<AppliedCompaction>(kind);
+    await physical;
+  }
+}

@@ -1,0 +1,112 @@
+import type { ByteString } from '../../../lib/index.js';
+import { ConfetdError } from '../../../lib/index.js';
+import type { Rest } from '../../../lib/io/index.js';
+
+/**
+ * Tables of the state. `latest`: key → its newest version. `past`: (key, revision) → a version that was replaced or
+ * deleted. `events`: (revision, position) → a change. `authors`: see store/authors.ts. `leaseKeys`: (lease, key) → no
+ * value. `meta`: the store's own metadata, and what a member must know before it opens its log. The other tables belong
+ * to the modules that they are named after.
+ */
+export const TABLES = [
+  'latest',
+  'past',
+  'events',
+  'authors',
+  'leaseKeys',
+  'leases',
+  'members',
+  'removedMembers',
+  'alarms',
+  'auth',
+  'users',
+  'roles',
+  'directories',
+  'meta',
+] as const;
+
+export type TableName = (typeof TABLES)[number];
+
+export interface Row {
+  readonly key: ByteString;
+  /** Empty if only keys were requested. Must not be modified. */
+  readonly value: Buffer;
+}
+
+export interface RowRange {
+  /** Inclusive. */
+  readonly start: ByteString;
+  /** Exclusive; undefined means up to the last key. */
+  readonly end: ByteString | undefined;
+  /** Maximum number of rows; the caller continues after the last key. */
+  readonly limit: number;
+  /** Reads from the end towards the start. */
+  readonly reverse?: boolean;
+  readonly keysOnly?: boolean;
+}
+
+/** One change of a batch; without a value the row is removed. Keys are never empty. */
+export interface Write {
+  readonly table: TableName;
+  readonly key: ByteString;
+  readonly value: Buffer | undefined;
+}
+
+/** A copy of the whole state at one point in time, to be sent to another member. */
+export interface BackendCopy {
+  readonly bytes: number;
+  /** The directory in which the copy can be opened as a backend until it is closed; undefined if it isn't on disk. */
+  readonly directory?: string;
+  /** Can be read only once. A chunk is overwritten when the next one is requested. */
+  chunks(): AsyncIterable<Buffer>;
+  /**
+   * Frees the copy's resources; must be called however reading ended. Removing the copy delays other users of the disk,
+   * so callers that aren't in a hurry pass `rest`, which pauses between steps.
+   */
+  close(rest?: Rest): Promise<void>;
+}
+
+/** Sizes of a state in bytes. */
+export interface StateSize {
+  /** Total size in storage. */
+  readonly total: number;
+  /** The part of the total that isn't free for reuse. */
+  readonly inUse: number;
+  /** The part in use that a full compaction would free. */
+  readonly history: number;
+}
+
+/** Tables that contain history; compaction removes their rows. */
+export const HISTORY_TABLES: readonly TableName[] = ['past', 'events'];
+
+/** There is no space for a batch in the storage. Nothing of the batch was written, and existing data is intact. */
+export class BackendFullError extends Error {
+  override readonly name = 'BackendFullError';
+}
+
+/** The error of whoever still uses a state that a snapshot has replaced, or whose member is stopping. */
+export function stateClosed(): ConfetdError {
+  return new ConfetdError('unavailable', 'the state was closed or replaced; retry');
+}
+
+/**
+ * Ordered tables of bytes that change in atomic, durable batches. Reads are synchronous, see at least the newest
+ * resolved batch, and hold no resources after they return. After {@link close} they throw {@link stateClosed}.
+ */
+export interface Backend {
+  /** Keys and bounds of reads may have any length. */
+  get(table: TableName, key: ByteString): Buffer | undefined;
+  range(table: TableName, range: RowRange): Row[];
+  /**
+   * Writes one batch atomically; resolves when it is durable and visible to reads. Only one write at a time. A long
+   * batch is taken over several turns of the event loop, so its contents must not change until then. After a rejection
+   * with {@link BackendFullError} the write may be retried; after any other error the state is unknown and nothing more
+   * may be written.
+   */
+  write(writes: Iterable<Write>): Promise<void>;
+  size(): StateSize;
+  /** A consistent copy of everything written so far. */
+  copy(): Promise<BackendCopy>;
+  /** No write may be in progress, except one that was abandoned. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,198 @@
+import type { ByteString, Pace, Sliced } from '../../lib/index.js';
+import { originOf } from './authors.js';
+import { decodeEvent } from './events.js';
+import {
+  type Bounds,
+  eventKey,
+  latestBounds,
+  pastBounds,
+  pastKey,
+  revisionOfEvent,
+  subOfEvent,
+} from './keys.js';
+import { recordAt } from './read/single-key.js';
+import { decodeRecord, modRevisionOf, untilOf } from './record.js';
+import type { TableAccess } from './table-access.js';
+import type { KeyRange, Origin } from './types.js';
+
+/** Rows read at once. Versions may be large; events aren't. */
+const VERSION_ROWS = 8;
+const EVENT_ROWS = 100;
+/**
+ * A page is full after this many changes, or after this many bytes of values; it ends before the next change, so that
+ * there is a next page only if it has changes. A page also ends after this many events of other keys.
+ */
+const PAGE_CHANGES = 1_000;
+const PAGE_BYTES = 1024 * 1024;
+const PAGE_EVENTS = 20_000;
+/** The cost of a change, in rows: its versions and the first event of its revision are read one by one. */
+const CHANGE_ROWS = 10;
+
+/** A revision, and a position within it. */
+export interface Place {
+  readonly revision: number;
+  readonly sub: number;
+}
+
+/** What happened to a key in one revision. */
+export interface Change {
+  readonly key: ByteString;
+  readonly revision: number;
+  /** Undefined if the key was deleted. */
+  readonly value: Buffer | undefined;
+  /** Undefined if the key didn't exist. */
+  readonly previous: Buffer | undefined;
+  /** The key was deleted because its lease ended. */
+  readonly expired: boolean;
+  readonly origin: Origin | undefined;
+}
+
+export interface ChangesPage {
+  /** The newest first. */
+  readonly changes: readonly Change[];
+  /** The next page has the changes before this place; undefined if there are none. */
+  readonly next: Place | undefined;
+}
+
+export interface ChangesQuery extends KeyRange {
+  /** Only changes before this place. */
+  readonly before: Place;
+  /** Maximum number of changes in the page; 0 for as many as fit. */
+  readonly limit: number;
+}
+
+/** The state to read, in which every revision after `compacted` is complete. */
+export interface ChangesHost {
+  readonly rows: Pick<TableAccess, 'get' | 'range' | 'chunk'>;
+  readonly compacted: number;
+}
+
+/** One step of a search: a change, or an event of another key. */
+interface Step {
+  readonly place: Place;
+  readonly change?: Omit<Change, 'expired' | 'origin'>;
+}
+
+/**
+ * Reads one page of the changes since the last compaction. The state may change between slices, but compaction must not
+ * delete anything meanwhile.
+ */
+export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace): Sliced<ChangesPage> {
+  const limit = query.limit > 0 ? Math.min(query.limit, PAGE_CHANGES) : PAGE_CHANGES;
+  const changes: Change[] = [];
+  let next: Place | undefined;
+  let bytes = 0;
+  let others = 0;
+  for (const { place, change } of query.end === '' ? stepsOfKey(host, query) : stepsInRange(host, query)) {
+    const isFull = changes.length >= limit || bytes >= PAGE_BYTES;
+    if (others >= PAGE_EVENTS || (isFull && change !== undefined)) return { changes, next };
+    next = place;
+    if (change === undefined) {
+      others++;
+      if (pace.spent(1)) yield;
+      continue;
+    }
+    const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
+    bytes += size;
+    changes.push({ ...change, ...circumstances(host, change) });
+    if (pace.spent(CHANGE_ROWS, size)) yield;
+  }
+  return { changes, next: undefined };
+}
+
+/** Whether a range has a key now, or had one that compaction hasn't deleted yet. Reads two rows at most. */
+export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
+  const latest = latestBounds(key, end === '' ? `${key}\0` : end);
+  const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
+    rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).cut !== undefined;
+  return has('latest', latest) || has('past', pastBounds(latest));
+}
+
+/** A single key is found through its versions, so the cost doesn't depend on how often other keys changed. */
+function* stepsOfKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<Step, void, void> {
+  /** A put whose previous version, if there is one, comes next. */
+  let put: { readonly revision: number; readonly value: Buffer } | undefined;
+  const step = (revision: number, value?: Buffer, previous?: Buffer): Step => ({
+    place: { revision, sub: 0 },
+    change: { key, revision, value, previous },
+  });
+  for (const record of versionsOf(host, key, before.revision)) {
+    const { value, modRevision } = decodeRecord(key, record);
+    const until = untilOf(record);
+    if (put !== undefined) yield step(put.revision, put.value, put.revision === until ? value : undefined);
+    if (until !== 0 && until < before.revision && until !== put?.revision) {
+      yield step(until, undefined, value);
+    }
+    put = { revision: modRevision, value };
+    if (modRevision <= host.compacted) return;
+  }
+  if (put !== undefined) yield step(put.revision, put.value);
+}
+
+/** The versions of a key that were created before a revision and can still be read, the newest first. */
+function* versionsOf(
+  { rows, compacted }: ChangesHost,
+  key: ByteString,
+  before: number,
+): Generator<Buffer, void, void> {
+  const latest = rows.get('latest', key);
+  let end = before;
+  if (latest !== undefined && modRevisionOf(latest) < before) {
+    // The version may move to the other table while this is being read.
+    end = modRevisionOf(latest);
+    yield latest;
+  }
+  for (;;) {
+    const range = { start: pastKey(key, 0), end: pastKey(key, end), limit: VERSION_ROWS, reverse: true };
+    const { rows: versions } = rows.chunk('past', range);
+    for (const { value: record } of versions) {
+      if (untilOf(record) <= compacted) return;
+      end = modRevisionOf(record);
+      yield record;
+    }
+    // If fewer are left, the others were compacted.
+    if (versions.length < VERSION_ROWS) return;
+  }
+}
+
+/** Changes in a range of keys are found among all events, which are sorted by revision. */
+function* stepsInRange({ rows, compacted }: ChangesHost, query: ChangesQuery): Generator<Step, void, void> {
+  const { start, end } = latestBounds(query.key, query.end);
+  const from = eventKey(compacted + 1, 0);
+  for (let to = eventKey(query.before.revision, query.before.sub); from < to; ) {
+    const events = rows.range('events', { start: from, end: to, limit: EVENT_ROWS, reverse: true });
+    for (const { key: at, value: row } of events) {
+      const { type, key, previous } = decodeEvent(row);
+      const revision = revisionOfEvent(at);
+      const place = { revision, sub: subOfEvent(at) };
+      // Without a key, it is a revision that changed only directories of the v2 API.
+      const isSelected = key !== '' && key >= start && (end === undefined || key < end);
+      if (!isSelected) yield { place };
+      else {
+        const value = type === 'put' ? valueAt(rows, key, revision) : undefined;
+        yield { place, change: { key, revision, value, previous: valueAt(rows, key, previous) } };
+      }
+      to = at;
+    }
+    if (events.length < EVENT_ROWS) return;
+  }
+}
+
+/** The value that a key got at a revision; undefined for revision 0. */
+function valueAt(rows: ChangesHost['rows'], key: ByteString, revision: number): Buffer | undefined {
+  const record = revision === 0 ? undefined : recordAt(rows, key, revision);
+  return record === undefined ? undefined : decodeRecord(key, record).value;
+}
+
+/** What the first event of a revision says about all its changes. */
+function circumstances(
+  { rows }: ChangesHost,
+  { revision, value }: Pick<Change, 'revision' | 'value'>,
+): Pick<Change, 'expired' | 'origin'> {
+  const row = rows.get('events', eventKey(revision, 0));
+  if (row === undefined) return { expired: false, origin: undefined };
+  const first = decodeEvent(row);
+  // The end of a lease is a revision of its own, and so is the end of a TTL.
+  const expired = value === undefined && (first.expired || first.v2?.action === 'expire');
+  return { expired, origin: originOf(rows, first) };
+}

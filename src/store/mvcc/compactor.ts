@@ -1,0 +1,111 @@
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { decodeEvent } from './events.js';
+import { eventKey, pastKey, revisionOfEvent } from './keys.js';
+import type { Tables } from './tables.js';
+
+/** Duration of one step on the main thread, and the number of rows between two checks of the clock. */
+const STEP_MS = 1;
+const CHUNK_ROWS = 50;
+const MEMTABLE_SHARE = 0.25;
+/** Interval for checking whether the reads that block compaction have ended. */
+const BLOCKED_MS = 5;
+
+export interface CompactorPorts {
+  readonly tables: Tables;
+  readonly clock: Clock;
+  /** The oldest revision that an active read still needs; undefined if there is none. */
+  readonly oldestRead: () => number | undefined;
+  /** Called if the tables can't be read. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/**
+ * Deletes versions that compaction has made unreadable. It finds them through the events: each event up to the
+ * compacted revision names the version that it replaced, which is no longer visible. So the work depends on the number
+ * of changes since the last compaction, not on the size of the store, and after a restart it continues at the first
+ * remaining event. The events of the compacted revision itself are kept, because a watch may start there.
+ */
+export class Compactor {
+  readonly #ports: CompactorPorts;
+  #target = 0;
+  #from = '';
+  #running = false;
+  #stopped = false;
+  #waiting: { revision: number; done: () => void }[] = [];
+
+  constructor(ports: CompactorPorts) {
+    this.#ports = ports;
+  }
+
+  /** Whether there are rows left to delete, or deletions that aren't in the backend yet. */
+  get isRunning(): boolean {
+    return this.#running;
+  }
+
+  /** Resolves when everything before `revision` has been removed from the backend, or when the store is closed. */
+  compact(revision: number): Promise<void> {
+    if (this.#stopped) return Promise.resolve();
+    if (revision > this.#target) {
+      this.#target = revision;
+      this.#from = '';
+    }
+    if (!this.#running) {
+      this.#running = true;
+      this.#run().catch(this.#ports.onFailure);
+    }
+    return new Promise((done) => this.#waiting.push({ revision, done }));
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#settle(Number.POSITIVE_INFINITY);
+  }
+
+  async #run(): Promise<void> {
+    const { clock, tables } = this.#ports;
+    for (;;) {
+      // Always runs in a separate turn, so never in the middle of an entry.
+      await clock.yield();
+      await tables.room(MEMTABLE_SHARE);
+      if (this.#stopped || tables.ended) break;
+      // Reads that began before the compaction may finish at their revision; new ones are refused, so the wait is
+      // finite.
+      if ((this.#ports.oldestRead() ?? this.#target) < this.#target) {
+        await sleep(clock, BLOCKED_MS);
+        continue;
+      }
+      const target = this.#target;
+      if (!this.#step()) continue;
+      // A flush fails if the disk is full, in which case the rows are deleted later, or if the store has failed, which
+      // has already been reported.
+      await tables.flush().catch(() => undefined);
+      this.#settle(target);
+      if (this.#target === target) break;
+    }
+    this.#running = false;
+  }
+
+  /** Returns true if nothing is left up to the target. */
+  #step(): boolean {
+    const { clock, tables } = this.#ports;
+    const until = clock.monotonicMs() + STEP_MS;
+    const end = eventKey(this.#target + 1, 0);
+    do {
+      const rows = tables.range('events', { start: this.#from, end, limit: CHUNK_ROWS });
+      for (const { key, value } of rows) {
+        const { key: changed, previous } = decodeEvent(value);
+        if (previous !== 0) tables.remove('past', pastKey(changed, previous));
+        if (revisionOfEvent(key) < this.#target) tables.remove('events', key);
+        this.#from = `${key}\0`;
+      }
+      if (rows.length < CHUNK_ROWS) return true;
+    } while (clock.monotonicMs() < until && tables.room(MEMTABLE_SHARE) === undefined);
+    return false;
+  }
+
+  #settle(revision: number): void {
+    const waiting = this.#waiting;
+    this.#waiting = waiting.filter((one) => one.revision > revision);
+    for (const one of waiting) if (one.revision <= revision) one.done();
+  }
+}

@@ -1,0 +1,128 @@
+import {
+  type ByteString,
+  toByteString,
+  toBytes,
+  varintBytes,
+  writeByteString,
+  writeVarint,
+} from '../../lib/index.js';
+import { StoredEvent, StoredEvent_Kind, type V2Record } from '../../proto/generated/store.js';
+import { EMPTY_VALUE } from './record.js';
+import type { KeyValue, Origin, StoreEvent } from './types.js';
+
+/** One change as stored in table `events`; its values are stored with the key's versions. */
+export interface EventRecord {
+  readonly type: StoreEvent['type'];
+  readonly key: ByteString;
+  /** Mod revision of the version that was replaced or deleted; 0 if there was none. */
+  readonly previous: number;
+  /** The key was deleted because its lease ended. */
+  readonly expired: boolean;
+}
+
+/** When a revision was proposed, in Unix milliseconds, and the number of its author. */
+export interface Stamp {
+  /** 0 if neither is known. */
+  readonly timeMs: number;
+  readonly author: number;
+}
+
+export const NO_STAMP: Stamp = { timeMs: 0, author: 0 };
+
+/** `v2` and `stamp` belong to the first event of a revision. */
+export function encodeEvent(event: EventRecord, v2?: V2Record, stamp = NO_STAMP): Buffer {
+  if (v2 === undefined) return encodePlainEvent(event, stamp);
+  const { key, previous } = event;
+  return StoredEvent.encode({ kind: kindOf(event), key: toBytes(key), previous, v2, ...stamp }).finish();
+}
+
+function kindOf({ type, expired }: EventRecord): StoredEvent_Kind {
+  if (type === 'put') return StoredEvent_Kind.PUT;
+  return expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.DELETE;
+}
+
+/** Faster than the generated encoder, because every put writes one. */
+function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer {
+  const { type, key, previous } = event;
+  const keyBytes = key.length === 0 ? 0 : 1 + varintBytes(key.length) + key.length;
+  const previousBytes = previous === 0 ? 0 : 1 + varintBytes(previous);
+  const timeBytes = timeMs === 0 ? 0 : 1 + varintBytes(timeMs);
+  const authorBytes = author === 0 ? 0 : 1 + varintBytes(author);
+  const row = Buffer.allocUnsafe(
+    (type === 'delete' ? 2 : 0) + keyBytes + previousBytes + timeBytes + authorBytes,
+  );
+  let at = 0;
+  if (type === 'delete') {
+    row[at++] = 0x08;
+    row[at++] = kindOf(event);
+  }
+  if (keyBytes > 0) {
+    row[at++] = 0x12;
+    at = writeVarint(row, at, key.length);
+    at = writeByteString(row, at, key);
+  }
+  if (previousBytes > 0) {
+    row[at++] = 0x18;
+    at = writeVarint(row, at, previous);
+  }
+  if (timeBytes > 0) {
+    row[at++] = 0x28;
+    at = writeVarint(row, at, timeMs);
+  }
+  if (authorBytes > 0) {
+    row[at++] = 0x30;
+    writeVarint(row, at, author);
+  }
+  return row;
+}
+
+export interface DecodedEvent extends EventRecord, Stamp {
+  readonly v2: V2Record | undefined;
+}
+
+export function decodeEvent(row: Buffer): DecodedEvent {
+  const { kind, key, previous, ...first } = StoredEvent.decode(row);
+  const type = kind === StoredEvent_Kind.PUT ? 'put' : 'delete';
+  return { type, key: toByteString(key), previous, expired: kind === StoredEvent_Kind.EXPIRE, ...first };
+}
+
+/** The key-value pair of a DELETE event, which has only the key and the revision. */
+export function deletedKeyValue(key: ByteString, revision: number): KeyValue {
+  return { key, value: EMPTY_VALUE, createRevision: 0, modRevision: revision, version: 0, lease: 0n };
+}
+
+/** An event as it happens, with its current and previous values in memory. */
+export class LiveEvent implements StoreEvent {
+  readonly type: StoreEvent['type'];
+  readonly kv: KeyValue;
+  readonly expired: boolean;
+  v2: V2Record | undefined = undefined;
+  origin: Origin | undefined = undefined;
+  /** The key was changed again in the same revision, so this event is skipped. */
+  replaced = false;
+  readonly #previous: KeyValue | undefined;
+
+  constructor(type: StoreEvent['type'], kv: KeyValue, previous: KeyValue | undefined, expired = false) {
+    this.type = type;
+    this.kv = kv;
+    this.expired = expired;
+    this.#previous = previous;
+  }
+
+  previous(): KeyValue | undefined {
+    return this.#previous;
+  }
+
+  get key(): ByteString {
+    return this.kv.key;
+  }
+
+  load(): StoreEvent {
+    return this;
+  }
+
+  get record(): EventRecord {
+    const { type, kv, expired } = this;
+    return { type, key: kv.key, previous: this.#previous?.modRevision ?? 0, expired };
+  }
+}

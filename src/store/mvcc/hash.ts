@@ -1,0 +1,70 @@
+import { crc32c } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import { MAX_KEY_COST } from './keys.js';
+import type { Version, VersionScan } from './read/version-scan.js';
+import { copyHeader, HEADER_BYTES, modRevisionOf, untilOf, VALUE } from './record.js';
+
+/** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
+export const HASH_STEP_MS = 1;
+/** Rows read at once; fewer if they are large. */
+const MAX_ROWS = 100;
+const FIRST_ROWS = 8;
+const ROWS_BYTES = 128 * 1024;
+
+/** The hash that members compare: with equal revisions and compacted revisions, the hashes must be equal. */
+export interface StoreHash {
+  readonly hash: number;
+  readonly revision: number;
+  readonly compactedRevision: number;
+}
+
+/** Hashed for each version: the key's length, the key, the record's header, the value's length and the value. */
+const LENGTH_BYTES = 4;
+const HEAD_BYTES = 2 * LENGTH_BYTES + MAX_KEY_COST + HEADER_BYTES;
+
+/**
+ * CRC32C of "key" and of every version readable between two revisions, both inclusive, in the order of (key, revision).
+ * It doesn't depend on the progress of background deletion or on later writes, which both differ between members.
+ */
+export class VersionHash {
+  readonly #compacted: number;
+  readonly #revision: number;
+  readonly #head = Buffer.alloc(HEAD_BYTES);
+  #hash = crc32c(0, Buffer.from('key'));
+  #rows = FIRST_ROWS;
+
+  constructor(compacted: number, revision: number) {
+    this.#compacted = compacted;
+    this.#revision = revision;
+  }
+
+  get value(): number {
+    return this.#hash;
+  }
+
+  /** Adds the next versions of a scan, for {@link HASH_STEP_MS}. */
+  addSome(scan: VersionScan, clock: Clock): void {
+    const until = clock.monotonicMs() + HASH_STEP_MS;
+    do {
+      let bytes = 1;
+      const versions = scan.slice(this.#rows);
+      for (const version of versions) {
+        this.add(version);
+        bytes += version.record.length;
+      }
+      if (versions.length > 0)
+        this.#rows = Math.min(Math.max(Math.floor((ROWS_BYTES * versions.length) / bytes), 1), MAX_ROWS);
+    } while (!scan.done && clock.monotonicMs() < until);
+  }
+
+  add({ key, record }: Version): void {
+    const until = untilOf(record);
+    if (modRevisionOf(record) > this.#revision || (until !== 0 && until <= this.#compacted)) return;
+    const head = this.#head;
+    let at = head.writeUInt32BE(key.length, 0);
+    at += head.write(key, at, 'latin1');
+    at = copyHeader(head, at, record, until > this.#revision ? 0 : until);
+    at = head.writeUInt32BE(record.length - VALUE, at);
+    this.#hash = crc32c(crc32c(this.#hash, head, 0, at), record, VALUE);
+  }
+}

@@ -1,0 +1,46 @@
+import { ConfetdError } from '../../lib/index.js';
+import type { Backend } from './backend/backend.js';
+
+/** Increased when older versions can no longer read the tables. */
+const FORMAT = 1;
+
+/** Row of table `meta`: raft's configuration as of the applied entry. */
+export const CONF_STATE_ROW = 'confState';
+
+/** The last entry whose effects the tables contain. Written in the same batch as those effects. */
+export interface Applied {
+  readonly index: number;
+  readonly term: number;
+  /** The store's newest revision; an empty store has revision 1. */
+  readonly revision: number;
+}
+
+const NOTHING_APPLIED: Applied = { index: 0, term: 0, revision: 1 };
+
+/** Reads row `applied` of table `meta`. Throws `data_folder` if a newer version wrote the format. */
+export function readApplied(state: Pick<Backend, 'get'>): Applied {
+  const row = state.get('meta', 'applied');
+  if (row === undefined) return NOTHING_APPLIED;
+  const { format, index, term, revision } = JSON.parse(row.toString()) as Applied & { format: number };
+  if (format > FORMAT) {
+    throw new ConfetdError(
+      'data_folder',
+      `the data directory was written by a newer confetd (format ${format}, this one reads up to ${FORMAT}); start that version`,
+    );
+  }
+  return { index, term, revision };
+}
+
+export function writeApplied(applied: Applied): Buffer {
+  return Buffer.from(JSON.stringify({ format: FORMAT, ...applied }));
+}
+
+/** Reads row `compacted` of table `meta`: the revision before which reads are refused. 0 if nothing was compacted. */
+export function readCompacted(state: Pick<Backend, 'get'>): number {
+  const row = state.get('meta', 'compacted');
+  return row === undefined ? 0 : Number(row.toString());
+}
+
+export function writeCompacted(revision: number): Buffer {
+  return Buffer.from(String(revision));
+}

@@ -1,0 +1,230 @@
+import type { ByteString } from '../../lib/index.js';
+import type { Row, RowRange, TableName, Write } from './backend/backend.js';
+import { type OrderedMap, orderedMap } from './backend/ordered.js';
+import { EMPTY_VALUE } from './record.js';
+
+/** Approximate memory per row in addition to its bytes. */
+const ROW_OVERHEAD_BYTES = 100;
+
+/** Ordered changes that aren't in the backend yet: one memtable. `null` marks a removed row. */
+export class Overlay {
+  readonly #tables = new Map<TableName, OrderedMap<Buffer | null>>();
+  /** Number of rows; a row written twice counts once. */
+  #rows = 0;
+  #bytes = 0;
+
+  get rows(): number {
+    return this.#rows;
+  }
+
+  /** Approximate memory in use. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(table: TableName, key: ByteString): Buffer | null | undefined {
+    return this.#tables.get(table)?.get(key);
+  }
+
+  set(name: TableName, key: ByteString, value: Buffer | null): void {
+    let table = this.#tables.get(name);
+    if (table === undefined) {
+      table = orderedMap();
+      this.#tables.set(name, table);
+    }
+    if (table.set(key, value)) {
+      this.#rows++;
+      this.#bytes += key.length + ROW_OVERHEAD_BYTES;
+    }
+    // Overwritten values stay counted, so this is an upper bound.
+    this.#bytes += value?.length ?? 0;
+  }
+
+  /** All rows as one batch. */
+  writes(): Write[] {
+    const writes: Write[] = [];
+    for (const [table, rows] of this.#tables) {
+      rows.forEachPair((key, value) => {
+        writes.push({ table, key, value: value ?? undefined });
+      });
+    }
+    return writes;
+  }
+
+  /**
+   * The same rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
+   */
+  *eachWrite(): Generator<Write, void, void> {
+    for (const [table, rows] of this.#tables) {
+      for (const [key, value] of rows.entries()) yield { table, key, value: value ?? undefined };
+    }
+  }
+
+  /** A cursor over a table's rows; undefined if the table has none. */
+  cursor(
+    table: TableName,
+    start: ByteString,
+    end: ByteString | undefined,
+    reverse: boolean,
+  ): Cursor | undefined {
+    const rows = this.#tables.get(table);
+    return rows === undefined ? undefined : new OverlayCursor(rows, start, end, reverse);
+  }
+}
+
+/** Iterates over rows in order. A `value` of null means that the row is removed here, hiding any row below. */
+export interface Cursor {
+  /** Undefined at the end. */
+  readonly key: ByteString | undefined;
+  readonly value: Buffer | null;
+  advance(): void;
+}
+
+class OverlayCursor implements Cursor {
+  key: ByteString | undefined;
+  value: Buffer | null = null;
+  readonly #pairs: IterableIterator<[ByteString, Buffer | null]>;
+  readonly #beyond: (key: ByteString) => boolean;
+
+  constructor(
+    rows: OrderedMap<Buffer | null>,
+    start: ByteString,
+    end: ByteString | undefined,
+    reverse: boolean,
+  ) {
+    this.#pairs = reverse ? rows.entriesReversed(end, undefined, true) : rows.entries(start);
+    this.#beyond = reverse ? (key) => key < start : (key) => end !== undefined && key >= end;
+    this.advance();
+  }
+
+  advance(): void {
+    const next = this.#pairs.next();
+    if (next.done === true || this.#beyond(next.value[0])) {
+      this.key = undefined;
+      return;
+    }
+    [this.key, this.value] = next.value;
+  }
+}
+
+/** Iterates over the rows of a source that is read in chunks. */
+class ChunkCursor implements Cursor {
+  key: ByteString | undefined;
+  value: Buffer | null = null;
+  readonly #read: (after: ByteString | undefined) => readonly Row[];
+  #chunk: readonly Row[];
+  #at = -1;
+
+  /** `read` returns the first chunk, or the one after a key; an empty chunk ends the iteration. */
+  constructor(read: (after: ByteString | undefined) => readonly Row[]) {
+    this.#read = read;
+    this.#chunk = read(undefined);
+    this.advance();
+  }
+
+  advance(): void {
+    if (++this.#at === this.#chunk.length && this.#at > 0) {
+      this.#chunk = this.#read(this.#chunk[this.#at - 1]?.key);
+      this.#at = 0;
+    }
+    const row = this.#chunk[this.#at];
+    this.key = row?.key;
+    this.value = row?.value ?? null;
+  }
+}
+
+/** Merges the rows of overlays (newest first) with those of the source below them, in order, up to the limit. */
+export function rangeOver(
+  overlays: readonly Overlay[],
+  below: RowSource,
+  table: TableName,
+  range: RowRange,
+): Row[] {
+  const cursors = cursorsOf(overlays, below, table, range);
+  if (cursors === undefined) return below.range(table, range);
+  return merge(cursors, range, Number.POSITIVE_INFINITY).rows;
+}
+
+/**
+ * Part of a range that was scanned in a bounded number of steps, including removed rows and the rows that they hide.
+ */
+export interface Chunk {
+  readonly rows: readonly Row[];
+  /** The last key scanned if there may be more after it; undefined if the whole range was scanned. */
+  readonly cut: ByteString | undefined;
+}
+
+/**
+ * The first rows of a range, scanning at most `limit` rows of each source. This bounds the work even if a hundred
+ * thousand removed rows aren't in the backend yet.
+ */
+export function chunkOver(
+  overlays: readonly Overlay[],
+  below: RowSource,
+  table: TableName,
+  range: RowRange,
+): Chunk {
+  const cursors = cursorsOf(overlays, below, table, range);
+  if (cursors !== undefined) return merge(cursors, range, range.limit);
+  const rows = below.range(table, range);
+  return { rows, cut: rows.length < range.limit ? undefined : rows.at(-1)?.key };
+}
+
+/** The source below an overlay. */
+interface RowSource {
+  range(table: TableName, range: RowRange): Row[];
+}
+
+/** Returns undefined if no overlay has rows in the range. */
+function cursorsOf(
+  overlays: readonly Overlay[],
+  below: RowSource,
+  table: TableName,
+  range: RowRange,
+): readonly Cursor[] | undefined {
+  const { start, end, limit, reverse = false } = range;
+  const cursors: Cursor[] = [];
+  for (const overlay of overlays) {
+    const cursor = overlay.cursor(table, start, end, reverse);
+    if (cursor?.key !== undefined) cursors.push(cursor);
+  }
+  if (cursors.length === 0) return undefined;
+  let ended = false;
+  cursors.push(
+    new ChunkCursor((after) => {
+      if (ended) return [];
+      const from =
+        after === undefined ? range : { ...range, ...(reverse ? { end: after } : { start: `${after}\0` }) };
+      const rows = below.range(table, from);
+      ended = rows.length < limit;
+      return rows;
+    }),
+  );
+  return cursors;
+}
+
+/** Merges the rows of several cursors in order, up to `limit` keys; for equal keys the first cursor wins. */
+function merge(
+  cursors: readonly Cursor[],
+  { limit, reverse = false, keysOnly = false }: RowRange,
+  steps: number,
+): Chunk & { readonly rows: Row[] } {
+  const rows: Row[] = [];
+  let cut: ByteString | undefined;
+  for (let step = 0; rows.length < limit && step < steps; step++) {
+    let key: ByteString | undefined;
+    let value: Buffer | null = null;
+    for (const cursor of cursors) {
+      if (cursor.key === undefined) continue;
+      if (key === undefined || (reverse ? cursor.key > key : cursor.key < key)) {
+        key = cursor.key;
+        value = cursor.value;
+      }
+    }
+    if (key === undefined) return { rows, cut: undefined };
+    for (const cursor of cursors) if (cursor.key === key) cursor.advance();
+    if (value !== null) rows.push({ key, value: keysOnly ? EMPTY_VALUE : value });
+    cut = key;
+  }
+  return { rows, cut };
+}

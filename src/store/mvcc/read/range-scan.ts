@@ -1,0 +1,201 @@
+import type { ByteString, Pace, Sliced } from '../../../lib/index.js';
+import { type Bounds, latestBounds } from '../keys.js';
+import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf, visibleAt } from '../record.js';
+import type { TableAccess } from '../table-access.js';
+import type { KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
+import { VersionScan } from './version-scan.js';
+
+/** Rows read in one turn. A read that needs no more than this returns immediately. */
+export const SLICE_ROWS = 1_000;
+/** Rows read from a table at once; fewer if they are large. */
+const CHUNK_ROWS = 250;
+const FIRST_CHUNK_ROWS = 32;
+const CHUNK_BYTES = 1024 * 1024;
+/** Bytes after which a slice ends early. */
+const SLICE_BYTES = 4 * 1024 * 1024;
+/** When a sorted read has this many matches beyond the limit, it drops those that can't be in the result. */
+const PRUNE_SLACK = 1_000;
+
+/** The result of reading a single key; `kv` is its value at the requested revision. */
+export function singleResult(
+  query: RangeQuery,
+  kv: KeyValue | undefined,
+  storeRevision: number,
+): RangeResult {
+  const { countOnly, keysOnly } = query;
+  const kvs: KeyValue[] = [];
+  if (kv !== undefined && !countOnly && withinBounds(query, kv.modRevision, kv.createRevision)) {
+    kvs.push(keysOnly ? { ...kv, value: EMPTY_VALUE } : kv);
+  }
+  return { kvs, count: kv === undefined ? 0 : 1, more: false, revision: storeRevision };
+}
+
+function withinBounds(query: RangeQuery, modified: number, created: number): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = query;
+  return (
+    (minModRevision === 0 || modified >= minModRevision) &&
+    (maxModRevision === 0 || modified <= maxModRevision) &&
+    (minCreateRevision === 0 || created >= minCreateRevision) &&
+    (maxCreateRevision === 0 || created <= maxCreateRevision)
+  );
+}
+
+/** Reads one range of keys at one revision, in as many slices as necessary. */
+export class RangeScan {
+  readonly #tables: TableAccess;
+  readonly #query: RangeQuery;
+  readonly #revision: number;
+  readonly #storeRevision: number;
+  readonly #bounds: Bounds;
+  readonly #filtered: boolean;
+  readonly #compare: ((a: KeyValue, b: KeyValue) => number) | undefined;
+  #versions: VersionScan | undefined;
+  #next: ByteString;
+  #done = false;
+  #count = 0;
+  #matches = 0;
+  /** There are more matches than the result may have. */
+  #cut = false;
+  #resultBytes = 0;
+  #kvs: KeyValue[] = [];
+  #sliceBytes = 0;
+  #chunkRows = FIRST_CHUNK_ROWS;
+
+  /** `revision` is the revision to read at, `storeRevision` the current one. */
+  constructor(tables: TableAccess, query: RangeQuery, revision: number, storeRevision: number) {
+    this.#tables = tables;
+    this.#query = query;
+    this.#revision = revision;
+    this.#storeRevision = storeRevision;
+    this.#bounds = latestBounds(query.key, query.end);
+    this.#next = this.#bounds.start;
+    this.#filtered =
+      query.minModRevision > 0 ||
+      query.maxModRevision > 0 ||
+      query.minCreateRevision > 0 ||
+      query.maxCreateRevision > 0;
+    this.#compare = comparator(query);
+  }
+
+  get done(): boolean {
+    return this.#done;
+  }
+
+  /** Continues for about `rows` rows and returns how many were read; `storeRevision` is the current revision. */
+  slice(rows: number, storeRevision: number): number {
+    this.#sliceBytes = 0;
+    let visited = 0;
+    while (!this.#done && visited < rows && this.#sliceBytes < SLICE_BYTES) {
+      const limit = Math.min(this.#chunkRows, rows - visited);
+      visited += storeRevision === this.#revision ? this.#readLatest(limit) : this.#readVersions(limit);
+      if (this.#query.uncounted === true && this.#cut) this.#done = true;
+    }
+    return visited;
+  }
+
+  result(): RangeResult {
+    const { limit, countOnly, keysOnly } = this.#query;
+    if (this.#compare !== undefined) this.#kvs.sort(this.#compare);
+    const kvs = limit > 0 ? this.#kvs.slice(0, limit) : this.#kvs;
+    return {
+      kvs: keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY_VALUE })) : kvs,
+      count: this.#count,
+      more: this.#cut || (!countOnly && limit > 0 && this.#matches > limit),
+      revision: this.#storeRevision,
+    };
+  }
+
+  /**
+   * Reads at the newest revision: every row of `latest` matches, and values aren't read if only the count is needed.
+   */
+  #readLatest(limit: number): number {
+    const keysOnly = this.#query.countOnly || this.#cut;
+    const { end } = this.#bounds;
+    const { rows, cut } = this.#tables.chunk('latest', { start: this.#next, end, limit, keysOnly });
+    for (const { key, value } of rows) {
+      if (keysOnly) this.#count++;
+      else this.#take(key, value);
+    }
+    this.#sizeChunks(rows, ({ value }) => value);
+    if (cut === undefined) this.#done = true;
+    else this.#next = `${cut}\0`;
+    return cut === undefined ? Math.max(rows.length, 1) : limit;
+  }
+
+  /** Reads at an older revision, or after the store has moved on since the read began. */
+  #readVersions(limit: number): number {
+    this.#versions ??= new VersionScan(this.#tables, { start: this.#next, end: this.#bounds.end });
+    const versions = this.#versions.slice(limit);
+    for (const { key, record } of versions) {
+      if (visibleAt(record, this.#revision)) this.#take(key, record);
+    }
+    this.#sizeChunks(versions, ({ record }) => record);
+    this.#done = this.#versions.done;
+    return this.#done ? Math.max(versions.length, 1) : limit;
+  }
+
+  #sizeChunks<T>(read: readonly T[], bytesOf: (row: T) => Buffer): void {
+    const bytes = read.reduce((sum, row) => sum + bytesOf(row).length, 0);
+    this.#sliceBytes += bytes;
+    const average = Math.max(bytes / Math.max(read.length, 1), 1);
+    this.#chunkRows = Math.min(Math.max(Math.floor(CHUNK_BYTES / average), 1), CHUNK_ROWS);
+  }
+
+  /** Whether the result can have no more pairs, if they are read in order. */
+  get #isFull(): boolean {
+    const { limit, maxBytes = Number.POSITIVE_INFINITY } = this.#query;
+    return (limit > 0 && this.#kvs.length >= limit) || this.#resultBytes >= maxBytes;
+  }
+
+  #take(key: ByteString, record: Buffer): void {
+    this.#count++;
+    const { countOnly, limit, keysOnly } = this.#query;
+    // Further rows can change only the count.
+    if (countOnly || this.#cut || !this.#passes(record)) return;
+    this.#matches++;
+    if (this.#compare === undefined && this.#isFull) {
+      this.#cut = true;
+      return;
+    }
+    const byValue = this.#query.target === 'value' && this.#compare !== undefined;
+    const kv = decodeRecord(key, record, !keysOnly || byValue);
+    this.#kvs.push(kv);
+    this.#resultBytes += key.length + kv.value.length;
+    if (this.#compare !== undefined && limit > 0 && this.#kvs.length >= 2 * limit + PRUNE_SLACK) {
+      this.#kvs.sort(this.#compare).length = limit;
+    }
+  }
+
+  #passes(record: Buffer): boolean {
+    return !this.#filtered || withinBounds(this.#query, modRevisionOf(record), createRevisionOf(record));
+  }
+}
+
+const COMPARE: Record<SortTarget, (a: KeyValue, b: KeyValue) => number> = {
+  key: (a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0),
+  version: (a, b) => a.version - b.version,
+  create: (a, b) => a.createRevision - b.createRevision,
+  mod: (a, b) => a.modRevision - b.modRevision,
+  value: (a, b) => a.value.compare(b.value),
+};
+
+/**
+ * Undefined for key order, in which rows are read anyway. As in etcd, another sort target without an order sorts
+ * ascending.
+ */
+function comparator({ order, target }: RangeQuery): ((a: KeyValue, b: KeyValue) => number) | undefined {
+  if (target === 'key' && order !== 'descend') return undefined;
+  const compare = COMPARE[target];
+  return order === 'descend' ? (a, b) => compare(b, a) : compare;
+}
+
+/** Reads a range to its end. `newest` is the store or the open transaction; the store may move on between slices. */
+export function* scanInSlices(
+  scan: RangeScan,
+  pace: Pace,
+  newest: { readonly revision: number },
+): Sliced<RangeResult> {
+  const most = Math.min(SLICE_ROWS, pace.rows);
+  while (!scan.done) if (pace.spent(scan.slice(most, newest.revision))) yield;
+  return scan.result();
+}

@@ -1,0 +1,68 @@
+import type { ByteString, Pace, Sliced } from '../../../lib/index.js';
+import { etcdError } from '../../../lib/index.js';
+import type { RowReads, TableAccess } from '../table-access.js';
+import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
+import type { ModuleTable, WriteTxn } from '../write-txn.js';
+import { RangeScan, scanInSlices, singleResult } from './range-scan.js';
+import { pairAt } from './single-key.js';
+
+/** Reads at one revision. */
+export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'single' | 'range'> {
+  /** The current rows of another module, which have no history. */
+  table(name: ModuleTable): RowReads;
+}
+
+export interface ViewHost {
+  readonly tables: TableAccess;
+  table(name: ModuleTable): RowReads;
+  readonly revision: number;
+  readonly compactedRevision: number;
+}
+
+/**
+ * A view of the store at the revision that was newest when it was created. The store may move on, but must not delete
+ * what this view can read.
+ */
+export class RevisionView implements ReadView {
+  readonly revision: number;
+  readonly pace: Pace;
+  readonly #host: ViewHost;
+  readonly #compacted: number;
+
+  constructor(host: ViewHost, pace: Pace) {
+    this.#host = host;
+    this.pace = pace;
+    this.revision = host.revision;
+    this.#compacted = host.compactedRevision;
+  }
+
+  get(key: ByteString): KeyValue | undefined {
+    return this.#getAt(key, this.revision);
+  }
+
+  single(query: RangeQuery): RangeResult {
+    return singleResult(query, this.#getAt(query.key, this.#revisionOf(query)), this.revision);
+  }
+
+  *range(query: RangeQuery): Sliced<RangeResult> {
+    if (query.end === '') return this.single(query);
+    const scan = new RangeScan(this.#host.tables, query, this.#revisionOf(query), this.revision);
+    return yield* scanInSlices(scan, this.pace, this.#host);
+  }
+
+  table(name: ModuleTable): RowReads {
+    return this.#host.table(name);
+  }
+
+  #getAt(key: ByteString, revision: number): KeyValue | undefined {
+    return pairAt(this.#host.tables, key, revision, this.#host.revision);
+  }
+
+  /** Everything readable when the view was created remains readable. */
+  #revisionOf({ revision }: RangeQuery): number {
+    if (revision <= 0) return this.revision;
+    if (revision < this.#compacted) throw etcdError('compacted');
+    if (revision > this.revision) throw etcdError('futureRevision');
+    return revision;
+  }
+}

@@ -1,0 +1,384 @@
+import type { ByteString } from '../../lib/index.js';
+import { assert, ConfetdError, etcdError, messageOf, Pace, type Sliced } from '../../lib/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { Authors } from './authors.js';
+import type { Backend, BackendCopy, StateSize } from './backend/backend.js';
+import type { WriterOptions } from './batch-writer.js';
+import { Compactor } from './compactor.js';
+import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.js';
+import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.js';
+import { Layer } from './layer.js';
+import { readCompacted, writeCompacted } from './meta.js';
+import { LongReads } from './read/long-reads.js';
+import { RangeScan, SLICE_ROWS, singleResult } from './read/range-scan.js';
+import { type ReadView, RevisionView } from './read/read-view.js';
+import { pairAt } from './read/single-key.js';
+import { VersionScan } from './read/version-scan.js';
+import { chunksOf, type RowReads, rowsOf } from './table-access.js';
+import { Tables } from './tables.js';
+import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
+import { WatchHubs } from './watch/watch-hubs.js';
+import { type Committed, type ModuleTable, type TxnHost, WriteTxn } from './write-txn.js';
+
+/** Rows of an entry, and of the events it creates, per slice: about a millisecond. */
+const ENTRY_SLICE_ROWS = 200;
+const LEASE_KEY_ROWS = 1_000;
+
+/** `onFailure` is called once if the state can no longer be read or written; the member must then halt. */
+export interface StoreOptions extends WriterOptions {
+  readonly backend: Backend;
+  /** Rows of a long entry that are applied in one turn; has a suitable default. The result doesn't depend on it. */
+  readonly sliceRows?: number;
+}
+
+/**
+ * The keyspace with its history: every revision since the last compaction can be read and watched. It is changed by one
+ * log entry at a time, through {@link begin}; reads see the newest entry, whether or not it is durable in the backend.
+ */
+export class Store implements TxnHost {
+  readonly #clock: Clock;
+  readonly #options: StoreOptions;
+  readonly #hubs: WatchHubs;
+  readonly #sliceRows: number;
+  #backend: Backend;
+  #tables: Tables;
+  #compactor: Compactor;
+  #authors = new Authors();
+  #revision: number;
+  #compacted: number;
+  readonly #reads = new LongReads();
+  #failed = false;
+
+  private constructor(options: StoreOptions) {
+    this.#clock = options.clock;
+    this.#options = options;
+    this.#sliceRows = options.sliceRows ?? ENTRY_SLICE_ROWS;
+    this.#hubs = new WatchHubs({
+      history: this,
+      clock: options.clock,
+      sliceRows: this.#sliceRows,
+      onFailure: (error) => this.#fail(error),
+    });
+    this.#backend = options.backend;
+    this.#tables = this.#openTables();
+    this.#compactor = this.#openCompactor();
+    this.#revision = this.#tables.applied.revision;
+    this.#compacted = readCompacted(this.#tables);
+    this.#resumeCompaction();
+  }
+
+  /**
+   * Opens the state in a backend; the caller must apply the entries after `applied.index` again. Reads only a few rows,
+   * whatever the size of the state.
+   */
+  static open(options: StoreOptions): Store {
+    return new Store(options);
+  }
+
+  /** The newest revision. An empty store has revision 1. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Reads before this revision are refused; 0 if nothing was compacted. */
+  get compactedRevision(): number {
+    return this.#compacted;
+  }
+
+  /** Index and term of the last applied entry. */
+  get applied(): { readonly index: number; readonly term: number } {
+    return this.#tables.applied;
+  }
+
+  /** Entries up to this index survive a power loss without the log. */
+  get flushedIndex(): number {
+    return this.#tables.flushedIndex;
+  }
+
+  /** Approximate memory held for entries after {@link flushedIndex}. */
+  get pendingBytes(): number {
+    return this.#tables.pendingBytes;
+  }
+
+  /** Whether the backend is out of space; applied entries then wait in memory. */
+  get full(): boolean {
+    return this.#tables.full;
+  }
+
+  /** Whether compacted history is being deleted, which will free space soon. */
+  get isFreeing(): boolean {
+    return this.#compactor.isRunning;
+  }
+
+  get tables(): Tables {
+    return this.#tables;
+  }
+
+  get authors(): Authors {
+    return this.#authors;
+  }
+
+  /**
+   * Undefined if more entries can be applied. Otherwise the caller must wait for the promise, because the backend is
+   * behind.
+   */
+  room(): Promise<void> | undefined {
+    return this.#tables.room();
+  }
+
+  /** Resolves when everything applied so far is durable in the backend; rejects with `disk` if the disk is full. */
+  flush(): Promise<void> {
+    return this.#tables.flush();
+  }
+
+  /** The size that the backend reports. Takes about 50 µs, too long for every request. */
+  size(): StateSize {
+    return this.#backend.size();
+  }
+
+  /** Begins an entry; {@link WriteTxn.end} must follow in the same turn. Throws `disk` after a failed write. */
+  begin(origin?: Origin): WriteTxn {
+    this.#tables.beginEntry();
+    const pace = new Pace(this.#sliceRows);
+    return new WriteTxn(this, { rows: this.#tables, layer: undefined, pace, origin });
+  }
+
+  /**
+   * Begins an entry that may take several turns. Its effects are invisible until it ends, and no other entry may begin
+   * meanwhile. If the state is closed or replaced first, the entry {@link WriteTxn.isOver | is over}.
+   */
+  beginSliced(origin?: Origin): WriteTxn {
+    this.#tables.beginLayer();
+    const layer = new Layer(this.#tables);
+    return new WriteTxn(this, { rows: layer, layer, pace: new Pace(this.#sliceRows), origin });
+  }
+
+  /** Marks an entry without effects on any table as applied. */
+  skip(index: number, term: number): void {
+    this.begin().end(index, term);
+  }
+
+  /**
+   * Reads at one revision, in one turn if the read is short, otherwise in slices; the result is the same. Throws, or
+   * rejects with, `out_of_range` for a compacted or future revision.
+   */
+  range(query: RangeQuery): RangeResult | Promise<RangeResult> {
+    this.checkRevision(query.revision);
+    const revision = query.revision > 0 ? query.revision : this.#revision;
+    if (query.end === '')
+      return singleResult(query, pairAt(this.#tables, query.key, revision, this.#revision), this.#revision);
+    const scan = new RangeScan(this.#tables, query, revision, this.#revision);
+    scan.slice(SLICE_ROWS, this.#revision);
+    return scan.done ? scan.result() : this.#finish(scan, revision);
+  }
+
+  /**
+   * Runs several reads at the revision that is newest now, in as many turns as necessary. Rejects with any error that
+   * `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
+   */
+  async reading<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
+    const slices = work(new RevisionView(this, new Pace(this.#sliceRows)));
+    let step = slices.next();
+    if (step.done !== true) {
+      await this.#reads.run(this.#compacted, () => this.#clock.yield(), {
+        done: () => step.done === true,
+        slice: () => {
+          step = slices.next();
+        },
+      });
+    }
+    return step.value as T;
+  }
+
+  /** Throws `out_of_range` for a compacted or future revision. 0 means the newest. */
+  checkRevision(revision: number): void {
+    if (revision <= 0) return;
+    if (revision < this.#compacted) throw etcdError('compacted');
+    if (revision > this.#revision) throw etcdError('futureRevision');
+  }
+
+  watch(spec: WatchSpec, sink: WatchSink): Watcher {
+    return this.#hubs.keys.watch(spec, sink);
+  }
+
+  /**
+   * Watches paths as the v2 API does: a revision that was made through it is one event, {@link StoreEvent.v2}. A path is
+   * written with a '/' at its end, so that a prefix selects what is below it. The watchers of everything below a
+   * directory are notified when it is deleted.
+   */
+  watchPaths(spec: KeyRange & Pick<WatchSpec, 'startRevision'>, sink: WatchSink): Watcher {
+    return this.#hubs.paths.watch({ ...spec, noPut: false, noDelete: false }, sink);
+  }
+
+  /** Keys attached to a lease, sorted. */
+  leaseKeys(lease: bigint): ByteString[] {
+    const range = { ...leaseBounds(lease), limit: LEASE_KEY_ROWS, keysOnly: true };
+    const chunks = [...chunksOf(rowsOf(this.#tables, 'leaseKeys'), range)];
+    return chunks.flatMap(({ rows }) => rows.map(({ key }) => keyOfLeaseKey(key)));
+  }
+
+  /** The first key from `from` on that is attached to a lease. */
+  nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined {
+    const { end } = leaseBounds(lease);
+    // Almost always, the first row is the answer. Only keys that were removed a moment ago hide it.
+    for (let start = leaseKeyKey(lease, from), limit = 1; ; limit = LEASE_KEY_ROWS) {
+      const { rows, cut } = this.#tables.chunk('leaseKeys', { start, end, limit, keysOnly: true });
+      const [row] = rows;
+      if (row !== undefined) return keyOfLeaseKey(row.key);
+      if (cut === undefined) return undefined;
+      start = `${cut}\0`;
+    }
+  }
+
+  /** Another module's table, for reading outside an entry. */
+  table(name: ModuleTable): RowReads {
+    return {
+      get: (key) => this.#tables.get(name, key),
+      range: (range) => this.#tables.range(name, range),
+      chunk: (range) => this.#tables.chunk(name, range),
+    };
+  }
+
+  /**
+   * Checksum of everything readable up to a revision (0 for the newest). Members with the same revision and compacted
+   * revision have the same hash. Rejects with `out_of_range` like {@link range}, also if the revision is compacted
+   * meanwhile, and with `unavailable` if the state is closed or replaced.
+   */
+  async hash(revision: number): Promise<StoreHash> {
+    this.checkRevision(revision);
+    const at = revision > 0 ? revision : this.#revision;
+    const compacted = this.#compacted;
+    const hash = new VersionHash(compacted, at);
+    const scan = new VersionScan(this.#tables, { start: '', end: undefined });
+    await this.#reads.run(compacted, () => sleep(this.#clock, HASH_STEP_MS), {
+      done: () => scan.done,
+      slice: () => {
+        this.checkRevision(at);
+        hash.addSome(scan, this.#clock);
+      },
+    });
+    return { hash: hash.value, revision: at, compactedRevision: compacted };
+  }
+
+  /** A copy of the state for another member; it contains its own applied index. */
+  async copy(): Promise<BackendCopy> {
+    await this.flush();
+    return this.#backend.copy();
+  }
+
+  /**
+   * Replaces the state with a newer one (a snapshot). Active reads fail with `unavailable`; watchers receive the events
+   * that they missed from its history, each exactly once. The previous backend is closed when this resolves.
+   */
+  async restore(backend: Backend): Promise<void> {
+    const previous = { backend: this.#backend, tables: this.#tables, revision: this.#revision };
+    this.#compactor.stop();
+    this.#reads.end();
+    this.#backend = backend;
+    this.#tables = this.#openTables();
+    this.#compactor = this.#openCompactor();
+    this.#authors = new Authors();
+    this.#revision = this.#tables.applied.revision;
+    this.#compacted = readCompacted(this.#tables);
+    this.#resumeCompaction();
+    this.#hubs.restored(previous.revision);
+    // The previous state's pending batch is discarded.
+    if (previous.tables.full) this.#options.onFull?.(false, '');
+    await previous.tables.halt();
+    await previous.backend.close();
+  }
+
+  /**
+   * Deletes compacted history, then switches to another backend with the same content, which `make` returns. Reads,
+   * watches and entries continue meanwhile. The previous backend is closed when this resolves.
+   */
+  async replaceBackend(make: () => Promise<Backend>): Promise<void> {
+    await this.#compactor.compact(this.#compacted);
+    const previous = this.#backend;
+    await this.#tables.replaceBackend(async () => {
+      this.#backend = await make();
+      return this.#backend;
+    });
+    await previous.close();
+  }
+
+  /** Writes pending changes if there is space, then closes the backend. Later reads and entries fail. */
+  async close(): Promise<void> {
+    try {
+      if (!this.#failed) await this.flush();
+    } catch (error) {
+      // On a full disk the log keeps what couldn't be written.
+      if (!this.full) throw error;
+    }
+    await this.halt();
+    await this.#backend.close();
+  }
+
+  /** Stops immediately, as in a crash: the log keeps what isn't flushed. The backend stays open. */
+  async halt(): Promise<void> {
+    this.#reads.end();
+    this.#compactor.stop();
+    this.#hubs.stop();
+    await this.#tables.halt();
+  }
+
+  // Methods used by an open transaction.
+
+  compact(revision: number): Promise<void> {
+    if (revision <= this.#compacted) throw etcdError('compacted');
+    if (revision > this.#revision) throw etcdError('futureRevision');
+    this.#compacted = revision;
+    this.#tables.put('meta', 'compacted', writeCompacted(revision));
+    return this.#compactor.compact(revision);
+  }
+
+  commit({ index, term, revision, events, whole, layer }: Committed): void {
+    const moved = revision > this.#revision;
+    this.#revision = revision;
+    if (layer === undefined) this.#tables.endEntry({ index, term, revision });
+    else this.#tables.endLayer(layer.overlay, { index, term, revision });
+    if (moved) this.#hubs.commit(revision, events, whole);
+  }
+
+  async #finish(scan: RangeScan, revision: number): Promise<RangeResult> {
+    await this.#reads.run(revision, () => this.#clock.yield(), {
+      done: () => scan.done,
+      slice: () => scan.slice(SLICE_ROWS, this.#revision),
+    });
+    return scan.result();
+  }
+
+  #openTables(): Tables {
+    return new Tables({
+      ...this.#options,
+      backend: this.#backend,
+      onFailure: (error) => this.#fail(error),
+    });
+  }
+
+  #openCompactor(): Compactor {
+    return new Compactor({
+      tables: this.#tables,
+      clock: this.#clock,
+      oldestRead: () => this.#reads.oldest(this.#hubs.oldestNeeded),
+      onFailure: (error) => this.#fail(error),
+    });
+  }
+
+  /** Resumes a compaction that a crash interrupted. */
+  #resumeCompaction(): void {
+    assert(this.#compacted <= this.#revision, 'the compacted revision is ahead of the store');
+    if (this.#compacted > 0) void this.#compactor.compact(this.#compacted);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failed) return;
+    this.#failed = true;
+    void this.halt();
+    this.#options.onFailure(
+      error instanceof ConfetdError
+        ? error
+        : new ConfetdError('disk', `the state can't be read: ${messageOf(error)}`, { cause: error }),
+    );
+  }
+}

@@ -1,0 +1,48 @@
+import type { ByteString } from '../../lib/index.js';
+import type { Row, RowRange, TableName } from './backend/backend.js';
+import type { Chunk } from './overlay.js';
+
+/** Access to rows for reading and writing. */
+export interface TableAccess {
+  get(table: TableName, key: ByteString): Buffer | undefined;
+  /** Current rows in order, up to the limit. A caller that yields must start again from a key. */
+  range(table: TableName, range: RowRange): Row[];
+  /** Part of a range, in a bounded number of steps even if many rows were removed there. */
+  chunk(table: TableName, range: RowRange): Chunk;
+  put(table: TableName, key: ByteString, value: Buffer): void;
+  remove(table: TableName, key: ByteString): void;
+}
+
+/** Rows of another module (leases, members, alarms, users). */
+export interface RowReads {
+  get(key: ByteString): Buffer | undefined;
+  range(range: RowRange): Row[];
+  /** Like `range`, in a bounded number of steps even if many rows were removed there. */
+  chunk(range: RowRange): Chunk;
+}
+
+/** The same for writing: rows are written in the same batch as the entry they belong to. */
+export interface RowAccess extends RowReads {
+  put(key: ByteString, value: Buffer): void;
+  remove(key: ByteString): void;
+}
+
+/** The rows of one table. */
+export function rowsOf(tables: TableAccess, name: TableName): RowAccess {
+  return {
+    get: (key) => tables.get(name, key),
+    range: (range) => tables.range(name, range),
+    chunk: (range) => tables.chunk(name, range),
+    put: (key, value) => tables.put(name, key, value),
+    remove: (key) => tables.remove(name, key),
+  };
+}
+
+/** All rows of a range, in chunks of up to `range.limit`. Each is read when it is asked for, so the rows may change in between. */
+export function* chunksOf(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
+  for (let start: ByteString | undefined = range.start; start !== undefined; ) {
+    const chunk: Chunk = rows.chunk({ ...range, start });
+    yield chunk;
+    start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
+  }
+}

@@ -1,0 +1,157 @@
+import type { ByteString } from '../../../lib/index.js';
+import { assert } from '../../../lib/index.js';
+import type { V2Record } from '../../../proto/generated/store.js';
+import { originOf } from '../authors.js';
+import type { Row } from '../backend/backend.js';
+import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
+import { eventKey, pastKey, revisionOfEvent } from '../keys.js';
+import { recordAt } from '../read/single-key.js';
+import { decodeRecord } from '../record.js';
+import type { Tables } from '../tables.js';
+import type { KeyValue, Origin, StoreEvent } from '../types.js';
+import type { EventSource, EventView } from './event-view.js';
+
+export interface HistoryHost {
+  readonly tables: Tables;
+  readonly revision: number;
+  readonly compactedRevision: number;
+}
+
+/** All events of one revision. */
+export interface PastRevision {
+  readonly revision: number;
+  readonly events: readonly EventSource[];
+}
+
+/** The result of reading history. */
+export interface PastRevisions {
+  readonly revisions: readonly PastRevision[];
+  /** The revision at which to continue. */
+  readonly next: number;
+  /** The revision at `next` has more events than one read returns and must be read in slices. */
+  readonly isLong: boolean;
+}
+
+/**
+ * Complete revisions from `from` on, in order, with at most `limit` events. If the result ends before the store's
+ * revision, `next` is where to continue.
+ */
+export function readHistory(host: HistoryHost, view: EventView, from: number, limit: number): PastRevisions {
+  const { tables, revision } = host;
+  const end = eventKey(revision + 1, 0);
+  let rows: readonly Row[] = tables.range('events', { start: eventKey(from, 0), end, limit });
+  let next = revision + 1;
+  let isLong = false;
+  const last = rows.at(-1);
+  if (rows.length === limit && last !== undefined) {
+    // The last revision may be incomplete, so it is left for the next read.
+    next = revisionOfEvent(last.key);
+    rows = rows.filter(({ key }) => revisionOfEvent(key) < next);
+    isLong = rows.length === 0;
+  }
+  const revisions: { revision: number; first: EventSource; events: EventSource[] }[] = [];
+  for (const { key, value } of rows) {
+    const of = revisionOfEvent(key);
+    const event = new PastEvent(host, of, decodeEvent(value));
+    let current = revisions.at(-1);
+    if (current?.revision !== of) {
+      current = { revision: of, first: event, events: [] };
+      revisions.push(current);
+    }
+    if (view.shows(event, current.first)) current.events.push(event);
+  }
+  return { revisions, next, isLong };
+}
+
+/** Reads the events of one revision in slices. The state may be replaced in between. */
+export class RevisionReader {
+  readonly revision: number;
+  readonly #host: HistoryHost;
+  readonly #tables: Tables;
+  readonly #view: EventView;
+  #from: ByteString;
+  #first: EventSource | undefined;
+
+  constructor(host: HistoryHost, view: EventView, revision: number) {
+    this.revision = revision;
+    this.#host = host;
+    this.#view = view;
+    this.#tables = host.tables;
+    this.#from = eventKey(revision, 0);
+  }
+
+  /** The state was replaced, so the revision must be read again from the start. */
+  get isStale(): boolean {
+    return this.#host.tables !== this.#tables;
+  }
+
+  /** The next events; fewer than the limit means that these are the last. */
+  read(limit: number): EventSource[] {
+    const end = eventKey(this.revision + 1, 0);
+    const rows = this.#tables.range('events', { start: this.#from, end, limit });
+    this.#from = `${rows.at(-1)?.key ?? this.#from}\0`;
+    const events = rows.map(({ value }) => new PastEvent(this.#host, this.revision, decodeEvent(value)));
+    this.#first ??= events[0];
+    const first = this.#first;
+    return first === undefined ? [] : events.filter((event) => this.#view.shows(event, first));
+  }
+}
+
+class PastEvent implements EventSource, StoreEvent {
+  readonly #host: HistoryHost;
+  readonly #revision: number;
+  readonly #record: DecodedEvent;
+  #kv: KeyValue | undefined;
+
+  constructor(host: HistoryHost, revision: number, record: DecodedEvent) {
+    this.#host = host;
+    this.#revision = revision;
+    this.#record = record;
+  }
+
+  get type(): StoreEvent['type'] {
+    return this.#record.type;
+  }
+
+  get key(): string {
+    return this.#record.key;
+  }
+
+  get expired(): boolean {
+    return this.#record.expired;
+  }
+
+  get v2(): V2Record | undefined {
+    return this.#record.v2;
+  }
+
+  get origin(): Origin | undefined {
+    return originOf(this.#host.tables, this.#record);
+  }
+
+  get kv(): KeyValue {
+    assert(this.#kv !== undefined, 'an event is loaded before it is delivered');
+    return this.#kv;
+  }
+
+  load(): StoreEvent {
+    this.#kv ??= this.#read();
+    return this;
+  }
+
+  previous(): KeyValue | undefined {
+    const { tables, compactedRevision } = this.#host;
+    const { key, previous } = this.#record;
+    if (previous === 0 || this.#revision - 1 < compactedRevision) return undefined;
+    const record = tables.get('past', pastKey(key, previous));
+    return record === undefined ? undefined : decodeRecord(key, record);
+  }
+
+  #read(): KeyValue {
+    const { type, key } = this.#record;
+    if (type === 'delete') return deletedKeyValue(key, this.#revision);
+    const record = recordAt(this.#host.tables, key, this.#revision);
+    assert(record !== undefined, `revision ${this.#revision} has an event without its version`);
+    return decodeRecord(key, record);
+  }
+}

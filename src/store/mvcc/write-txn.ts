@@ -1,0 +1,358 @@
+import type { ByteString, Pace, Sliced } from '../../lib/index.js';
+import { assert } from '../../lib/index.js';
+import type { V2Record } from '../../proto/generated/store.js';
+import type { Authors } from './authors.js';
+import type { TableName } from './backend/backend.js';
+import { deletedKeyValue, encodeEvent, LiveEvent, NO_STAMP, type Stamp } from './events.js';
+import {
+  checkKey,
+  eventKey,
+  keyOfLeaseKey,
+  latestBounds,
+  leaseBounds,
+  leaseKeyKey,
+  pastKey,
+} from './keys.js';
+import type { Layer } from './layer.js';
+import { RangeScan, scanInSlices, singleResult } from './read/range-scan.js';
+import { pairAt } from './read/single-key.js';
+import { decodeRecord, encodeRecord, endRecord } from './record.js';
+import type { TableAccess } from './table-access.js';
+import { chunksOf, type RowAccess, rowsOf } from './table-access.js';
+import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
+
+/** Rows read at once while deleting keys; fewer if they are large. */
+const CHUNK_ROWS = 250;
+const FIRST_CHUNK_ROWS = 32;
+const CHUNK_BYTES = 256 * 1024;
+
+/** Tables that the store maintains itself; other modules read and write the remaining ones. */
+type StoreTable = 'latest' | 'past' | 'events' | 'authors' | 'leaseKeys';
+export type ModuleTable = Exclude<TableName, StoreTable>;
+
+/** The part of the store that the open transaction uses. */
+export interface TxnHost {
+  readonly revision: number;
+  readonly authors: Authors;
+
+  checkRevision(revision: number): void;
+  compact(revision: number): Promise<void>;
+  commit(entry: Committed): void;
+}
+
+/** The effects of an entry when they become visible. */
+export interface Committed {
+  readonly index: number;
+  readonly term: number;
+  readonly revision: number;
+  readonly events: readonly LiveEvent[];
+  /** What watchers of paths see instead of the events if the revision was made through the v2 API. */
+  readonly whole: LiveEvent | undefined;
+  /** The layer that contains its writes; undefined if they are in the tables. */
+  readonly layer: Layer | undefined;
+}
+
+/** Where a transaction's writes go. */
+export interface TxnRows {
+  /** The tables, with the layer on top if there is one. */
+  readonly rows: TableAccess;
+  /** The transaction's own layer if it may take several turns; undefined if it ends in the turn in which it began. */
+  readonly layer: Layer | undefined;
+  readonly pace: Pace;
+  /** Who proposed the entry; undefined if that isn't known. */
+  readonly origin: Origin | undefined;
+}
+
+/**
+ * The effects of one log entry. All writes share one revision; without writes the revision doesn't change. A key has at
+ * most one event per revision, for its last change. Operations that may take long run in slices: in a transaction with
+ * a layer there may be turns between slices, and its effects are invisible until it ends.
+ */
+export class WriteTxn {
+  /** Signals when a slice of this entry is full. */
+  readonly pace: Pace;
+  readonly #host: TxnHost;
+  readonly #rows: TableAccess;
+  readonly #layer: Layer | undefined;
+  readonly #origin: Origin | undefined;
+  /** The revision that the first write creates. */
+  readonly #main: number;
+  #wrote = false;
+  /**
+   * The row of `latest` that was read last, until the next write: a transaction often compares a key before it puts it.
+   */
+  #lastRead: { readonly key: ByteString; readonly record: Buffer | undefined } | undefined;
+  #events: LiveEvent[] = [];
+  /** Length of the initial run of events whose keys are in ascending order. */
+  #rising = 0;
+  /** Positions of the remaining events by key. */
+  #positions: Map<ByteString, number> | undefined;
+  #anyReplaced = false;
+  /** Number of events whose rows have been written, and the number of those rows. */
+  #written = 0;
+  #rowsWritten = 0;
+  #v2: V2Record | undefined;
+  #atEnd: (() => void)[] | undefined;
+  #ended = false;
+
+  constructor(host: TxnHost, { rows, layer, pace, origin }: TxnRows) {
+    this.#host = host;
+    this.#main = host.revision + 1;
+    this.#rows = rows;
+    this.#layer = layer;
+    this.#origin = origin;
+    this.pace = pace;
+  }
+
+  /** The current revision as seen by this transaction: the new one after its first write. */
+  get revision(): number {
+    return this.#wrote ? this.#main : this.#main - 1;
+  }
+
+  /**
+   * The transaction was abandoned because the state was closed or replaced: it must not continue, and its writes are
+   * discarded.
+   */
+  get isOver(): boolean {
+    return this.#layer?.isOver === true;
+  }
+
+  get(key: ByteString): KeyValue | undefined {
+    const record = this.#latest(key);
+    return record === undefined ? undefined : decodeRecord(key, record);
+  }
+
+  #latest(key: ByteString): Buffer | undefined {
+    if (this.#lastRead?.key !== key) this.#lastRead = { key, record: this.#rows.get('latest', key) };
+    return this.#lastRead.record;
+  }
+
+  /** Like {@link range} for a single key, but without slices. */
+  single(query: RangeQuery): RangeResult {
+    this.#host.checkRevision(query.revision);
+    const { revision } = this;
+    const at = query.revision > 0 ? query.revision : revision;
+    return singleResult(query, pairAt(this.#rows, query.key, at, revision), revision);
+  }
+
+  /** Includes earlier writes of this transaction. Throws `out_of_range` for a compacted or future revision. */
+  *range(query: RangeQuery): Sliced<RangeResult> {
+    if (query.end === '') return this.single(query);
+    this.#host.checkRevision(query.revision);
+    const at = query.revision > 0 ? query.revision : this.revision;
+    return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.pace, this);
+  }
+
+  /** Stores a pair and returns the previous one. The caller must check that the lease exists. */
+  put(key: ByteString, value: Buffer, lease: bigint): KeyValue | undefined {
+    checkKey(key);
+    const rows = this.#rows;
+    const record = this.#latest(key);
+    const previous = record === undefined ? undefined : decodeRecord(key, record);
+    const next = encodeRecord({
+      key,
+      value,
+      createRevision: previous?.createRevision ?? this.#main,
+      modRevision: this.#main,
+      version: (previous?.version ?? 0) + 1,
+      lease,
+    });
+    if (record !== undefined && previous !== undefined) this.#retire(previous, record);
+    rows.put('latest', key, next);
+    this.#moveLease(key, previous?.lease ?? 0n, lease);
+    this.#record(new LiveEvent('put', decodeRecord(key, next), previous));
+    return previous;
+  }
+
+  /** Deletes one key and returns its previous pair. */
+  delete(key: ByteString, expired = false): KeyValue | undefined {
+    const record = this.#latest(key);
+    return record === undefined ? undefined : this.#delete(key, record, expired);
+  }
+
+  /** Deletes one key (`end` is '') or a range, and returns the previous pairs in key order. */
+  *deleteRange(key: ByteString, end: ByteString): Sliced<KeyValue[]> {
+    if (end === '') {
+      const gone = this.delete(key);
+      return gone === undefined ? [] : [gone];
+    }
+    const deleted: KeyValue[] = [];
+    const bounds = latestBounds(key, end);
+    const most = Math.min(CHUNK_ROWS, this.pace.rows);
+    let limit = Math.min(FIRST_CHUNK_ROWS, most);
+    // Each chunk starts after the deleted keys: from the start of the range, it would step over all of them again.
+    for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
+      const { rows, cut } = this.#rows.chunk('latest', { ...bounds, start, limit });
+      let bytes = 0;
+      for (const row of rows) {
+        bytes += row.value.length;
+        deleted.push(this.#delete(row.key, row.value, false));
+      }
+      if (this.pace.spent(cut === undefined ? rows.length : limit, bytes)) yield;
+      if (rows.length > 0)
+        limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), most);
+      start = cut === undefined ? undefined : `${cut}\0`;
+    }
+    return deleted;
+  }
+
+  /** Deletes the keys attached to a lease, in order, and returns the previous pairs. */
+  *deleteLeaseKeys(lease: bigint): Sliced<KeyValue[]> {
+    const deleted: KeyValue[] = [];
+    const limit = Math.min(CHUNK_ROWS, this.pace.rows);
+    const range = { ...leaseBounds(lease), limit, keysOnly: true };
+    for (const { rows } of chunksOf(rowsOf(this.#rows, 'leaseKeys'), range)) {
+      for (const row of rows) {
+        const gone = this.delete(keyOfLeaseKey(row.key), true);
+        if (gone !== undefined) deleted.push(gone);
+        if (this.pace.spent(1, gone?.value.length)) yield;
+      }
+    }
+    return deleted;
+  }
+
+  /** The rows of another module. */
+  table(name: ModuleTable): RowAccess {
+    return rowsOf(this.#rows, name);
+  }
+
+  /**
+   * Stores etcd v2's view of this revision. It creates the revision even if no key changes; watchers of keys then see
+   * nothing of it.
+   */
+  setV2Record(record: V2Record): void {
+    this.#wrote = true;
+    this.#v2 = record;
+  }
+
+  /**
+   * Makes history before `revision` unreadable immediately and deletes it in the background. Resolves when it is
+   * deleted (etcd's `physical`). Throws `out_of_range` for a future revision, or one at or below the compacted
+   * revision.
+   */
+  compact(revision: number): Promise<void> {
+    return this.#host.compact(revision);
+  }
+
+  /** Runs `task` in the turn in which the entry's effects become visible; never if the entry is abandoned. */
+  whenEnded(task: () => void): void {
+    this.#atEnd ??= [];
+    this.#atEnd.push(task);
+  }
+
+  /**
+   * Writes the events' rows in slices; otherwise {@link end} writes them in one turn. Nothing may be changed
+   * afterwards.
+   */
+  *settle(): Sliced<void> {
+    while (this.#written < this.#events.length) {
+      const rows = Math.min(this.#events.length - this.#written, CHUNK_ROWS, this.pace.rows);
+      this.#writeEvents(this.#written + rows);
+      if (this.pace.spent(rows)) yield;
+    }
+  }
+
+  /**
+   * Ends the entry: its effects are visible, and watchers have been notified when this returns (soon afterwards if
+   * there are very many events).
+   */
+  end(index: number, term: number): void {
+    assert(!this.#ended && !this.isOver, 'a transaction ends once');
+    this.#ended = true;
+    this.#writeEvents(this.#events.length);
+    const events = this.#anyReplaced ? this.#events.filter(({ replaced }) => !replaced) : this.#events;
+    const [first] = events;
+    if (first !== undefined) first.origin = this.#origin;
+    const whole = this.#v2 === undefined ? undefined : this.#wholeRevision(first, this.#v2);
+    if (this.#atEnd !== undefined) for (const task of this.#atEnd) task();
+    this.#host.commit({ index, term, revision: this.revision, events, whole, layer: this.#layer });
+  }
+
+  #wholeRevision(first: LiveEvent | undefined, v2: V2Record): LiveEvent {
+    const whole = first ?? new LiveEvent('delete', deletedKeyValue('', this.#main), undefined);
+    whole.v2 = v2;
+    if (first === undefined) {
+      whole.origin = this.#origin;
+      this.#rows.put('events', eventKey(this.#main, 0), encodeEvent(whole.record, v2, this.#stamp()));
+    }
+    return whole;
+  }
+
+  #writeEvents(end: number): void {
+    for (; this.#written < end; this.#written++) {
+      const event = this.#events[this.#written] as LiveEvent;
+      if (event.replaced) continue;
+      const sub = this.#rowsWritten++;
+      const row = sub === 0 ? encodeEvent(event.record, this.#v2, this.#stamp()) : encodeEvent(event.record);
+      this.#rows.put('events', eventKey(this.#main, sub), row);
+    }
+  }
+
+  #stamp(): Stamp {
+    return this.#origin === undefined ? NO_STAMP : this.#host.authors.stamp(this.#rows, this.#origin);
+  }
+
+  #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {
+    const previous = decodeRecord(key, record);
+    this.#retire(previous, record);
+    this.#rows.remove('latest', key);
+    this.#moveLease(key, previous.lease, 0n);
+    this.#record(new LiveEvent('delete', deletedKeyValue(key, this.#main), previous, expired));
+    return previous;
+  }
+
+  /** Keeps a replaced version for reads at older revisions. A version created in this same revision isn't needed. */
+  #retire(version: KeyValue, record: Buffer): void {
+    if (version.modRevision === this.#main) return;
+    this.#rows.put('past', pastKey(version.key, version.modRevision), endRecord(record, this.#main));
+  }
+
+  #moveLease(key: ByteString, from: bigint, to: bigint): void {
+    if (from === to) return;
+    const rows = this.#rows;
+    if (from !== 0n) rows.remove('leaseKeys', leaseKeyKey(from, key));
+    if (to !== 0n) rows.put('leaseKeys', leaseKeyKey(to, key), LEASE_KEY_ROW);
+  }
+
+  #record(event: LiveEvent): void {
+    this.#wrote = true;
+    this.#lastRead = undefined;
+    const { key } = event.kv;
+    const at = this.#events.length;
+    if (this.#rising === at && (at === 0 || key > (this.#events[at - 1] as LiveEvent).key)) {
+      // When a range is deleted, keys are ascending and unique, so events can be found without a map of a hundred
+      // thousand keys.
+      this.#events.push(event);
+      this.#rising++;
+      return;
+    }
+    this.#positions ??= new Map();
+    const before = this.#events[this.#positions.get(key) ?? this.#risingPosition(key)];
+    this.#positions.set(key, at);
+    if (before === undefined) {
+      this.#events.push(event);
+      return;
+    }
+    // The second change of this key in this revision: the previous version is the one from before the revision.
+    before.replaced = true;
+    this.#anyReplaced = true;
+    this.#events.push(new LiveEvent(event.type, event.kv, before.previous(), event.expired));
+  }
+
+  /** Returns −1 if the key isn't in the initial ascending run. */
+  #risingPosition(key: ByteString): number {
+    let low = 0;
+    let high = this.#rising - 1;
+    while (low <= high) {
+      const middle = (low + high) >>> 1;
+      const found = (this.#events[middle] as LiveEvent).key;
+      if (found === key) return middle;
+      if (found < key) low = middle + 1;
+      else high = middle - 1;
+    }
+    return -1;
+  }
+}
+
+/** The key contains all the information. One byte, because an empty value is hard to distinguish from a missing one. */
+export const LEASE_KEY_ROW = Buffer.from([1]);

@@ -1,0 +1,100 @@
+import { type Entry, type EntryType, MessageType } from '../../proto/generated/raft.js';
+import { bytesOf, metadataOf } from './log.js';
+import type { Progress } from './progress.js';
+import type { RaftState } from './state.js';
+
+const NO_ENTRIES: Entry[] = [];
+
+/** Appends a leader's new entries (Raft paper, section 5.3) with the next indexes and its current term. */
+export function appendEntries(raft: RaftState, type: EntryType, data: readonly Buffer[]): void {
+  const { log, term } = raft;
+  let index = log.lastIndex;
+  for (const bytes of data) {
+    index++;
+    log.push({ type, term, index, data: bytes });
+    raft.uncommittedBytes += bytes.length;
+  }
+  raft.sendDue = true;
+}
+
+/** Sends every follower the entries it lacks, up to its limits. */
+export function sendAppends(raft: RaftState): void {
+  raft.sendDue = false;
+  for (const progress of raft.membership.progress.values()) {
+    if (progress.id === raft.id) continue;
+    // Ends at the latest when the inflight limit is reached.
+    while (sendAppend(raft, progress, false) && progress.state === 'replicate') {}
+  }
+}
+
+/**
+ * Sends one append (or snapshot) to one follower. Without `evenEmpty`, nothing is sent if there are neither entries nor
+ * a new commit index. Returns whether a message was sent.
+ */
+export function sendAppend(raft: RaftState, progress: Progress, evenEmpty: boolean): boolean {
+  if (progress.paused) return false;
+  const { log, config } = raft;
+  const previous = progress.next - 1;
+  const commit = Math.min(log.committed, previous);
+  const hasEntries = log.lastIndex > previous && !progress.inflights.full;
+  if (!hasEntries && !evenEmpty && commit <= progress.sentCommit) return false;
+  const previousTerm = log.term(previous);
+  if (previousTerm === undefined) return sendSnapshot(raft, progress);
+  const entries = hasEntries ? log.entriesFrom(progress.next, config.maxMessageBytes) : NO_ENTRIES;
+  if (entries === 'cut off') return sendSnapshot(raft, progress);
+  // Wait until the entries have been fetched: the response to an empty append would only lead back here.
+  if (entries === 'on disk') return false;
+  raft.send(MessageType.APP, progress.id, {
+    index: previous,
+    logTerm: previousTerm,
+    entries,
+    commit: log.committed,
+    // The follower has confirmed its entries, or will. A lost confirmation is found by the next check after a heartbeat.
+    unanswered: entries.length === 0 && !evenEmpty && progress.state === 'replicate',
+  });
+  progress.sent(previous + entries.length, bytesOf(entries), log.committed);
+  return true;
+}
+
+function sendSnapshot(raft: RaftState, progress: Progress): boolean {
+  // The member may be down, and a snapshot is too large to be sent in vain.
+  if (!progress.recentActive) return false;
+  const snapshot = raft.log.snapshot();
+  if (snapshot === undefined) return false;
+  raft.send(MessageType.SNAP, progress.id, { snapshot });
+  progress.becomeSnapshot(metadataOf(snapshot).index);
+  return true;
+}
+
+/** Sends a heartbeat to every follower, which also carries the active read round. */
+export function sendHeartbeats(raft: RaftState, kind: 'periodic' | 'read round'): void {
+  const { context } = raft.reads;
+  for (const progress of raft.membership.progress.values()) {
+    if (progress.id === raft.id) continue;
+    if (kind === 'periodic') progress.recheck = true;
+    else if (progress.isLearner) continue;
+    raft.send(MessageType.HEARTBEAT, progress.id, {
+      // Limited to what the follower is known to have: it must not commit entries that its log may not contain.
+      commit: Math.min(progress.match, raft.log.committed),
+      context,
+    });
+  }
+}
+
+/**
+ * Commits entries that are durable on a majority of the voters if the last one is from the current term: entries of
+ * older terms are committed only through a newer one (Raft paper, section 5.4.2, figure 8).
+ */
+export function advanceCommit(raft: RaftState): void {
+  const { log } = raft;
+  const index = raft.membership.quorumMatch();
+  if (index <= log.committed || log.term(index) !== raft.term) return;
+  log.commitTo(index);
+  raft.sendDue = true;
+}
+
+/** Counts the leader's own durable entries towards the majority. */
+export function acknowledgeOwnLog(raft: RaftState): void {
+  if (raft.role !== 'leader') return;
+  if (raft.membership.progress.get(raft.id)?.acknowledge(raft.log.durableIndex)) advanceCommit(raft);
+}

@@ -1,0 +1,223 @@
+import { type ByteString, ConfetdError, toBytes } from '../../lib/index.js';
+import type { DiskFile } from '../../lib/io/index.js';
+import { KeyValue } from '../../proto/generated/etcd_kv.js';
+import { StoredEvent, StoredEvent_Kind } from '../../proto/generated/store.js';
+import { formatId, listMembers } from '../cluster/index.js';
+import type { Backend, Row, TableName } from '../mvcc/index.js';
+import {
+  decodeEvent,
+  decodeRecord,
+  eventKey,
+  keyOfPast,
+  modRevisionOf,
+  readApplied,
+  readCompacted,
+  recordAt,
+  revisionBytes,
+  revisionOfEvent,
+  subOfEvent,
+  untilOf,
+} from '../mvcc/index.js';
+import { BoltWriter } from './bbolt/writer.js';
+import {
+  AUTH_BUCKETS,
+  AUTHORS,
+  BUCKETS,
+  DIRECTORIES,
+  FINISHED_COMPACTION,
+  ORIGINS,
+  SCHEDULED_COMPACTION,
+  writeRevision,
+} from './etcd-schema.js';
+import { type KeyAtRevision, RevisionSort } from './revision-sort.js';
+
+/** Rows read at once; fewer if they are large. */
+const FIRST_ROWS = 8;
+const MOST_ROWS = 500;
+const READ_BYTES = 512 * 1024;
+
+/** Tables whose rows are written as they are. StoredLease has the same field numbers as leasepb.Lease. */
+const TABLE_OF: Readonly<Record<string, TableName>> = {
+  ...AUTH_BUCKETS,
+  lease: 'leases',
+  [AUTHORS]: 'authors',
+  [DIRECTORIES]: 'directories',
+};
+
+type SmallRow = readonly [key: string, value: Buffer];
+
+/** Buckets with only a few rows, sorted by key. */
+const SMALL_BUCKETS: Readonly<Record<string, (options: ExportOptions) => readonly SmallRow[]>> = {
+  cluster: clusterRows,
+  members: memberRows,
+  meta: metaRows,
+};
+
+export interface ExportOptions {
+  readonly state: Pick<Backend, 'get' | 'range'>;
+  /** An empty file for the database. */
+  readonly file: DiskFile;
+  /** Creates an empty file for data that doesn't fit into memory. */
+  readonly openScratch: () => Promise<DiskFile>;
+  /** etcd refuses to start with a database whose cluster version is newer than its own. */
+  readonly clusterVersion: string;
+  /** Called regularly; throws to cancel the export. */
+  readonly check: () => void;
+}
+
+/**
+ * Writes a state that nothing else modifies as an etcd database; resolves with its size. Alarms are left out: they
+ * concern members that a restored cluster doesn't have.
+ */
+export async function exportState(options: ExportOptions): Promise<number> {
+  const writer = new BoltWriter(options.file);
+  const has = (table: TableName): boolean =>
+    options.state.range(table, { start: '', end: undefined, limit: 1 }).length > 0;
+  const own = [...(has('authors') ? [AUTHORS, ORIGINS] : []), ...(has('directories') ? [DIRECTORIES] : [])];
+  for (const bucket of [...BUCKETS, ...own].sort()) {
+    await writer.bucket(bucket);
+    if (bucket === 'key') await writeKeys(options, writer);
+    const table = TABLE_OF[bucket];
+    if (table !== undefined) await writeTable(options, writer, table);
+    if (bucket === ORIGINS) await writeOrigins(options, writer);
+    for (const [key, value] of SMALL_BUCKETS[bucket]?.(options) ?? []) {
+      await writer.put(Buffer.from(key), value);
+    }
+  }
+  return await writer.end();
+}
+
+/** Writes the versions that survived the last compaction, then all changes since, both sorted by revision. */
+async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<void> {
+  const { state } = options;
+  const compacted = readCompacted(state);
+  if (compacted > 0) await writeSurvivors(options, writer, compacted);
+  for await (const rows of rowsOf(options, 'events', eventKey(compacted, 0))) {
+    for (const { key: place, value } of rows) {
+      const { type, key } = decodeEvent(value);
+      const revision = revisionOfEvent(place);
+      const isDelete = type === 'delete';
+      const row = isDelete ? encodeDeleted(key) : encodeVersion(state, key, revision);
+      await writer.put(writeRevision({ revision, sub: subOfEvent(place), isDelete }), row);
+    }
+  }
+}
+
+/**
+ * Writes the versions that were created before the compacted revision and are still visible at it. Their original
+ * positions within their revisions are unknown and no longer matter, so they are renumbered.
+ */
+async function writeSurvivors(options: ExportOptions, writer: BoltWriter, compacted: number): Promise<void> {
+  const { state, openScratch } = options;
+  const sort = new RevisionSort(openScratch);
+  const add = (key: ByteString, record: Buffer): Promise<void> | undefined => {
+    const until = untilOf(record);
+    const revision = modRevisionOf(record);
+    const survives = revision < compacted && (until === 0 || until > compacted);
+    return survives ? sort.add({ revision, key }) : undefined;
+  };
+  try {
+    for await (const rows of rowsOf(options, 'latest')) {
+      for (const { key, value } of rows) await add(key, value);
+    }
+    for await (const rows of rowsOf(options, 'past')) {
+      for (const { key, value } of rows) await add(keyOfPast(key), value);
+    }
+    let last: KeyAtRevision | undefined;
+    let sub = 0;
+    for await (const part of sort.sorted()) {
+      for (const entry of part) {
+        const { revision, key } = entry;
+        sub = revision === last?.revision ? sub + 1 : 0;
+        last = entry;
+        await writer.put(
+          writeRevision({ revision, sub, isDelete: false }),
+          encodeVersion(state, key, revision),
+        );
+      }
+      options.check();
+    }
+  } finally {
+    await sort.close();
+  }
+}
+
+async function writeOrigins(options: ExportOptions, writer: BoltWriter): Promise<void> {
+  for await (const rows of rowsOf(options, 'events')) {
+    for (const { key: place, value } of rows) {
+      const { timeMs, author, expired } = decodeEvent(value);
+      if (timeMs === 0) continue;
+      // PUT is 0, which isn't encoded: the type of other events is in etcd's rows.
+      const kind = expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.PUT;
+      const origin = StoredEvent.encode(StoredEvent.fromPartial({ timeMs, author, kind })).finish();
+      await writer.put(toBytes(revisionBytes(revisionOfEvent(place))), Buffer.from(origin));
+    }
+  }
+}
+
+async function writeTable(options: ExportOptions, writer: BoltWriter, table: TableName): Promise<void> {
+  for await (const rows of rowsOf(options, table)) {
+    for (const { key, value } of rows) await writer.put(toBytes(key), value);
+  }
+}
+
+/** All rows of a table from a key on. */
+async function* rowsOf(
+  { state, check }: ExportOptions,
+  table: TableName,
+  from: ByteString = '',
+): AsyncGenerator<readonly Row[], void, undefined> {
+  let limit = FIRST_ROWS;
+  for (let start = from; ; ) {
+    check();
+    const rows = state.range(table, { start, end: undefined, limit });
+    const last = rows.at(-1);
+    if (last === undefined) return;
+    yield rows;
+    start = `${last.key}\0`;
+    const bytes = rows.reduce((sum, { value }) => sum + value.length, 1);
+    limit = Math.min(Math.max(Math.floor((READ_BYTES * rows.length) / bytes), 1), MOST_ROWS);
+  }
+}
+
+/** The version of a key that was created at a revision. */
+function encodeVersion(state: ExportOptions['state'], key: ByteString, revision: number): Buffer {
+  const record = recordAt(state, key, revision);
+  if (record === undefined) {
+    throw new ConfetdError('data_loss', `the state lacks a key’s version of revision ${revision}`);
+  }
+  return KeyValue.encode({ ...decodeRecord(key, record), key: toBytes(key) }).finish();
+}
+
+function encodeDeleted(key: ByteString): Buffer {
+  return KeyValue.encode(KeyValue.fromPartial({ key: toBytes(key) })).finish();
+}
+
+function clusterRows({ clusterVersion }: ExportOptions): readonly SmallRow[] {
+  return [['clusterVersion', Buffer.from(clusterVersion)]];
+}
+
+function memberRows({ state }: ExportOptions): readonly SmallRow[] {
+  return listMembers({ range: (range) => state.range('members', range) })
+    .map(({ id, name, peerUrls, clientUrls }): SmallRow => {
+      const rest = JSON.stringify({ peerURLs: peerUrls, name, clientURLs: clientUrls });
+      // The ID is a 64-bit number, which JSON.stringify can't write.
+      return [formatId(id), Buffer.from(`{"id":${id},${rest.slice(1)}`)];
+    })
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function metaRows({ state }: ExportOptions): readonly SmallRow[] {
+  const { index, term } = readApplied(state);
+  const revision = readCompacted(state);
+  const compaction = writeRevision({ revision, sub: 0, isDelete: false });
+  const compactionRows: readonly SmallRow[] = [
+    [FINISHED_COMPACTION, compaction],
+    [SCHEDULED_COMPACTION, compaction],
+  ];
+  return [
+    ['consistent_index', toBytes(revisionBytes(index))],
+    ...(revision === 0 ? [] : compactionRows),
+    ['term', toBytes(revisionBytes(term))],
+  ];
+}

@@ -1,0 +1,170 @@
+import type { LastEntry } from '../../lib/index.js';
+import { byteStringToUtf8, ConfetdError, messageOf, toByteString } from '../../lib/index.js';
+import { KeyValue } from '../../proto/generated/etcd_kv.js';
+import { StoredLease } from '../../proto/generated/store.js';
+import type { TableName, Tables } from '../mvcc/index.js';
+import {
+  encodeEvent,
+  encodeRecord,
+  endRecord,
+  eventKey,
+  keyFits,
+  LEASE_KEY_ROW,
+  leaseKeyKey,
+  leaseOf,
+  MAX_KEY_COST,
+  modRevisionOf,
+  pastKey,
+  revisionAt,
+} from '../mvcc/index.js';
+import type { BoltReader, Pair } from './bbolt/reader.js';
+import {
+  AUTH_BUCKETS,
+  AUTHORS,
+  DIRECTORIES,
+  type EtcdRevision,
+  FINISHED_COMPACTION,
+  ORIGINS,
+  readRevision,
+  SCHEDULED_COMPACTION,
+} from './etcd-schema.js';
+
+/** Summary of an imported snapshot. */
+export interface Imported {
+  readonly revision: number;
+  /** Reads before this revision are refused; 0 if nothing was compacted. */
+  readonly compacted: number;
+}
+
+/**
+ * Writes the keys, leases and, unless `dropAuth`, users and roles of an etcd database into the tables of an empty
+ * store, as if all changes since the last compaction had been made there. Fails with `data_loss` if the file isn't an
+ * etcd database, and with `invalid_argument` if its format is too new or a key is too long for confetd.
+ */
+export async function importState(
+  database: BoltReader,
+  tables: Tables,
+  dropAuth: boolean,
+): Promise<Imported> {
+  if (!database.buckets.includes('key')) {
+    throw new ConfetdError(
+      'data_loss',
+      'it is a bbolt database, but not an etcd database: it has no bucket "key"',
+    );
+  }
+  await checkFormat(database);
+  const compacted = await compactionOf(database);
+  const importRows = async (bucket: string, take: (row: Pair) => void): Promise<void> => {
+    for await (const pairs of database.pairs(bucket)) {
+      for (const pair of pairs) take(pair);
+      await tables.room();
+      if (tables.ended) throw new ConfetdError('disk', 'the state can no longer be written');
+    }
+  };
+  const copy = (bucket: string, table: TableName) =>
+    importRows(bucket, ({ key, value }) => tables.put(table, toByteString(key), Buffer.from(value)));
+
+  let revision = Math.max(compacted, 1);
+  await importRows('key', ({ key, value }) => {
+    const change = readRevision(key);
+    if (change === undefined)
+      throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
+    revision = Math.max(revision, change.revision);
+    const kv = decode(value);
+    // `etcdutl snapshot restore --bump-revision` writes a change without a key, and so do we for a revision that
+    // changed only directories.
+    if (kv.key.length > 0) importChange(tables, compacted, change, kv);
+  });
+  await importRows('lease', ({ key, value }) => {
+    // leasepb.Lease has the same field numbers as StoredLease, plus the remaining TTL, which is dropped: the full TTL
+    // starts again.
+    const lease = StoredLease.encode(StoredLease.decode(value)).finish();
+    tables.put('leases', toByteString(key), Buffer.from(lease));
+  });
+  await copy(DIRECTORIES, 'directories');
+  await copy(AUTHORS, 'authors');
+  await importRows(ORIGINS, (row) => importOrigin(tables, row));
+  if (!dropAuth) for (const [bucket, table] of Object.entries(AUTH_BUCKETS)) await copy(bucket, table);
+  return { revision, compacted };
+}
+
+/** A newer format may contain what would be lost without notice. etcd records its format since version 3.6. */
+async function checkFormat(database: BoltReader): Promise<void> {
+  const version = (await metaRow(database, 'storageVersion'))?.toString() ?? '';
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major < 3 || (major === 3 && minor <= 6)) return;
+  throw new ConfetdError(
+    'invalid_argument',
+    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.6; downgrade that etcd and save another snapshot, or copy its keys with etcdctl make-mirror`,
+  );
+}
+
+/** Adds the time and the author to the first event of a revision. */
+function importOrigin(tables: Tables, { key, value }: Pair): void {
+  const place = eventKey(revisionAt(toByteString(key), 0), 0);
+  const event = tables.get('events', place);
+  // Encoded messages can be joined: the fields of the second one are added to the first.
+  if (event !== undefined) tables.put('events', place, Buffer.concat([event, value]));
+}
+
+function importChange(tables: Tables, compacted: number, change: EtcdRevision, kv: KeyValue): void {
+  const { revision, sub, isDelete } = change;
+  const key = toByteString(kv.key);
+  if (!keyFits(key)) {
+    throw new ConfetdError(
+      'invalid_argument',
+      `the key ${JSON.stringify(`${byteStringToUtf8(key.slice(0, 60))}…`)} is too long: its bytes, zero bytes counted twice, may be at most ${MAX_KEY_COST}; delete it in etcd and save another snapshot`,
+    );
+  }
+  const before = tables.get('latest', key);
+  const previous = before === undefined ? 0 : modRevisionOf(before);
+  const leaseBefore = before === undefined ? 0n : leaseOf(before);
+  const lease = isDelete ? 0n : kv.lease;
+  if (before !== undefined && revision > compacted) {
+    tables.put('past', pastKey(key, previous), endRecord(before, revision));
+  }
+  if (isDelete) tables.remove('latest', key);
+  else tables.put('latest', key, encodeRecord({ ...kv, key, modRevision: revision }));
+  if (leaseBefore !== lease) {
+    if (leaseBefore !== 0n) tables.remove('leaseKeys', leaseKeyKey(leaseBefore, key));
+    if (lease !== 0n) tables.put('leaseKeys', leaseKeyKey(lease, key), LEASE_KEY_ROW);
+  }
+  // A watch may start at the compacted revision itself.
+  if (revision >= compacted) {
+    const event = encodeEvent({ type: isDelete ? 'delete' : 'put', key, previous, expired: false });
+    tables.put('events', eventKey(revision, sub), event);
+  }
+}
+
+function decode(value: Buffer): KeyValue {
+  try {
+    return KeyValue.decode(value);
+  } catch (error) {
+    throw new ConfetdError('data_loss', `its bucket "key" has a row that can't be read: ${messageOf(error)}`);
+  }
+}
+
+/** A scheduled compaction counts as done: etcd finishes it at startup. */
+async function compactionOf(database: BoltReader): Promise<number> {
+  let compacted = 0;
+  for (const name of [FINISHED_COMPACTION, SCHEDULED_COMPACTION]) {
+    const row = await metaRow(database, name);
+    compacted = Math.max(compacted, (row && readRevision(row)?.revision) ?? 0);
+  }
+  return compacted;
+}
+
+/** The last log entry that a snapshot contains. Zeros if an old etcd hasn't recorded it. */
+export async function lastEntryOf(database: BoltReader): Promise<LastEntry> {
+  const number = async (name: string): Promise<bigint> =>
+    (await metaRow(database, name))?.readBigUInt64BE() ?? 0n;
+  return { index: await number('consistent_index'), term: await number('term') };
+}
+
+async function metaRow(database: BoltReader, name: string): Promise<Buffer | undefined> {
+  for await (const pairs of database.pairs('meta')) {
+    const found = pairs.find(({ key }: Pair) => key.toString() === name);
+    if (found !== undefined) return Buffer.from(found.value);
+  }
+  return undefined;
+}

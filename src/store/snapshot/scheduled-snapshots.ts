@@ -1,0 +1,213 @@
+import { messageOf, systemCode } from '../../lib/index.js';
+import type { Disk, Log } from '../../lib/io/index.js';
+import { type Clock, type Timer, within } from '../../lib/io/index.js';
+import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
+import { formatId } from '../cluster/index.js';
+import type { MemberService } from '../member/index.js';
+import { saveSnapshot } from './snapshot-file.js';
+import type { Snapshots } from './snapshots.js';
+
+/** The members of a cluster make their first snapshots this long after one another, and keep that distance. */
+const DISTANCE_MS = 60_000;
+/** After a failure, the next attempt is made after this time, or after the interval if that is shorter. */
+const RETRY_MS = 10 * 60_000;
+/** How long the end of the daemon waits for the directory's disk, which may be a network share that doesn't answer. */
+const CLOSE_MS = 5_000;
+
+export interface SnapshotSchedule {
+  /** Must exist. */
+  readonly directory: string;
+  readonly everyMs: number;
+  /** Number of snapshots to keep. */
+  readonly keep: number;
+}
+
+export interface ScheduledSnapshotsPorts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly snapshots: Pick<Snapshots, 'open'>;
+  readonly member: Pick<MemberService, 'identity' | 'memberList' | 'alarm'>;
+}
+
+/**
+ * Saves snapshots regularly, in files named `NAME-INSTANCE-TIME-revREVISION.db`, and then deletes the oldest ones.
+ * Several members can share a directory, even if they have the same name. The interval is measured with the monotonic
+ * clock; only at the start, the name of the last file shows when the next one is due.
+ */
+export class ScheduledSnapshots {
+  readonly #schedule: SnapshotSchedule;
+  readonly #ports: ScheduledSnapshotsPorts;
+  readonly #closing = new AbortController();
+  #timer: Timer | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #lastSuccessMs = 0;
+
+  constructor(schedule: SnapshotSchedule, ports: ScheduledSnapshotsPorts) {
+    this.#schedule = schedule;
+    this.#ports = ports;
+    this.#running = this.#start();
+  }
+
+  /** When the newest snapshot was made: Unix time in milliseconds; 0 if there is none. */
+  get lastSuccessMs(): number {
+    return this.#lastSuccessMs;
+  }
+
+  /** Cancels a snapshot in progress. */
+  async close(): Promise<void> {
+    const { clock, log } = this.#ports;
+    const { directory } = this.#schedule;
+    this.#closing.abort();
+    this.#timer?.cancel();
+    if ((await within(clock, CLOSE_MS, Promise.allSettled([this.#running]))) !== undefined) return;
+    log.warn(
+      { directory },
+      'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not answer; stopping without waiting for it',
+    );
+  }
+
+  async #start(): Promise<void> {
+    const { clock, member } = this.#ports;
+    const { everyMs } = this.#schedule;
+    const nowMs = clock.wallMs();
+    // A missing directory is reported by the first attempt.
+    const files = await this.#files().catch(() => []);
+    this.#lastSuccessMs = Math.max(
+      0,
+      ...files.map(({ timeMs }) => timeMs).filter((timeMs) => timeMs <= nowMs),
+    );
+    const leftMs = everyMs - (nowMs - this.#lastSuccessMs);
+    const { members } = await member.memberList({ linearizable: false });
+    const place = members.findIndex(({ ID }) => ID === member.identity.memberId) + 1;
+    const soonMs = Math.min(DISTANCE_MS, everyMs / 10) * place;
+    this.#next(Math.max(leftMs, soonMs));
+  }
+
+  #next(delayMs: number): void {
+    if (this.#closing.signal.aborted) return;
+    this.#timer = this.#ports.clock.schedule(delayMs, () => {
+      this.#running = this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    const { clock, log } = this.#ports;
+    const { directory, everyMs } = this.#schedule;
+    const beganMs = clock.monotonicMs();
+    let delayMs = everyMs;
+    try {
+      await this.#save();
+    } catch (error) {
+      if (this.#closing.signal.aborted) return;
+      delayMs = Math.min(everyMs, RETRY_MS);
+      log.error({ directory }, `no snapshot was saved: ${reasonOf(error, directory)}`);
+    }
+    this.#next(Math.max(0, delayMs - (clock.monotonicMs() - beganMs)));
+  }
+
+  async #save(): Promise<void> {
+    const { disk, clock, log, snapshots } = this.#ports;
+    const { directory } = this.#schedule;
+    const { signal } = this.#closing;
+    // Fails if the directory is missing, before the state is copied.
+    const names = await disk.list(directory);
+    await this.#remove(
+      names.filter(
+        (name) => name.endsWith('.part') && this.#timeOf(name.slice(0, -'.part'.length)) !== undefined,
+      ),
+    );
+    const nowMs = clock.wallMs();
+    const snapshot = await snapshots.open(signal);
+    const name = `${this.#prefix}${timeText(nowMs)}-rev${snapshot.revision}.db`;
+    try {
+      await saveSnapshot(disk, `${directory}/${name}`, untilAborted(snapshot.chunks(), signal), 'here');
+    } finally {
+      snapshot.close();
+    }
+    this.#lastSuccessMs = nowMs;
+    log.info({ file: `${directory}/${name}`, bytes: snapshot.bytes }, 'saved a snapshot');
+    await this.#removeOldest(name, nowMs).catch((error: unknown) => {
+      log.error({ directory }, `old snapshots could not be deleted: ${messageOf(error)}`);
+    });
+  }
+
+  /** Files with a time in the future were made while the clock was wrong, so they count as the oldest. */
+  async #removeOldest(newest: string, nowMs: number): Promise<void> {
+    const { log, member } = this.#ports;
+    const { directory, keep } = this.#schedule;
+    const { alarms } = await member.alarm({
+      action: AlarmRequest_AlarmAction.Get,
+      memberID: 0n,
+      alarm: AlarmType.Corrupt,
+    });
+    if (alarms.length > 0) {
+      log.warn({ directory }, 'no old snapshots are deleted until the alarm CORRUPT is disarmed');
+      return;
+    }
+    const rank = (timeMs: number): number => (timeMs > nowMs ? timeMs - Number.MAX_SAFE_INTEGER : timeMs);
+    const others = (await this.#files()).filter(({ name }) => name !== newest);
+    others.sort((a, b) => rank(a.timeMs) - rank(b.timeMs));
+    await this.#remove(others.slice(0, Math.max(0, others.length + 1 - keep)).map(({ name }) => name));
+  }
+
+  /** Goes on after a file that can't be deleted. */
+  async #remove(names: readonly string[]): Promise<void> {
+    const { disk, log } = this.#ports;
+    const { directory } = this.#schedule;
+    const failures: string[] = [];
+    for (const name of names) {
+      await disk.remove(`${directory}/${name}`).catch((error: unknown) => failures.push(messageOf(error)));
+    }
+    if (failures.length === 0) return;
+    log.error(
+      { directory, files: failures.length },
+      `old snapshots could not be deleted; delete them by hand: ${failures[0]}`,
+    );
+  }
+
+  /** The snapshots of this member. */
+  async #files(): Promise<{ readonly name: string; readonly timeMs: number }[]> {
+    const names = await this.#ports.disk.list(this.#schedule.directory);
+    return names.flatMap((name) => {
+      const timeMs = this.#timeOf(name);
+      return timeMs === undefined ? [] : [{ name, timeMs }];
+    });
+  }
+
+  /** Undefined if the file isn't a snapshot of this member. */
+  #timeOf(name: string): number | undefined {
+    const prefix = this.#prefix;
+    if (!name.startsWith(prefix)) return undefined;
+    const [, date, hour, minute, second] =
+      /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-rev\d+\.db$/.exec(name.slice(prefix.length)) ?? [];
+    const timeMs = Date.parse(`${date}T${hour}:${minute}:${second}Z`);
+    return Number.isNaN(timeMs) ? undefined : timeMs;
+  }
+
+  get #prefix(): string {
+    const { name, instance } = this.#ports.member.identity;
+    // A name may contain a slash. Only other members may learn the whole instance.
+    return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, instance))}-`;
+  }
+}
+
+/** Such as `2026-12-23T031207Z`: colons aren't valid in file names everywhere. */
+function timeText(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace(/\.\d+/, '').replaceAll(':', '');
+}
+
+async function* untilAborted(
+  chunks: AsyncIterable<Buffer>,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer, void, undefined> {
+  for await (const chunk of chunks) {
+    signal.throwIfAborted();
+    yield chunk;
+  }
+}
+
+function reasonOf(error: unknown, directory: string): string {
+  if (systemCode(error) !== 'ENOENT') return messageOf(error);
+  return `the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`;
+}

@@ -1,0 +1,93 @@
+import { createHash } from 'node:crypto';
+import { dirname } from 'node:path';
+import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
+import { type Disk, type DiskFile, writeFile } from '../../lib/io/index.js';
+import { BoltReader } from './bbolt/reader.js';
+
+const DIGEST_BYTES = 32;
+/**
+ * Database pages and disk sectors are multiples of this size, so the remainder shows whether a digest follows the
+ * database.
+ */
+const SECTOR_BYTES = 512;
+const READ_BYTES = 1024 * 1024;
+
+/** An open snapshot file. */
+export interface SnapshotFile {
+  readonly database: BoltReader;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens a snapshot, or a database copied from an etcd data directory, which has no digest: that is refused unless
+ * `digest` is 'optional'. With 'ignored' a wrong digest is accepted too. Fails with `data_loss` or `not_found`, naming
+ * the file.
+ */
+export async function openSnapshot(
+  disk: Disk,
+  path: string,
+  digest: 'required' | 'optional' | 'ignored',
+): Promise<SnapshotFile> {
+  const file = await disk.open(path, 'read').catch((error: unknown) => {
+    const reason = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
+    throw new ConfetdError('not_found', `${path}: ${reason}`);
+  });
+  try {
+    const size = await file.size();
+    const hasDigest = size % SECTOR_BYTES === DIGEST_BYTES;
+    const bytes = hasDigest ? size - DIGEST_BYTES : size;
+    if (hasDigest && digest !== 'ignored') await checkDigest(file, bytes);
+    if (!hasDigest && digest === 'required') {
+      throw new ConfetdError(
+        'data_loss',
+        'it has no SHA-256 at its end: it is truncated, or was copied from a data directory; in the latter case add --skip-hash-check',
+      );
+    }
+    return { database: await BoltReader.open(file, bytes), close: () => file.close() };
+  } catch (error) {
+    await file.close();
+    throw inFile(path, error);
+  }
+}
+
+/** The same error with the file's name at the start of the message. */
+export function inFile(path: string, error: unknown): ConfetdError {
+  const code = codeOf(error) ?? 'disk';
+  return new ConfetdError(code, `${path}: ${messageOf(error)}`, { cause: error });
+}
+
+async function checkDigest(file: DiskFile, bytes: number): Promise<void> {
+  const hash = createHash('sha256');
+  for (let at = 0; at < bytes; at += READ_BYTES) {
+    hash.update(await file.read(at, Math.min(READ_BYTES, bytes - at)));
+  }
+  if (hash.digest().equals(await file.read(bytes, DIGEST_BYTES))) return;
+  throw new ConfetdError(
+    'data_loss',
+    "its SHA-256 doesn't match the one at its end: the file is damaged; take another snapshot",
+  );
+}
+
+/**
+ * Writes a snapshot to a file, which gets its final name only when it is complete and durable. A received one may be
+ * damaged or cut off: then this fails with `data_loss`. One from here isn't checked, because its digest has just been
+ * computed from the same bytes.
+ */
+export async function saveSnapshot(
+  disk: Disk,
+  path: string,
+  chunks: AsyncIterable<Buffer>,
+  from: 'here' | 'elsewhere',
+): Promise<void> {
+  const part = `${path}.part`;
+  try {
+    await disk.remove(part);
+    await writeFile(disk, part, chunks);
+    if (from === 'elsewhere') await (await openSnapshot(disk, part, 'required')).close();
+    await disk.rename(part, path);
+    await disk.syncDirectory(dirname(path));
+  } catch (error) {
+    await disk.remove(part);
+    throw error instanceof ConfetdError ? error : inFile(path, error);
+  }
+}

@@ -1,0 +1,51 @@
+import { ConfetdError, crc32c } from '../../lib/index.js';
+import { KeyValue } from '../../proto/generated/etcd_kv.js';
+import type { BoltReader } from './bbolt/reader.js';
+import { readRevision } from './etcd-schema.js';
+
+/** The output of `etcdutl snapshot status`. */
+export interface SnapshotStatus {
+  /** CRC32C of all buckets: their names, keys and values. */
+  readonly hash: number;
+  readonly revision: number;
+  /** Number of keys that exist at that revision. */
+  readonly totalKey: number;
+  /** Size in bytes without the digest. */
+  readonly totalSize: number;
+  /** Storage version of the database, set since etcd 3.6; '' for older ones. */
+  readonly version: string;
+}
+
+/** Reads the whole database. Fails with `data_loss` if it is damaged. */
+export async function snapshotStatus(database: BoltReader): Promise<SnapshotStatus> {
+  let hash = 0;
+  let revision = 0;
+  let version = '';
+  const keys = new Set<string>();
+  for (const bucket of database.buckets) {
+    hash = crc32c(hash, Buffer.from(bucket, 'latin1'));
+    for await (const pairs of database.pairs(bucket)) {
+      for (const { key, value } of pairs) {
+        hash = crc32c(crc32c(hash, key), value);
+        if (bucket === 'meta' && key.toString() === 'storageVersion') version = value.toString();
+        if (bucket !== 'key') continue;
+        const change = readRevision(key);
+        if (change === undefined)
+          throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
+        revision = change.revision;
+        const changed = keyOf(value);
+        if (change.isDelete) keys.delete(changed);
+        else keys.add(changed);
+      }
+    }
+  }
+  return { hash, revision, totalKey: keys.size, totalSize: database.bytes, version };
+}
+
+function keyOf(value: Buffer): string {
+  try {
+    return KeyValue.decode(value).key.toString('latin1');
+  } catch (error) {
+    throw new ConfetdError('data_loss', 'its bucket "key" has a row that can’t be read', { cause: error });
+  }
+}

@@ -1,0 +1,161 @@
+import http2, { type ClientHttp2Session } from 'node:http2';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { ConfetdError } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { KeepAlive } from '../../../lib/io/index.js';
+import type { ConnectingTls } from '../../../lib/node/index.js';
+import { serverName } from '../../../lib/node/index.js';
+import { keepAliveOf, type PeerLimits } from '../limits.js';
+import { connectError } from './connect-error.js';
+import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
+import { parsePeerUrl } from './peer-url.js';
+
+/** TLS settings for https:// peer URLs. */
+export type PeerTls = ConnectingTls;
+
+export interface ConnectPorts {
+  readonly clock: Clock;
+  /** Called before each handshake, because the files may have been renewed. */
+  readonly tls: (() => Promise<PeerTls>) | undefined;
+}
+
+export interface DialPorts extends ConnectPorts {
+  readonly limits: PeerLimits;
+  /** For metrics: called with the time of each ping. */
+  readonly pinged?: (roundTripMs: number) => void;
+}
+
+/** Maximum number of unanswered pings before another one fails; the timeout normally triggers earlier. */
+const MAX_PINGS = 64;
+
+/** A connection to a peer that carries any number of calls. */
+export class PeerSession {
+  readonly url: string;
+  readonly #session: ClientHttp2Session;
+  readonly #keepAlive: KeepAlive;
+  readonly #maxBytes: number;
+  #failure: Error | undefined;
+
+  constructor(url: string, session: ClientHttp2Session, { clock, limits, pinged }: DialPorts) {
+    this.url = url;
+    this.#session = session;
+    this.#maxBytes = limits.receiveBytes;
+    const ping = (): void => {
+      // It fails while the session is closing. Then nothing counts but what else is received.
+      if (session.closed || session.destroyed) return;
+      session.ping((error, roundTripMs) => {
+        if (error !== null) return;
+        this.heard();
+        pinged?.(roundTripMs);
+      });
+    };
+    const silent = () => this.destroy(new ConfetdError('unavailable', `${url} has stopped responding`));
+    this.#keepAlive = new KeepAlive(clock, keepAliveOf(limits), ping, silent);
+    session.on('error', (error) => {
+      this.#failure ??= connectError(url, error);
+    });
+    session.on('close', () => this.#keepAlive.stop());
+  }
+
+  get isOpen(): boolean {
+    return !this.#session.destroyed && !this.#session.closed;
+  }
+
+  /** Why the connection ended, if known. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  /** Begins a call. Throws `unavailable` if the connection is closed. */
+  call<Request, Response>(method: CalledMethod<Request, Response>): OutgoingCall<Request, Response> {
+    if (!this.isOpen)
+      throw this.#failure ?? new ConfetdError('unavailable', `${this.url}: the connection was closed`);
+    return new OutgoingCall(this.#session, method, this.url, this.#maxBytes);
+  }
+
+  /** To be called when data arrives from the peer. */
+  readonly heard = (): void => this.#keepAlive.heard();
+
+  /** Aborts all calls. */
+  destroy(reason?: Error): void {
+    this.#failure ??= reason;
+    this.#keepAlive.stop();
+    this.#session.destroy();
+  }
+}
+
+/** Connects to a peer URL. Rejects with `unavailable` and the reason on failure, after `timeoutMs`, or when aborted. */
+export async function dial(
+  url: string,
+  ports: DialPorts,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<PeerSession> {
+  return new PeerSession(url, await connectHttp2(url, ports, timeoutMs, signal), ports);
+}
+
+/** Like {@link dial}, for any HTTP/2 server. */
+export async function connectHttp2(
+  url: string,
+  ports: ConnectPorts,
+  timeoutMs: number,
+  signal?: AbortSignal,
+  options: http2.ClientSessionOptions = {},
+): Promise<ClientHttp2Session> {
+  const address = parsePeerUrl(url);
+  const socket = await connectSocket(url, ports, 'h2', timeoutMs, signal);
+  return http2.connect(`${address.tls ? 'https' : 'http'}://${address.authority}`, {
+    createConnection: () => socket,
+    maxOutstandingPings: MAX_PINGS,
+    // Members don't use server push. Non-empty settings also distinguish this client from a Go client.
+    settings: { enablePush: false },
+    ...options,
+  });
+}
+
+/** Like {@link dial}, for any protocol over TCP or TLS. */
+export async function connectSocket(
+  url: string,
+  { clock, tls: latest }: ConnectPorts,
+  protocol: 'h2' | 'http/1.1',
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Socket> {
+  const address = parsePeerUrl(url);
+  const { host, port } = address;
+  const files = address.tls ? await latest?.() : undefined;
+  return await new Promise((resolve, reject) => {
+    const socket = address.tls
+      ? connectTls({
+          host,
+          port,
+          servername: serverName(host),
+          ALPNProtocols: [protocol],
+          minVersion: 'TLSv1.2',
+          ...files,
+        })
+      : connect(port, host);
+    socket.setNoDelay(true);
+    const stop = (): void => {
+      timer.cancel();
+      signal?.removeEventListener('abort', abort);
+    };
+    const fail = (error: unknown): void => {
+      stop();
+      socket.destroy();
+      reject(connectError(url, error));
+    };
+    const abort = (): void => fail(new Error('connection attempt cancelled'));
+    const seconds = Number((timeoutMs / 1000).toPrecision(2));
+    const timer = clock.schedule(timeoutMs, () => fail(new Error(`no connection within ${seconds} s`)));
+    signal?.addEventListener('abort', abort, { once: true });
+    // This listener stays: the socket may fail before the session owns it, and while it closes.
+    socket.on('error', fail);
+    socket.once(address.tls ? 'secureConnect' : 'connect', () => {
+      stop();
+      resolve(socket);
+    });
+    if (signal?.aborted === true) abort();
+  });
+}

@@ -1,0 +1,112 @@
+import http, { type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { framed } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { KeepAlive } from '../../../lib/io/index.js';
+import { keepAliveOf, type PeerLimits } from '../limits.js';
+import { connectError } from './connect-error.js';
+import { type ConnectPorts, connectSocket } from './dial.js';
+
+/*
+ * A direct connection carries the batches of one stream of messages, framed like in gRPC but without HTTP/2, which takes
+ * most of the processor time of a small batch. It begins as an HTTP/1.1 request that is upgraded (RFC 9110, section 7.8).
+ */
+
+const PROTOCOL = 'confetd-messages';
+const TICKET = 'confetd-ticket';
+
+/** An empty message, to which the receiver responds with one byte. */
+const PING = framed(Buffer.alloc(0));
+const PONG = Buffer.alloc(1);
+
+/** The calling side of a direct connection. */
+export class DirectConnection {
+  readonly #socket: Socket;
+  readonly #keepAlive: KeepAlive;
+
+  constructor(socket: Socket, clock: Clock, limits: PeerLimits) {
+    this.#socket = socket;
+    // A firewall may drop the packets of this connection only, while pings over HTTP/2 are still answered.
+    this.#keepAlive = new KeepAlive(
+      clock,
+      keepAliveOf(limits),
+      () => socket.write(PING),
+      () => this.destroy(),
+    );
+    socket.on('data', () => this.#keepAlive.heard());
+    socket.on('close', () => this.#keepAlive.stop());
+  }
+
+  get isOver(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  /** Returns false if the caller must wait for {@link onceDrained} before the next write. */
+  write(frame: Buffer): boolean {
+    return this.#socket.write(frame);
+  }
+
+  onceDrained(then: () => void): void {
+    this.#socket.once('drain', () => {
+      this.#keepAlive.heard();
+      then();
+    });
+  }
+
+  onceClosed(then: () => void): void {
+    if (this.#socket.destroyed) then();
+    else this.#socket.once('close', then);
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+}
+
+/** Opens a direct connection for the stream that `ticket` names. Rejects with `unavailable`. */
+export async function connectDirectly(
+  url: string,
+  ticket: string,
+  ports: ConnectPorts,
+  limits: PeerLimits,
+  signal: AbortSignal,
+): Promise<DirectConnection> {
+  const { handshakeMs } = limits;
+  const socket = await connectSocket(url, ports, 'http/1.1', handshakeMs, signal);
+  return await new Promise((resolve, reject) => {
+    const fail = (error: unknown): void => {
+      timer.cancel();
+      socket.destroy();
+      reject(connectError(url, error));
+    };
+    const timer = ports.clock.schedule(handshakeMs, () => fail(new Error('no response to an upgrade')));
+    const request = http.request({
+      createConnection: () => socket,
+      path: '/',
+      headers: { connection: 'Upgrade', upgrade: PROTOCOL, [TICKET]: ticket },
+    });
+    request.on('error', fail);
+    request.on('response', ({ statusCode }) => fail(new Error(`status ${statusCode} instead of an upgrade`)));
+    request.on('upgrade', () => {
+      timer.cancel();
+      resolve(new DirectConnection(socket, ports.clock, limits));
+    });
+    request.end();
+  });
+}
+
+/** The ticket, if a request to upgrade a connection asks for a direct one. */
+export function requestedTicket({ headers }: IncomingMessage): string | undefined {
+  const ticket = headers[TICKET];
+  return headers.upgrade === PROTOCOL && typeof ticket === 'string' ? ticket : undefined;
+}
+
+export function acceptUpgrade(socket: Duplex): void {
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`);
+}
+
+/** Responds to an empty message, unless the sender doesn't read the responses. */
+export function answerPing(socket: Duplex): void {
+  if (!socket.writableNeedDrain) socket.write(PONG);
+}

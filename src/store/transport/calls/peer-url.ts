@@ -1,0 +1,30 @@
+import { ConfetdError } from '../../../lib/index.js';
+
+/** The address in a peer URL. */
+export interface PeerAddress {
+  /** As Node's `connect` expects it: no brackets around IPv6. */
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+  /** The :authority of the HTTP/2 requests. */
+  readonly authority: string;
+}
+
+/** etcd's peer port. */
+const PEER_PORT = 2380;
+const MAX_URL_LENGTH = 1024;
+
+/** Parses a peer URL. Fails with `unavailable`, because the URL may be used later to call another member. */
+export function parsePeerUrl(url: string): PeerAddress {
+  const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(url);
+  const [, scheme, hostname, portText] = match ?? [];
+  const port = portText === undefined ? PEER_PORT : Number(portText);
+  if (url.length > MAX_URL_LENGTH || scheme === undefined || hostname === undefined || port > 65535) {
+    throw new ConfetdError(
+      'unavailable',
+      `${url.slice(0, MAX_URL_LENGTH)} is not a peer URL: expected http://HOST:PORT or https://HOST:PORT, such as http://10.0.0.1:2380`,
+    );
+  }
+  const host = hostname.replace(/^\[|\]$/g, '');
+  return { host, port, tls: scheme === 'https', authority: `${hostname}:${port}` };
+}

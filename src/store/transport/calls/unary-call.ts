@@ -1,0 +1,45 @@
+import { ConfetdError, isErrorCode } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { type PeerRequest, type PeerResponse, PeerService, Refusal } from '../../../proto/generated/peer.js';
+import type { PeerSession } from './dial.js';
+import { nameOf } from './handshake.js';
+
+/** Sends a request on an open connection. Fails like {@link PeerNetwork.call}. */
+export async function unaryCall(
+  session: PeerSession,
+  request: PeerRequest,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<PeerResponse> {
+  const call = session.call(PeerService.call);
+  let late = false;
+  const timer = clock.schedule(timeoutMs, () => {
+    late = true;
+    call.cancel();
+  });
+  try {
+    call.request(request);
+    call.end();
+    return accepted(await call.next(), session.url);
+  } catch (error) {
+    if (late)
+      throw new ConfetdError('unavailable', `${session.url} did not respond within ${timeoutMs / 1000}s`);
+    if (error instanceof ConfetdError) throw error;
+    throw session.failure ?? error;
+  } finally {
+    timer.cancel();
+  }
+}
+
+function accepted(response: PeerResponse, url: string): PeerResponse {
+  const { refusal, error } = response;
+  if (error !== undefined) {
+    // The peer's own message may be passed on to clients: etcd's errors keep their texts.
+    const message = refusal === Refusal.ADMITTED ? error.message : `${url}: ${error.message}`;
+    throw new ConfetdError(isErrorCode(error.code) ? error.code : 'unknown', message);
+  }
+  if (refusal !== Refusal.ADMITTED) {
+    throw new ConfetdError('unavailable', `${url}: the member refused the request: ${nameOf(refusal)}`);
+  }
+  return response;
+}

@@ -1,0 +1,122 @@
+import { assert, ConfetdError } from '../../lib/index.js';
+import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
+import { type Message, MessageType } from '../../proto/generated/raft.js';
+import { formatId } from '../cluster/index.js';
+import { unaryCall } from './calls/unary-call.js';
+import { Link, type LinkPorts } from './link.js';
+import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
+import type { IncomingPeers, Meetings, Peer, PeerHost, Transport } from './types.js';
+
+const MAX_HINTED_URLS = 16;
+
+/** Calls a member to which there is no connection. */
+export type CallUrl = (url: string, request: PeerRequest, timeoutMs: number) => Promise<PeerResponse>;
+
+/** A member's connections to the others; each is independent of the rest. */
+export class PeerTransport implements Transport, Meetings {
+  readonly #options: Omit<LinkPorts, 'host'>;
+  #connected: { readonly ports: LinkPorts; readonly snapshots: OutgoingSnapshots } | undefined;
+  readonly #callUrl: CallUrl;
+  readonly #incoming: IncomingPeers;
+  readonly #links = new Map<bigint, Link>();
+  /** The members in #links that aren't in the local configuration, but have sent a hello. */
+  readonly #learned = new Set<bigint>();
+  #closed = false;
+
+  constructor(options: Omit<LinkPorts, 'host'>, callUrl: CallUrl, incoming: IncomingPeers) {
+    this.#options = options;
+    this.#callUrl = callUrl;
+    this.#incoming = incoming;
+  }
+
+  /** Connects the member behind this transport; must be called before any other method. */
+  connect(host: PeerHost): void {
+    const ports = { ...this.#options, host };
+    this.#connected = { ports, snapshots: new OutgoingSnapshots(ports) };
+  }
+
+  get #ports(): LinkPorts {
+    assert(this.#connected !== undefined, 'the network is not connected');
+    return this.#connected.ports;
+  }
+
+  setPeers(peers: readonly Peer[]): void {
+    if (this.#closed) return;
+    const listed = new Set(peers.map(({ id }) => id));
+    for (const id of this.#links.keys()) {
+      if (!listed.has(id) && !this.#learned.has(id)) this.#drop(id);
+    }
+    for (const peer of peers) {
+      this.#learned.delete(peer.id);
+      const link = this.#links.get(peer.id);
+      if (link === undefined) this.#links.set(peer.id, new Link(peer, this.#ports));
+      else link.moveTo(peer.peerUrls);
+    }
+  }
+
+  send(messages: readonly Message[]): void {
+    for (const message of messages) {
+      const link = this.#links.get(message.to);
+      if (message.type === MessageType.SNAP) this.#connected?.snapshots.send(message, link?.url);
+      else link?.push(message);
+    }
+  }
+
+  flush(): void {
+    for (const link of this.#links.values()) link.flush();
+  }
+
+  async call(to: bigint, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
+    const link = this.#links.get(to);
+    const url = link?.url;
+    if (link === undefined || url === undefined) {
+      throw new ConfetdError('unavailable', `member ${formatId(to)} is unknown`);
+    }
+    const whole = { ...request, to, hello: request.hello ?? this.#ports.host.hello };
+    const { session } = link;
+    if (session === undefined) return await this.#callUrl(url, whole, timeoutMs);
+    return await unaryCall(session, whole, this.#ports.clock, timeoutMs);
+  }
+
+  activeSince(id: bigint): number | undefined {
+    return this.#links.get(id)?.activeSince;
+  }
+
+  answers(id: bigint): Promise<boolean> {
+    return this.#incoming.answers(id);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    const links = [...this.#links.values()];
+    this.#links.clear();
+    this.#learned.clear();
+    await Promise.all([this.#connected?.snapshots.close(), ...links.map((link) => link.close())]);
+  }
+
+  /**
+   * A leader may be a member whose addition hasn't been applied here, because only the leader can send that entry. So
+   * every admitted member can be sent responses.
+   */
+  met(hello: Hello): void {
+    if (this.#closed) return;
+    const { memberId: id, peerUrls } = hello;
+    const link = this.#links.get(id);
+    if (link !== undefined) link.hint({ ...hello, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) });
+    else if (this.#learned.size < this.#ports.limits.learnedPeers && peerUrls.length > 0) {
+      this.#learned.add(id);
+      this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) }, this.#ports));
+    }
+  }
+
+  parted(id: bigint): void {
+    if (this.#learned.delete(id)) this.#drop(id);
+  }
+
+  #drop(id: bigint): void {
+    const link = this.#links.get(id);
+    this.#links.delete(id);
+    void link?.close();
+    this.#incoming.part(id);
+  }
+}

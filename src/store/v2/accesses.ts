@@ -1,0 +1,40 @@
+import { type ByteString, toByteString } from '../../lib/index.js';
+import { type V2Request, V2Request_Kind } from '../../proto/generated/member.js';
+import type { KeyAccess } from '../auth/index.js';
+import { endOf, prefixOf } from './paths.js';
+
+interface Node {
+  readonly path: ByteString;
+}
+
+/** A read or a watch of a single node. */
+export function nodeAccesses({ path }: Node): readonly KeyAccess[] {
+  return [{ key: path, end: '', access: 'read' }];
+}
+
+/** A read or a watch of a node and everything below it. */
+export function treeAccesses({ path }: Node): readonly KeyAccess[] {
+  return [...nodeAccesses({ path }), { key: prefixOf(path), end: endOf(path), access: 'read' }];
+}
+
+/** A change also reads: its response contains the previous value, and a failed comparison the current one. */
+export function changeAccesses(request: V2Request): readonly KeyAccess[] {
+  const path = toByteString(request.path);
+  const node = { key: path, end: '' };
+  const below = { key: prefixOf(path), end: endOf(path) };
+  const ranges =
+    request.kind === V2Request_Kind.CREATE_IN_ORDER
+      ? [below]
+      : mayConcernDirectory(request)
+        ? [node, below]
+        : [node];
+  return ranges.flatMap((range) => [
+    { ...range, access: 'write' as const },
+    { ...range, access: 'read' as const },
+  ]);
+}
+
+/** A TTL without a value may be for a directory; at its end, everything below is deleted. */
+function mayConcernDirectory({ dir, recursive, prevExist, value, ttl }: V2Request): boolean {
+  return dir || recursive || (prevExist === true && value.length === 0 && ttl !== undefined);
+}

@@ -1,0 +1,83 @@
+import type { ByteString, Sliced } from '../../lib/index.js';
+import { ttlNode } from '../lease/index.js';
+import { chunksOf } from '../mvcc/index.js';
+import { getDirectory } from './directories.js';
+import { toRecord } from './events.js';
+import { deletedFile, directoryNode, type Found, toNode } from './nodes.js';
+import { endOf, prefixOf } from './paths.js';
+import type { V2Action, V2Context, V2Event } from './types.js';
+
+/**
+ * Deletes a node in one revision. `recursive` also deletes everything below a directory, including keys that the v2 API
+ * doesn't show.
+ */
+export function* deleteNode(
+  context: V2Context,
+  found: Found,
+  action: V2Action,
+  recursive = false,
+): Sliced<V2Event> {
+  const { txn, lessor } = context;
+  const index = txn.revision + 1;
+  const { path, isDirectory } = found;
+  const previous = toNode(txn, found);
+  if (isDirectory) deleteDirectory(context, path);
+  deleteFile(context, path);
+  if (isDirectory && recursive) {
+    yield* deleteDirectoriesBelow(context, path);
+    yield* lessor.endTtls(txn, yield* txn.deleteRange(prefixOf(path), endOf(path)));
+  }
+  const { createdIndex } = previous;
+  const node = isDirectory
+    ? directoryNode(path, createdIndex, index)
+    : deletedFile(path, createdIndex, index);
+  const event = { action, node, previous, index };
+  txn.setV2Record(toRecord(event));
+  return event;
+}
+
+function deleteFile({ txn, lessor }: V2Context, path: ByteString): void {
+  const deleted = txn.delete(path);
+  if (deleted !== undefined) lessor.endTtl(txn, deleted.lease);
+}
+
+function deleteDirectory({ txn, lessor }: V2Context, path: ByteString): void {
+  const rows = txn.table('directories');
+  const row = getDirectory(rows, path);
+  if (row === undefined) return;
+  lessor.endTtl(txn, row.lease);
+  rows.remove(path);
+}
+
+function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<void> {
+  const { txn } = context;
+  const limit = txn.pace.rows;
+  const range = { start: prefixOf(path), end: endOf(path), limit, keysOnly: true };
+  for (const { rows, cut } of chunksOf(txn.table('directories'), range)) {
+    for (const { key } of rows) deleteDirectory(context, key);
+    if (txn.pace.spent(cut === undefined ? rows.length : limit)) yield;
+  }
+}
+
+/** Applies the end of a node's TTL: deletes the node, a directory with its contents, unless the TTL was replaced. */
+export function* expireNode(context: V2Context, lease: bigint): Sliced<void> {
+  const { txn, lessor } = context;
+  const path = ttlNode(txn.table('leases'), lease);
+  // The node was changed or deleted after the leader had decided that its time was over.
+  if (path === undefined) return;
+  if (path === '') {
+    // etcd has rewritten the lease and dropped the path, which it doesn't know. The key is still attached.
+    yield* lessor.revoke(txn, lease);
+    return;
+  }
+  const directory = getDirectory(txn.table('directories'), path);
+  const kv = txn.get(path);
+  if (directory?.lease === lease) {
+    yield* deleteNode(context, { path, isDirectory: true, ...directory }, 'expire', true);
+  } else if (kv?.lease === lease) {
+    yield* deleteNode(context, { path, isDirectory: false, kv }, 'expire');
+  } else {
+    // etcd has changed or deleted the key in a database that it was given, and kept the lease.
+    yield* lessor.revoke(txn, lease);
+  }
+}

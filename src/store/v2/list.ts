@@ -1,0 +1,207 @@
+import type { ByteString, Sliced } from '../../lib/index.js';
+import { StoredDirectory } from '../../proto/generated/store.js';
+import type { KeyValue, ReadView } from '../mvcc/index.js';
+import { rangeQuery } from '../mvcc/index.js';
+import { type FoundDirectory, failure, requireNode, toNode } from './nodes.js';
+import { afterUnclean, endOf, isHiddenName, isPath, isText, prefixOf } from './paths.js';
+import type { V2Event, V2Node } from './types.js';
+
+/** Rows read at once: few if most are skipped because they are below a directory that isn't listed itself. */
+const FEWEST_ROWS = 8;
+const MOST_ROWS = 250;
+/** The work of turning an entry into a node, in rows. */
+const NODE_ROWS = 0.5;
+
+/**
+ * Lists a directory's children, or with `recursive` everything below it, sorted by name and without hidden nodes. The
+ * keys are those at the view's revision. Directories have no history: an empty one that is deleted while a long listing
+ * is in progress may be missing.
+ */
+export function* listDirectory(view: ReadView, path: ByteString, recursive: boolean): Sliced<V2Node[]> {
+  const tree = new Tree(path, recursive);
+  yield* scan(
+    path,
+    (start, limit) => readKeys(view, path, start, limit),
+    (kv) => tree.addFile(kv),
+  );
+  yield* scan(
+    path,
+    (start, limit) => readDirectories(view, path, start, limit),
+    (directory) => tree.addDirectory(directory),
+  );
+  return yield* toNodes(view, tree.root, recursive);
+}
+
+interface Part<T> {
+  readonly rows: readonly T[];
+  /** Where to continue; undefined at the end. */
+  readonly next: ByteString | undefined;
+}
+
+interface DirectoryAt extends StoredDirectory {
+  readonly key: ByteString;
+}
+
+function* readKeys(
+  view: ReadView,
+  path: ByteString,
+  start: ByteString,
+  limit: number,
+): Sliced<Part<KeyValue>> {
+  const query = rangeQuery({ key: start, end: endOf(path) }, { limit, uncounted: true });
+  const { kvs, more } = yield* view.range(query);
+  return { rows: kvs, next: more ? `${kvs.at(-1)?.key}\0` : undefined };
+}
+
+function* readDirectories(
+  view: ReadView,
+  path: ByteString,
+  start: ByteString,
+  limit: number,
+): Sliced<Part<DirectoryAt>> {
+  const table = view.table('directories');
+  const { rows, cut } = table.chunk({ start, end: endOf(path), limit });
+  const directories: DirectoryAt[] = [];
+  for (const { key, value } of rows) {
+    const row = StoredDirectory.decode(value);
+    if (row.created <= view.revision) directories.push({ key, ...row });
+  }
+  if (view.pace.spent(cut === undefined ? rows.length : limit)) yield;
+  return { rows: directories, next: cut === undefined ? undefined : `${cut}\0` };
+}
+
+/** Reads everything below a directory. `add` may return a later key at which to continue. */
+function* scan<T extends { readonly key: ByteString }>(
+  path: ByteString,
+  read: (start: ByteString, limit: number) => Sliced<Part<T>>,
+  add: (row: T) => ByteString | undefined,
+): Sliced<void> {
+  let limit = FEWEST_ROWS;
+  let skipTo = '';
+  let start: ByteString | undefined = prefixOf(path);
+  while (start !== undefined) {
+    const part: Part<T> = yield* read(start, limit);
+    const { rows, next } = part;
+    for (const row of rows) if (row.key >= skipTo) skipTo = add(row) ?? '';
+    const skips: boolean = next !== undefined && skipTo > next;
+    limit = skips ? Math.max(limit >> 1, FEWEST_ROWS) : Math.min(2 * limit, MOST_ROWS);
+    start = skips ? skipTo : next;
+  }
+}
+
+class Branch implements FoundDirectory {
+  readonly isDirectory = true;
+  readonly path: ByteString;
+  readonly parent: Branch | undefined;
+  created: number;
+  lease = 0n;
+  readonly directories = new Map<ByteString, Branch>();
+  /** Sorted. A directory of the same path hides the file. */
+  readonly files: KeyValue[] = [];
+
+  constructor(path: ByteString, created: number, parent?: Branch) {
+    this.path = path;
+    this.parent = parent;
+    this.created = created;
+  }
+
+  /** The directory at this path, which is created if necessary. */
+  directory(path: ByteString, created: number): Branch {
+    let branch = this.directories.get(path);
+    if (branch === undefined) {
+      branch = new Branch(path, created, this);
+      this.directories.set(path, branch);
+    }
+    return branch;
+  }
+}
+
+/** What a listing shows. */
+class Tree {
+  readonly root: Branch;
+  readonly #recursive: boolean;
+  /** Contains the last entry. The next one is near it, so deep paths aren't followed from the root each time. */
+  #last: Branch;
+
+  constructor(path: ByteString, recursive: boolean) {
+    this.root = new Branch(path, 0);
+    this.#last = this.root;
+    this.#recursive = recursive;
+  }
+
+  /** Keys must be added in order. Returns the key at which to continue if the following ones would change nothing. */
+  addFile(kv: KeyValue): ByteString | undefined {
+    const next = afterUnclean(kv.key);
+    if (next !== undefined) return next;
+    return this.#add(kv.key, kv.createRevision, (parent) => parent.files.push(kv));
+  }
+
+  /** The same for a directory with a row. */
+  addDirectory({ key, created, lease }: DirectoryAt): ByteString | undefined {
+    return this.#add(key, created, (parent) => {
+      const branch = parent.directory(key, created);
+      branch.created = created;
+      branch.lease = lease;
+    });
+  }
+
+  #add(path: ByteString, created: number, add: (parent: Branch) => void): ByteString | undefined {
+    let parent = this.#last;
+    while (parent.parent !== undefined && !isBelow(path, parent.path)) parent = parent.parent;
+    let at = prefixOf(parent.path).length;
+    for (let slash = path.indexOf('/', at); slash >= 0; slash = path.indexOf('/', at)) {
+      const directory = path.slice(0, slash);
+      const isShown = isListed(path.slice(at, slash));
+      if (isShown) parent = parent.directory(directory, created);
+      if (!isShown || !this.#recursive) return endOf(directory);
+      at = slash + 1;
+    }
+    this.#last = parent;
+    if (isListed(path.slice(at))) add(parent);
+    return undefined;
+  }
+}
+
+function isBelow(path: ByteString, directory: ByteString): boolean {
+  return path[directory.length] === '/' && path.startsWith(directory);
+}
+
+function isListed(name: ByteString): boolean {
+  return !isHiddenName(name) && isText(name);
+}
+
+function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boolean): Sliced<V2Node[]> {
+  const nodes: V2Node[] = [];
+  let at = 0;
+  function* addFiles(before: ByteString | undefined): Sliced<void> {
+    for (
+      let kv = files[at];
+      kv !== undefined && (before === undefined || kv.key < before);
+      kv = files[++at]
+    ) {
+      nodes.push(toNode(view, { path: kv.key, isDirectory: false, kv }));
+      if (view.pace.spent(NODE_ROWS)) yield;
+    }
+  }
+  // Almost sorted already: `/a-b/c` precedes `/a/b`, but `/a` precedes `/a-b`.
+  const sorted = [...directories.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+  for (const branch of sorted) {
+    yield* addFiles(branch.path);
+    if (files[at]?.key === branch.path) at++;
+    const node = toNode(view, branch);
+    nodes.push(recursive ? { ...node, nodes: yield* toNodes(view, branch, true) } : node);
+    if (view.pace.spent(NODE_ROWS)) yield;
+  }
+  yield* addFiles(undefined);
+  return nodes;
+}
+
+/** Reads a node: a directory with its children, or with everything below it. Throws a V2Error if there is none. */
+export function* readNode(view: ReadView, path: ByteString, recursive: boolean): Sliced<V2Event> {
+  if (!isPath(path)) throw failure(view, 100, path);
+  const found = yield* requireNode(view, path);
+  const node = toNode(view, found);
+  const index = view.revision;
+  if (!found.isDirectory) return { action: 'get', node, index };
+  return { action: 'get', node: { ...node, nodes: yield* listDirectory(view, path, recursive) }, index };
+}

@@ -1,0 +1,118 @@
+import type { Sliced } from '../../lib/index.js';
+import { type ByteString, byteStringToUtf8 } from '../../lib/index.js';
+import { nodeExpiry } from '../lease/index.js';
+import type { KeyValue, ReadView } from '../mvcc/index.js';
+import { chunksOf, keyFits, rangeQuery } from '../mvcc/index.js';
+import { getDirectory } from './directories.js';
+import { V2Error, type V2ErrorCode } from './errors.js';
+import { afterUnclean, endOf, parentsOf, prefixOf, ROOT } from './paths.js';
+import type { V2Node } from './types.js';
+
+/** What exists at a path. */
+export type Found = FoundFile | FoundDirectory;
+
+export interface FoundFile {
+  readonly path: ByteString;
+  readonly isDirectory: false;
+  readonly kv: KeyValue;
+}
+
+export interface FoundDirectory {
+  readonly path: ByteString;
+  readonly isDirectory: true;
+  /** The revision that created it; for a directory that only v3 has written to, that of its first key. */
+  readonly created: number;
+  readonly lease: bigint;
+}
+
+/**
+ * The node at a path. A key is a file unless there are also keys below it: the v3 API allows that, and the path is then
+ * a directory.
+ */
+export function* findNode(view: ReadView, path: ByteString): Sliced<Found | undefined> {
+  if (path === ROOT) return { path, isDirectory: true, created: 0, lease: 0n };
+  if (!keyFits(path)) return undefined;
+  const row = getDirectory(view.table('directories'), path);
+  // Directories have no history: one that is newer than the view didn't exist yet.
+  if (row !== undefined && row.created <= view.revision) return { path, isDirectory: true, ...row };
+  const first = yield* firstBelow(view, path);
+  if (first !== undefined) return { path, isDirectory: true, created: first.createRevision, lease: 0n };
+  const kv = view.get(path);
+  return kv === undefined ? undefined : { path, isDirectory: false, kv };
+}
+
+/** Like {@link findNode}, but throws etcd's error for a path without a node. */
+export function* requireNode(view: ReadView, path: ByteString): Sliced<Found> {
+  const node = yield* findNode(view, path);
+  if (node !== undefined) return node;
+  for (const parent of parentsOf(path)) {
+    const above = yield* findNode(view, parent);
+    if (above === undefined) throw failure(view, 100, parent);
+    if (!above.isDirectory) throw failure(view, 104, parent);
+  }
+  throw failure(view, 100, path);
+}
+
+/** An error about a path. */
+export function failure(view: Pick<ReadView, 'revision'>, code: V2ErrorCode, path: ByteString): V2Error {
+  return new V2Error(code, byteStringToUtf8(path), view.revision);
+}
+
+/** The first key below a directory that is the path of a node. */
+function* firstBelow(view: ReadView, directory: ByteString): Sliced<KeyValue | undefined> {
+  const end = endOf(directory);
+  for (let start = prefixOf(directory); ; ) {
+    const query = rangeQuery({ key: start, end }, { limit: 1, keysOnly: true, uncounted: true });
+    const [kv] = (yield* view.range(query)).kvs;
+    if (kv === undefined) return undefined;
+    const next = afterUnclean(kv.key);
+    if (next === undefined) return kv;
+    start = next;
+  }
+}
+
+/** Whether a directory contains anything, hidden nodes included. */
+export function* isEmpty(view: ReadView, directory: ByteString): Sliced<boolean> {
+  const range = { start: prefixOf(directory), end: endOf(directory), limit: view.pace.rows, keysOnly: true };
+  for (const { rows, cut } of chunksOf(view.table('directories'), range)) {
+    if (rows.length > 0) return false;
+    if (cut !== undefined && view.pace.spent(view.pace.rows)) yield;
+  }
+  return (yield* firstBelow(view, directory)) === undefined;
+}
+
+/** A node as clients see it, without what it contains. */
+export function toNode(view: Pick<ReadView, 'table'>, found: Found): V2Node {
+  const node = found.isDirectory ? directoryNode(found.path, found.created) : fileNode(found.kv);
+  const lease = leaseOf(found);
+  return lease === 0n ? node : withExpiry(node, nodeExpiry(view.table('leases'), lease));
+}
+
+export function leaseOf(found: Found): bigint {
+  return found.isDirectory ? found.lease : found.kv.lease;
+}
+
+export function fileNode({ key, value, createRevision, modRevision }: KeyValue): V2Node {
+  return {
+    path: key,
+    isDirectory: false,
+    value,
+    createdIndex: createRevision,
+    modifiedIndex: modRevision,
+  };
+}
+
+/** A file after its deletion. */
+export function deletedFile(path: ByteString, created: number, deleted: number): V2Node {
+  return { path, isDirectory: false, createdIndex: created, modifiedIndex: deleted };
+}
+
+/** As in etcd, an existing directory's modifiedIndex is its createdIndex, whatever happens to it. */
+export function directoryNode(path: ByteString, created: number, modified = created): V2Node {
+  return { path, isDirectory: true, createdIndex: created, modifiedIndex: modified };
+}
+
+/** Undefined or 0 for a node without a TTL. */
+export function withExpiry(node: V2Node, expiresAtMs: number | undefined): V2Node {
+  return expiresAtMs === undefined || expiresAtMs === 0 ? node : { ...node, expiresAtMs };
+}

@@ -1,0 +1,69 @@
+import { prefixEnd } from '../../lib/index.js';
+import type { Store, StoreEvent, WatchBatch, Watcher, WatchSink } from '../mvcc/index.js';
+import type { EventTranslator } from './events.js';
+import { isHiddenFrom, prefixOf } from './paths.js';
+import type { V2WatchSink, V2WatchSpec } from './types.js';
+
+/** Watches a path in the store's history and delivers one event at a time. */
+export class NodeWatcher implements Watcher, WatchSink {
+  readonly #events: EventTranslator;
+  readonly #spec: V2WatchSpec;
+  readonly #sink: V2WatchSink;
+  readonly #watcher: Watcher;
+  /** The rest of a revision of which the sink has accepted a part. */
+  #rest: { readonly batch: WatchBatch; readonly from: number } | undefined;
+  #cancelled = false;
+
+  constructor(store: Store, events: EventTranslator, spec: V2WatchSpec, sink: V2WatchSink) {
+    this.#events = events;
+    this.#spec = spec;
+    this.#sink = sink;
+    const key = prefixOf(spec.path);
+    const end = spec.recursive ? prefixEnd(key) : '';
+    this.#watcher = store.watchPaths({ key, end, startRevision: spec.startIndex }, this);
+  }
+
+  get synced(): boolean {
+    return this.#rest === undefined && this.#watcher.synced;
+  }
+
+  get position(): number {
+    return this.#rest?.batch.revision ?? this.#watcher.position;
+  }
+
+  resume(): void {
+    const rest = this.#rest;
+    this.#rest = undefined;
+    if (rest === undefined || this.#tell(rest.batch, rest.from)) this.#watcher.resume();
+  }
+
+  cancel(): void {
+    this.#cancelled = true;
+    this.#rest = undefined;
+    this.#watcher.cancel();
+  }
+
+  deliver(batch: WatchBatch): boolean {
+    return this.#tell(batch, 0);
+  }
+
+  compacted(compactRevision: number): void {
+    this.#sink.compacted(compactRevision);
+  }
+
+  /** Returns whether the sink wants more. */
+  #tell(batch: WatchBatch, from: number): boolean {
+    const { revision, events } = batch;
+    for (let at = from; at < events.length; at++) {
+      const source = events[at] as StoreEvent;
+      const event = this.#events.translate(source, revision);
+      if (event === undefined || isHiddenFrom(this.#spec.path, event.node.path)) continue;
+      const wantsMore = this.#sink.deliver(event);
+      if (this.#cancelled) return false;
+      if (wantsMore) continue;
+      if (at + 1 < events.length) this.#rest = { batch, from: at + 1 };
+      return false;
+    }
+    return true;
+  }
+}

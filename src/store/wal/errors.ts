@@ -1,0 +1,39 @@
+import { ConfetdError, messageOf } from '../../lib/index.js';
+
+/**
+ * For a record that is missing or was damaged after it was written: truncating the log there would lose acknowledged
+ * entries.
+ */
+export function corrupt(path: string, offset: number, what: string): ConfetdError {
+  return new ConfetdError(
+    'wal_corrupt',
+    `${path}: bad record at byte ${offset}: ${what}; the entries from there on can't be trusted, and nothing was ` +
+      'changed: restore the data directory from a backup, or remove this member from its cluster and add it again ' +
+      'with an empty directory',
+  );
+}
+
+/** For a failed write or sync of the log, after which the contents of the disk are unknown. */
+export function writeFailed(path: string, cause: unknown): ConfetdError {
+  return new ConfetdError(
+    'disk',
+    `${path}: writing the log failed (${messageOf(cause)}), and what reached the disk is unknown: check the disk ` +
+      'that holds the data directory, then start confetd again',
+    { cause },
+  );
+}
+
+/** For entries that couldn't be read back; an error that already explains this is returned unchanged. */
+export function readFailed(path: string, cause: unknown): ConfetdError {
+  if (cause instanceof ConfetdError) return cause;
+  return new ConfetdError(
+    'disk',
+    `${path}: reading the log failed (${messageOf(cause)}): check the disk that holds the data directory, then start ` +
+      'confetd again',
+    { cause },
+  );
+}
+
+export function closed(directory: string): ConfetdError {
+  return new ConfetdError('cancelled', `the log in ${directory} was closed`);
+}

@@ -1,0 +1,95 @@
+import { assert } from '../../lib/index.js';
+import type { DiskFile } from '../../lib/io/index.js';
+import type { Record } from '../../proto/generated/wal.js';
+import { isZero, LENGTH_BYTES, looksTorn, padBytes, readLength, SECTOR_BYTES } from './frame.js';
+import { readRecord } from './record.js';
+
+/** Bytes processed at once: a few milliseconds of work, after which the event loop gets a turn. */
+const WINDOW_BYTES = 512 * 1024;
+
+/**
+ * Checks a record, whose frame is at bytes [offset, end) of the file. Its data is valid only during the call. Returns an
+ * error description if the record is invalid.
+ */
+export type Visit = (record: Record, offset: number, end: number) => string | undefined;
+
+/** The part of a file to scan, from the start of a frame up to `size`. */
+export interface Range {
+  readonly from: number;
+  readonly size: number;
+  /** Bytes processed at once, if the records need more work than a CRC check. */
+  readonly windowBytes?: number;
+}
+
+/** Where the valid frames of a file end, and why. */
+export interface ScanEnd {
+  /** Byte offset of the first position without a valid frame. */
+  readonly offset: number;
+  /** The error at that position; undefined if nothing was written there or the file ends. */
+  readonly problem: string | undefined;
+  /** Whether the damage looks like a write interrupted by a power loss. */
+  readonly torn: boolean;
+}
+
+/** Reads a segment's frames in order, in slices, and passes each record to `visit` until one is invalid. */
+export async function scanFrames(file: DiskFile, range: Range, visit: Visit): Promise<ScanEnd> {
+  const { from, size, windowBytes = WINDOW_BYTES } = range;
+  let base = from;
+  let buffer: Buffer = Buffer.alloc(0);
+  let at = 0;
+
+  /** Ensures that `bytes` bytes from `at` on are in the buffer. */
+  const load = async (bytes: number): Promise<void> => {
+    if (buffer.length - at >= bytes) return;
+    base += at;
+    at = 0;
+    buffer = await file.read(base, Math.min(Math.max(bytes, windowBytes), size - base));
+    assert(buffer.length >= bytes, 'a segment became shorter while it was read');
+  };
+
+  for (;;) {
+    const rest = size - base - at;
+    if (rest < LENGTH_BYTES) {
+      await load(rest);
+      const clean = isZero(buffer, at, at + rest);
+      return { offset: base + at, problem: clean ? undefined : 'a truncated length field', torn: false };
+    }
+    if (buffer.length - at < LENGTH_BYTES) await load(LENGTH_BYTES);
+    const offset = base + at;
+    const recordBytes = readLength(buffer, at);
+    if (recordBytes === 0) {
+      const sector = Math.min(SECTOR_BYTES - (offset % SECTOR_BYTES), rest);
+      await load(sector);
+      return { offset, problem: undefined, torn: isZero(buffer, at, at + sector) };
+    }
+    if (recordBytes === undefined) return { offset, problem: 'an invalid length field', torn: false };
+    const total = LENGTH_BYTES + recordBytes + padBytes(recordBytes);
+    if (total > rest)
+      return {
+        offset,
+        problem: `a frame of ${total} bytes, but only ${rest} bytes are left in the file`,
+        torn: false,
+      };
+    if (buffer.length - at < total) await load(total);
+    const end = at + LENGTH_BYTES + recordBytes;
+    const record = isZero(buffer, end, at + total) ? readRecord(buffer, at + LENGTH_BYTES, end) : undefined;
+    const problem = record === undefined ? 'not a record' : visit(record, offset, offset + total);
+    if (problem !== undefined) {
+      return { offset, problem, torn: looksTorn(buffer.subarray(at, at + total), offset) };
+    }
+    at += total;
+  }
+}
+
+/** The offset after the last nonzero byte at or after `from`; `from` if there is none. */
+export async function endOfData(file: DiskFile, from: number, size: number): Promise<number> {
+  let end = from;
+  for (let base = from; base < size; base += WINDOW_BYTES) {
+    const buffer = await file.read(base, Math.min(WINDOW_BYTES, size - base));
+    if (isZero(buffer)) continue;
+    let last = buffer.length;
+    while (buffer[last - 1] === 0) last--;
+    end = base + last;
+  }
+  return end;
+}

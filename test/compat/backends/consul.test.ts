@@ -1,0 +1,86 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
+import { type DevServer, startConsul } from '../../support/hashicorp.js';
+import { hashicorp } from '../../support/peers.js';
+
+const program = hashicorp('consul');
+
+describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () => {
+  let consul: DevServer;
+  let policies = 0;
+  beforeAll(async () => {
+    consul = await startConsul(program ?? '');
+  }, 60_000);
+  afterAll(() => consul?.stop());
+  beforeEach(async () => {
+    await consul.call('DELETE', 'kv/?recurse');
+    await consul.call('PUT', 'kv/app/a', '1');
+  });
+
+  async function reader(prefix: string) {
+    const Name = `policy-${++policies}`;
+    const Rules = `key_prefix "${prefix}" { policy = "read" }`;
+    const { ID } = await consul.call<{ ID: string }>('PUT', 'acl/policy', { Name, Rules });
+    const { SecretID } = await consul.call<{ SecretID: string }>('PUT', 'acl/token', { Policies: [{ ID }] });
+    return { token: SecretID, withdraw: () => consul.call('PUT', `acl/policy/${ID}`, { Name, Rules: '' }) };
+  }
+  const as = (token: string) => ({ CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
+
+  test('the token comes from a file; without one, the 404 is not taken for an empty store', async () => {
+    const directory = confdir('', { token: `${(await reader('app/')).token}\n` });
+    const once = (env: Record<string, string>) =>
+      confetd(directory, ['consul', '-onetime'], { ...as(''), ...env });
+    expect((await once({ CONSUL_HTTP_TOKEN_FILE: 'token' })).code).toBe(0);
+    expect(await once({})).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/may not read the keys under "\/app".*--auth-token/),
+    });
+    expect((await once({ CONSUL_HTTP_TOKEN_FILE: 'none' })).stderr).toMatch(
+      /CONSUL_HTTP_TOKEN_FILE \S+ can't be read/,
+    );
+    expect(rendered(directory)).toBe('a=1 \n');
+  });
+
+  test('a withdrawn policy keeps the file, and a rotated token is picked up', async () => {
+    const { token, withdraw } = await reader('app');
+    const directory = confdir('', { token });
+    const daemon = daemonIn(directory, ['consul'], { ...as(''), CONSUL_HTTP_TOKEN_FILE: 'token' });
+    await daemon.renders('a=1 \n');
+    await withdraw();
+    await consul.call('PUT', 'kv/app/b', '2');
+    await daemon.printed('may no longer read "app/a"');
+    expect(rendered(directory)).toBe('a=1 \n');
+    writeFileSync(join(directory, 'token'), 'root');
+    await daemon.renders('a=1 b=2 \n');
+  });
+
+  test.each([[[]], [['-watch=false', '-interval=1']]])(
+    'a recursive delete of a parent goes through: %j',
+    async (flags) => {
+      await consul.call('PUT', 'kv/app/b', '2');
+      await consul.call('DELETE', 'kv/app/b');
+      const daemon = daemonIn(
+        confdir(),
+        ['consul', '-interval=1', ...flags],
+        as((await reader('app/')).token),
+      );
+      await daemon.renders('a=1 \n');
+      await consul.call('DELETE', 'kv/?recurse');
+      await daemon.renders('\n');
+      await daemon.printed('put them into the consul backend');
+    },
+  );
+
+  test('a restart without data keeps the file until the keys are back', async () => {
+    const directory = confdir();
+    const daemon = daemonIn(directory, ['consul', '-retry-max-delay=200ms'], as('root'));
+    await daemon.renders('a=1 \n');
+    await consul.restart();
+    await daemon.printed(KEYS_LOST);
+    expect(rendered(directory)).toBe('a=1 \n');
+    await consul.call('PUT', 'kv/app/b', '2');
+    await daemon.renders('b=2 \n');
+  });
+});

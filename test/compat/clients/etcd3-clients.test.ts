@@ -1,0 +1,97 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError, type IOptions } from 'etcd3';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { Child, run } from '../../support/child.js';
+import { PATIENCE_MS } from '../../support/cluster.js';
+import { scratch } from '../../support/daemon.js';
+import { goCompiler, pythonWith } from '../../support/peers.js';
+import { PASSWORD, SecuredStore, USER } from './secured-store.js';
+
+const python = pythonWith('etcd3');
+const go = goCompiler();
+
+describe('with a certificate and a password,', () => {
+  let store: SecuredStore;
+  beforeAll(async () => {
+    store = await SecuredStore.start();
+  }, PATIENCE_MS);
+
+  test('etcd3 for Node.js works within the permissions of its user, and logs in again', async () => {
+    const { files, port } = store;
+    const options = (password: string): IOptions => ({
+      hosts: `https://127.0.0.1:${port}`,
+      credentials: {
+        rootCertificate: readFileSync(files.ca),
+        certChain: readFileSync(files.cert),
+        privateKey: readFileSync(files.key),
+      },
+      auth: { username: USER, password },
+    });
+    const stranger = new Etcd3(options('wrong'));
+    await expect(stranger.get('/web/a')).rejects.toThrow(EtcdAuthenticationFailedError);
+    stranger.close();
+
+    const client = new Etcd3(options(PASSWORD));
+    await client.put('/web/a').value('1');
+    expect(await client.get('/web/a').string()).toBe('1');
+    expect(await client.get('/shared/name').string()).toBe('all');
+    await expect(client.put('/shared/name').value('x')).rejects.toThrow(EtcdPermissionDeniedError);
+    await expect(client.getAll().strings()).rejects.toThrow(EtcdPermissionDeniedError);
+
+    const watcher = await client.watch().prefix('/web/').create();
+    const changed = new Promise<string>((resolve) =>
+      watcher.on('put', ({ key, value }) => resolve(`${key.toString()}=${value.toString()}`)),
+    );
+    await client.put('/web/b').value('2');
+    expect(await changed).toBe('/web/b=2');
+    await watcher.cancel();
+
+    const lease = client.lease(60);
+    await lease.put('/web/session').value('x');
+    expect((await client.get('/web/session').exec()).kvs[0]?.lease).toBe(await lease.grant());
+    await lease.revoke();
+    expect(await client.get('/web/session').string()).toBeNull();
+
+    const lock = client.lock('/web/lock');
+    await lock.acquire();
+    await expect(client.lock('/web/lock').acquire()).rejects.toThrow('Failed to acquire a lock');
+    await lock.release();
+
+    const swap = (from: string, to: string) =>
+      client.if('/web/a', 'Value', '==', from).then(client.put('/web/a').value(to)).commit();
+    expect([(await swap('1', '2')).succeeded, (await swap('1', '3')).succeeded]).toEqual([true, false]);
+    await expect(
+      client.if('/web/a', 'Value', '==', '2').then(client.put('/other').value('x')).commit(),
+    ).rejects.toThrow(EtcdPermissionDeniedError);
+
+    await store.restart();
+    expect(await client.get('/web/a').string()).toBe('2');
+    client.close();
+  });
+
+  test.skipIf(python === undefined)('python-etcd3 works within the permissions of its user', async () => {
+    const script = join(import.meta.dirname, 'python-etcd3.py');
+    const { code, stderr } = await run(python ?? '', [script], { env: store.env, timeoutMs: PATIENCE_MS });
+    expect(code, stderr).toBe(0);
+  });
+
+  test.skipIf(go === undefined)(
+    'clientv3 for Go works within the permissions of its user, and logs in again',
+    async () => {
+      const program = join(scratch(), 'client');
+      const built = await run(go ?? '', ['build', '-trimpath', '-o', program, './clientv3'], {
+        cwd: import.meta.dirname,
+        env: { GOTOOLCHAIN: 'auto' },
+        timeoutMs: 4 * PATIENCE_MS,
+      });
+      expect(built.code, built.stderr).toBe(0);
+      const client = new Child(program, [], { env: store.env, open: true });
+      await client.printed('waiting for a restart', PATIENCE_MS);
+      await store.restart();
+      client.write('restarted\n');
+      expect(await client.exited, client.output).toEqual({ code: 0, signal: null });
+    },
+    6 * PATIENCE_MS,
+  );
+});

@@ -1,0 +1,103 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { confetctl, eventually } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { PatroniNode } from './patroni-node.js';
+
+const USER = { username: 'patroni', password: 'secret' };
+
+/** Authentication with a user who may access only Patroni's keys. */
+const USERS = [
+  ['user', 'add', `root:${USER.password}`],
+  ['role', 'add', 'patroni'],
+  ['role', 'grant-permission', 'patroni', 'readwrite', '/service/', '--prefix'],
+  ['user', 'add', `${USER.username}:${USER.password}`],
+  ['user', 'grant-role', USER.username, 'patroni'],
+  ['auth', 'enable'],
+];
+
+/** The section of Patroni's settings, which names the API that it uses. */
+const STORES = [
+  { section: 'etcd', setup: [], login: {} },
+  // Patroni asks for the members before it logs in, which etcd refuses since 3.6. With `use_proxies`, it doesn't ask.
+  { section: 'etcd3', setup: USERS, login: { ...USER, use_proxies: true } },
+];
+
+describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
+  'two PostgreSQL servers under Patroni, with its section $section,',
+  ({ section, setup, login }) => {
+    let cluster: Cluster;
+    let leader: ClusterMember;
+    let nodes: readonly [PatroniNode, PatroniNode];
+
+    beforeAll(async () => {
+      cluster = await Cluster.start({ kind: 'confetd' });
+      // Later, this would need a login.
+      leader = await cluster.leader();
+      for (const command of setup)
+        expect(await confetctl(['--endpoints', cluster.endpoints, ...command])).toMatchObject({ code: 0 });
+      const store = { [section]: { hosts: cluster.members.map(({ endpoint }) => endpoint), ...login } };
+      nodes = [await PatroniNode.create('one', store), await PatroniNode.create('two', store)];
+    }, PATIENCE_MS);
+    afterAll(async () => {
+      await Promise.all((nodes ?? []).map((node) => node.stop()));
+      await cluster?.close();
+    }, PATIENCE_MS);
+
+    const rowsOf = (node: PatroniNode): Promise<string> =>
+      node.sql("SELECT string_agg(note, ' ' ORDER BY note) FROM notes");
+    const receives = (node: PatroniNode, rows: string): Promise<void> =>
+      eventually(async () => expect(await rowsOf(node)).toBe(rows), {
+        timeoutMs: PATIENCE_MS,
+        what: () => `${node.name} doesn't follow:\n${node.output}`,
+      });
+
+    test(
+      'elect a leader, and the other one takes over when the leader is killed',
+      async () => {
+        const [one, two] = nodes;
+        one.start();
+        await one.is('primary', PATIENCE_MS);
+        two.start();
+        await two.is('replica', PATIENCE_MS);
+        await one.sql("CREATE TABLE notes (note text); INSERT INTO notes VALUES ('a')");
+        await receives(two, 'a');
+
+        await one.kill();
+        await two.is('primary', PATIENCE_MS);
+        await two.sql("INSERT INTO notes VALUES ('b')");
+        one.start();
+        await one.is('replica', PATIENCE_MS);
+        await receives(one, 'a b');
+      },
+      4 * PATIENCE_MS,
+    );
+
+    test(
+      'keep their leader when the leader of confetd is killed',
+      async () => {
+        const [one, two] = nodes;
+        const { timeline } = await two.state();
+        await leader.kill();
+        // In every round, Patroni renews its lock, and it steps down if it can't.
+        let last = Date.now() / 1_000;
+        for (let round = 0; round < 3; round++) {
+          last = await eventually(
+            async () => {
+              const { dcs_last_seen: seen } = await two.state();
+              expect(seen).toBeGreaterThan(last);
+              return seen;
+            },
+            { timeoutMs: PATIENCE_MS, what: () => two.output },
+          );
+        }
+        await two.is('primary', 0);
+        expect((await two.state()).timeline).toBe(timeline);
+        await two.sql("INSERT INTO notes VALUES ('c')");
+        await receives(one, 'a b c');
+      },
+      2 * PATIENCE_MS,
+    );
+  },
+);

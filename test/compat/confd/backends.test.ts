@@ -1,0 +1,30 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confdir, confetd, rendered } from '../../support/confd-directory.js';
+import { fileThat, spawnConfetd } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { type Redis, startRedis } from '../../support/redis.js';
+
+describe.skipIf(peer('redis-server') === undefined)('confetd redis', () => {
+  let redis: Redis;
+  beforeAll(async () => {
+    redis = await startRedis();
+  });
+  afterAll(() => redis?.stop());
+
+  test('renders once, and as a daemon at every change', async () => {
+    await redis.put('/app/a', '1');
+    const directory = confdir();
+    const { code, stderr } = await confetd(directory, ['redis', '-n', redis.node, '-onetime']);
+    expect([code, stderr]).toEqual([0, expect.stringContaining(`Backend source(s) set to ${redis.node}`)]);
+    expect(rendered(directory)).toBe('a=1 \n');
+    const daemon = spawnConfetd(['-backend', 'redis', '-node', redis.node, '-confdir', directory], {
+      cwd: directory,
+    });
+    await daemon.printed('Starting confd');
+    await redis.put('/app/a', '2');
+    await fileThat(join(directory, 'app.out'), (text) => text === 'a=2 \n', { what: () => daemon.output });
+    await daemon.printed(/ INFO Target config \S+app\.out has been updated revision=\d+ because=/);
+    expect((await daemon.end('SIGTERM')).code).toBe(0);
+  });
+});

@@ -1,0 +1,156 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { peer, peers } from '../../support/peers.js';
+import { hasTerminals, onTerminal } from '../../support/terminal.js';
+import { confetctl, program, type Run } from '../../unit/cli/harness.js';
+import { normalised } from './normalised.js';
+
+/** Run in this order, with their standard input. */
+const STEPS: readonly (readonly [string, string?])[] = [
+  ['auth status'],
+  ['auth status -w json'],
+  ['auth status -w fields'],
+  ['auth status x'],
+  ['auth enable'],
+  ['auth enable x'],
+  ['auth disable x'],
+  ['user add root:pw'],
+  ['user add'],
+  ['user add :x'],
+  ['user add bob --new-user-password=b'],
+  ['user add bob:b'],
+  ['user add carl --interactive=false', 'secret and more\n'],
+  ['user add dora --no-password'],
+  ['user add eve:a:b -w json'],
+  ['user add fred:x -w fields'],
+  ['user list'],
+  ['user list -w json'],
+  ['user list -w fields'],
+  ['user list -w table'],
+  ['user list x'],
+  ['role add r1'],
+  ['role add r1'],
+  ['role add'],
+  ['user grant-role bob r1'],
+  ['user grant-role bob nope'],
+  ['user grant-role bob'],
+  ['role grant-permission r1 readwrite a'],
+  ['role grant-permission r1 read /p --prefix'],
+  ['role grant-permission r1 write /q /z'],
+  ['role grant-permission r1 WRITE z --from-key'],
+  ['role grant-permission r1 read  --prefix'],
+  ['role grant-permission r1 read '],
+  ['role grant-permission r1 read'],
+  ['role grant-permission r1 read a b --prefix'],
+  ['role grant-permission r1 read a b --from-key'],
+  ['role grant-permission r1 read a --prefix --from-key'],
+  ['role get r1'],
+  ['role get r1 -w json'],
+  ['role get r1 -w fields'],
+  ['role get nope'],
+  ['role get'],
+  ['role list'],
+  ['role list -w json'],
+  ['role list -w fields'],
+  ['role list x'],
+  ['user get bob'],
+  ['user get bob -w json'],
+  ['user get bob -w fields'],
+  ['user get bob --detail'],
+  ['user get bob --detail -w json'],
+  ['user get nope'],
+  ['role revoke-permission r1 a'],
+  ['role revoke-permission r1 /p --prefix'],
+  ['role revoke-permission r1 /q /z'],
+  ['role revoke-permission r1 z --from-key'],
+  ['role revoke-permission r1 nope'],
+  ['role revoke-permission r1'],
+  ['user revoke-role bob r1'],
+  ['user revoke-role bob r1'],
+  ['user passwd carl --interactive=false', 'new'],
+  ['user passwd'],
+  ['role delete r1 -w json'],
+  ['role delete'],
+  ['user delete fred -w fields'],
+  ['user delete fred'],
+  ['auth enable'],
+  ['user list'],
+  ['put a b'],
+  ['endpoint status'],
+  ['lease grant 10'],
+  ['--user root:pw put a b'],
+  ['--user root --password pw get a'],
+  ['--user carl:new get a'],
+  ['--user eve:a:b get a'],
+  ['--user root:bad get a'],
+  ['--user nobody:x get a'],
+  ['--user root:pw role get root'],
+  ['--user root:pw auth status'],
+  ['--user root:pw auth enable'],
+  ['--user root:pw auth disable'],
+  ['--user root:pw get a'],
+  ['auth disable'],
+];
+
+describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages them', () => {
+  const etcds: RealEtcd[] = [];
+  /** Runs etcdctl (0) or confetctl (1), each against an etcd of its own, unless `etcd` names another. */
+  const run = (at: number, argv: readonly string[], input?: string): Promise<Run> => {
+    const env = { ETCDCTL_ENDPOINTS: etcds[at]?.endpoint ?? '' };
+    return at === 0 ? program(peer('etcdctl') ?? '', argv, input, env) : confetctl(argv, input, env);
+  };
+  /** Without the addresses and IDs, which differ. */
+  const comparable = (result: Run, at: number): Run => {
+    const { exitCode, stdout, stderr } = normalised(result);
+    const masked = (text: string): string =>
+      text
+        .replaceAll(etcds[at]?.endpoint ?? '', 'ENDPOINT')
+        .replace(/("(?:cluster_id|member_id)":|"(?:ClusterID|MemberID)" : )\d+/g, '$1N');
+    return { exitCode, stdout: masked(stdout), stderr: masked(stderr) };
+  };
+
+  beforeAll(async () => {
+    etcds.push(...(await Promise.all([startEtcd(), startEtcd()])));
+  });
+
+  afterAll(async () => {
+    await Promise.all(etcds.map((etcd) => etcd.stop()));
+  });
+
+  test('the same commands have the same output and exit code', async () => {
+    for (const [line, input] of STEPS) {
+      const words = line.split(' ');
+      const [theirs, ours] = await Promise.all([run(0, words, input), run(1, words, input)]);
+      expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...comparable(theirs, 0) });
+    }
+  });
+
+  test.skipIf(!hasTerminals)('passwords are not shown on a terminal', async () => {
+    const bin = join(import.meta.dirname, '../../../bin/confetctl.cjs');
+    const line = `exec ${process.execPath} ${bin} --endpoints ${etcds[1]?.endpoint} user add typed`;
+    const terminal = onTerminal(line, { open: true });
+    await terminal.printed('Password of typed: ');
+    terminal.write('s3cret\r');
+    await terminal.printed('Type password of typed again for confirmation: ');
+    terminal.write('s3cret\r');
+    expect((await terminal.exited).code).toBe(0);
+    expect(terminal.stdout).toContain('User typed created');
+    expect(terminal.stdout).not.toContain('s3cret');
+  });
+
+  test('a new password is asked for twice', async () => {
+    expect(await run(1, ['user', 'add', 'twice'], 'one\none\n')).toMatchObject({ exitCode: 0 });
+    for (const [input, message] of [
+      ['one\ntwo\n', 'given passwords are different'],
+      ['one\n', 'given passwords are different'],
+      ['', 'empty password'],
+    ] as const) {
+      expect(await run(1, ['user', 'passwd', 'twice'], input)).toEqual({
+        exitCode: 128,
+        stdout: '',
+        stderr: `Error: ${message}\n`,
+      });
+    }
+  });
+});

@@ -1,0 +1,209 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { peer, peers } from '../../support/peers.js';
+import { confetctl, program, type Run, Running } from '../../unit/cli/harness.js';
+
+describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () => {
+  let etcd: RealEtcd;
+  let directory: string;
+  const env = () => ({ ETCDCTL_ENDPOINTS: etcd.endpoint });
+  const stock = (...argv: string[]): Promise<Run> => program(peer('etcdctl') ?? '', argv, '', env());
+  const start = (...argv: string[]): Running => new Running(argv, env());
+  const run = (...argv: string[]): Promise<Run> => confetctl(argv, '', env());
+  const revisionNow = async (): Promise<string> =>
+    /"revision":(\d+)/.exec((await stock('get', 'x', '-w', 'json')).stdout)?.[1] ?? '1';
+
+  beforeAll(async () => {
+    etcd = await startEtcd();
+    directory = await mkdtemp(join(tmpdir(), 'confetctl-'));
+  });
+
+  afterAll(async () => {
+    await etcd?.stop();
+    if (directory !== undefined) await rm(directory, { recursive: true, force: true });
+  });
+
+  test('put --wait against a plain etcd stores the key and says that nothing renders', async () => {
+    expect(await run('put', '--wait', 'w', 'v')).toMatchObject({
+      exitCode: 1,
+      stdout: 'OK\n',
+      stderr: expect.stringContaining('this server renders no files'),
+    });
+    expect(await run('render', 'status')).toMatchObject({ exitCode: 1 });
+  });
+
+  test('watch -- cmd runs for each event with quoted variables', async () => {
+    const rev = String(Number(await revisionNow()) + 1);
+    const watch = start(
+      'watch',
+      'e',
+      '--rev',
+      rev,
+      '--',
+      'sh',
+      '-c',
+      'echo "$ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE $ETCD_WATCH_REVISION"',
+    );
+    await stock('put', 'e', 'a "b"');
+    await watch.printed(`"PUT" "e" "a \\"b\\"" ${rev}\n`);
+    await stock('del', 'e');
+    await watch.printed(`"DELETE" "e" "" ${Number(rev) + 1}\n`);
+    expect(watch.stdout).toBe(
+      `PUT\ne\na "b"\n"PUT" "e" "a \\"b\\"" ${rev}\nDELETE\ne\n\n"DELETE" "e" "" ${Number(rev) + 1}\n`,
+    );
+  });
+
+  test('a command that fails ends the watch with exit 1', async () => {
+    const rev = String(Number(await revisionNow()) + 1);
+    await stock('put', 'e', '1');
+    const result = await start('watch', 'e', '--rev', rev, '--', 'sh', '-c', 'exit 3').result;
+    expect(result).toMatchObject({
+      exitCode: 1,
+      stderr: 'command ["sh" "-c" "exit 3"] error (exit status 3)\n',
+    });
+  });
+
+  test('ETCDCTL_WATCH_KEY names the key', async () => {
+    const watch = new Running(['watch', '--rev', await revisionNow()], {
+      ...env(),
+      ETCDCTL_WATCH_KEY: 'from-env',
+    });
+    await stock('put', 'from-env', 'x');
+    await watch.printed('PUT\nfrom-env\nx\n');
+  });
+
+  test('watch -i: several watches, progress, and complaints, until standard input ends', async () => {
+    const watch = start('watch', '-i');
+    watch.write('watch i1\nwatch --prev-kv "i2" -- echo hello\nnonsense x\n\nwatch\nprogress\n');
+    await watch.complained('Invalid command watch (command type or key is not provided)');
+    await watch.printed('progress notify: ');
+    await stock('put', 'i1', '1');
+    await stock('put', 'i2', '2');
+    await watch.printed('PUT\ni1\n1\n');
+    await watch.printed('PUT\ni2\n2\nhello\n');
+    watch.end();
+    expect(await watch.result).toMatchObject({
+      exitCode: 3,
+      stderr: [
+        'Invalid command nonsense x (only support watch)',
+        'Invalid command:  (watch and progress supported)',
+        'Invalid command watch (command type or key is not provided)',
+        'Error: Error reading watch request line: EOF',
+        '',
+      ].join('\n'),
+    });
+  });
+
+  test('lock: held until interrupted; the next one waits; both ways with etcdctl', async () => {
+    const first = start('lock', 'm1');
+    await first.printed('m1/');
+    expect(first.stdout).toMatch(/^m1\/[0-9a-f]+\n\n$/);
+    const second = program(
+      peer('etcdctl') ?? '',
+      ['lock', 'm1', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY'],
+      '',
+      env(),
+    );
+    // The second one is in line once it has its key.
+    while ((await stock('get', 'm1/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
+    const third = start('lock', 'm1', '--', 'sh', '-c', 'echo third $ETCD_LOCK_KEY $ETCD_LOCK_REV');
+    first.interrupt();
+    expect((await first.result).exitCode).toBe(0);
+    expect((await second).stdout).toMatch(/^m1\/[0-9a-f]+\n$/);
+    expect((await third.result).stdout).toMatch(/^third m1\/[0-9a-f]+ \d+\n$/);
+    expect((await stock('get', 'm1', '--prefix')).stdout).toBe('');
+  });
+
+  test("lock: a command's failure is exit 1, and the lock is free again", async () => {
+    expect(await run('lock', 'm2', '--', 'sh', '-c', 'exit 3')).toMatchObject({
+      exitCode: 1,
+      stderr: 'Error: exit status 3\n',
+    });
+    expect(await run('lock', 'm2', '--', 'echo', 'free')).toMatchObject({ exitCode: 0, stdout: 'free\n' });
+  });
+
+  test('elect: one leads, the next one follows, and an observer sees both', async () => {
+    const observer = start('elect', '-l', 'vote');
+    const first = start('elect', 'vote', 'one');
+    await observer.printed('\none\n');
+    await first.printed('\none\n');
+    const second = start('elect', 'vote', 'two');
+    while ((await stock('get', 'vote/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
+    expect(second.stdout).toBe('');
+    first.interrupt();
+    expect((await first.result).exitCode).toBe(0);
+    await second.printed('\ntwo\n');
+    await observer.printed('\ntwo\n');
+    second.interrupt();
+    observer.interrupt();
+    expect((await observer.result).stdout).toMatch(/^vote\/[0-9a-f]+\none\nvote\/[0-9a-f]+\ntwo\n$/);
+    expect((await second.result).exitCode).toBe(0);
+    expect((await stock('get', 'vote', '--prefix')).stdout).toBe('');
+  });
+
+  test('lease keep-alive prints each renewal and ends with the lease', async () => {
+    const id = (await stock('lease', 'grant', '2')).stdout.split(' ')[1] ?? '';
+    const keeping = start('lease', 'keep-alive', id);
+    await keeping.printed(`lease ${id} keepalived with TTL(2)\n`);
+    await stock('lease', 'revoke', id);
+    expect(await keeping.result).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining(`lease ${id} expired or revoked.\n`),
+    });
+  });
+
+  test('exec-watch: one run at a time, nothing lost, the batch on standard input', async () => {
+    const [log, gate, began] = ['log', 'gate', 'began'].map((name) => join(directory, name));
+    const script = `echo "[$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE]" >> ${log}; cat >> ${log}; echo ran; touch ${began}; while [ ! -e ${gate} ]; do sleep 0.01; done`;
+    const rev = String(Number(await revisionNow()) + 1);
+    const watch = start('exec-watch', '--prefix', 'x/', '--rev', rev, '--', 'sh', '-c', script);
+    await stock('put', 'x/1', 'one');
+    await watch.printed('ran\n');
+    for (let n = 2; n <= 6; n++) await stock('put', `x/${n}`, String(n));
+    await stock('del', 'x/1');
+    await program('touch', [gate ?? '']);
+    let text = '';
+    while (!text.includes('"type":"delete"')) text = await readFile(log ?? '', 'utf8');
+    watch.interrupt();
+    expect((await watch.result).exitCode).toBe(0);
+    const events = text
+      .split('\n')
+      .filter((line) => line.startsWith('{'))
+      .map((line): unknown => JSON.parse(line));
+    expect(events.map((event) => (event as { key: string }).key)).toEqual([
+      'x/1',
+      'x/2',
+      'x/3',
+      'x/4',
+      'x/5',
+      'x/6',
+      'x/1',
+    ]);
+    expect(text.split('\n')[0]).toBe('[set x/1 one]');
+    expect(text.match(/^\[/gm)?.length).toBeLessThan(7);
+  });
+
+  test('exec-watch --recursive takes the directory alone; without a command it is refused', async () => {
+    const rev = String(Number(await revisionNow()) + 1);
+    const watch = start(
+      'exec-watch',
+      '--recursive',
+      '/foo',
+      '--rev',
+      rev,
+      '--',
+      'sh',
+      '-c',
+      'echo "$ETCD_WATCH_KEY"',
+    );
+    await stock('put', '/foobar', '1');
+    await stock('put', '/foo/a', '1');
+    await watch.printed('/foo/a\n');
+    watch.interrupt();
+    expect((await watch.result).stdout).toBe('/foo/a\n');
+    expect(await run('exec-watch', 'k')).toMatchObject({ exitCode: 128 });
+  });
+});

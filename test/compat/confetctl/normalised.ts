@@ -1,0 +1,35 @@
+import type { Run } from '../../unit/cli/harness.js';
+
+/** Without what two runs can't share: revisions, raft indexes, times, lease IDs, and etcdctl's log lines. */
+export function normalised({ exitCode, stdout, stderr }: Run): Run {
+  return {
+    exitCode,
+    stdout: normalisedText(stdout),
+    stderr: normalisedText(stderr.replace(/^\{"level":.*\n/gm, '')),
+  };
+}
+
+function normalisedText(text: string): string {
+  return (
+    text
+      // The size of the database may change between the two calls.
+      .replace(/ *\d+(?:\.\d+)? [kM]B */g, ' SIZE ')
+      .replace(/ *\d+% */g, ' N% ')
+      .replace(
+        /("(?:revision|create_revision|mod_revision|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|version|hash)":)\d+/g,
+        '$1N',
+      )
+      .replace(
+        /^("(?:Prev)?(?:\w*Revision|Version|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash)" : )\d+$/gm,
+        '$1N',
+      )
+      .replace(/\d+(\.\d+)?(\u00c2\u00b5s|µs|ms|s)\b/g, 'TIME')
+      .replace(/ {2,}TOOK {2,}/g, ' TOOK ')
+      .replace(/-{8,16}/g, '--------')
+      .replace(/remaining\(\d+s\)/g, 'remaining(N)')
+      .replace(/"(TTL|ttl)"( ?: ?)\d+/g, '"$1"$2N')
+      .replace(/^(lease )[0-9a-f]{16}( granted)/gm, '$1ID$2')
+      .replace(/"ID"( ?: ?)\d{15,20}/g, '"ID"$1N')
+      .replace(/(, |\| +)\d+(?=, | +\|)/g, '$1N')
+  );
+}

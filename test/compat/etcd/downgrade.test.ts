@@ -1,0 +1,98 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Cluster } from '../../support/cluster.js';
+import type { ClusterMember } from '../../support/cluster-member.js';
+import { eventually } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { KINDS } from './servers.js';
+
+/** etcd changes its versions a few seconds after the request. */
+const PATIENCE = { timeoutMs: 30_000 };
+const INVALID = 'Error: etcdserver: invalid downgrade target version';
+const IN_PROGRESS = 'Error: etcdserver: cluster has a downgrade job in progress';
+
+/** The tests build on each other. etcdutl is installed only with an etcdctl that has the command. */
+describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
+  'etcdctl downgrade on three members of %s',
+  (kind) => {
+    let cluster: Cluster;
+    const flags = new Map<string, readonly string[]>();
+    beforeAll(async () => {
+      cluster = await Cluster.start({
+        kind,
+        args: (name) => flags.get(name) ?? [],
+      });
+      await allReport('3.6.0', '');
+    }, 60_000);
+    afterAll(() => cluster?.close());
+
+    async function downgrade(...args: readonly string[]): Promise<string> {
+      const { stdout, stderr } = await cluster.etcdctl(['downgrade', ...args], [cluster.member('m1')]);
+      return /^Error: .*/m.exec(stderr)?.[0] ?? stdout.trim();
+    }
+
+    async function versionsOf(member: ClusterMember) {
+      const { storageVersion, downgradeInfo } = await member.status();
+      const version: unknown = await (await fetch(`http://${member.endpoint}/version`)).json();
+      return { storageVersion, downgradeInfo, version };
+    }
+
+    function allReport(version: string, targetVersion: string, storage = version): Promise<void> {
+      return eventually(async () => {
+        for (const member of cluster.members) {
+          expect(await versionsOf(member)).toEqual({
+            storageVersion: storage,
+            downgradeInfo: { enabled: targetVersion !== '', targetVersion },
+            version: { etcdserver: expect.any(String), etcdcluster: version, storage: storage || undefined },
+          });
+        }
+      }, PATIENCE);
+    }
+
+    test('validating changes nothing, and cancelling nothing is no error', async () => {
+      expect(await downgrade('validate', '3.5')).toBe('Downgrade validate success, cluster version 3.6');
+      expect(await downgrade('enable', '3.4')).toBe(INVALID);
+      expect(await downgrade('cancel')).toBe('Downgrade cancel success, cluster version 3.6');
+      await allReport('3.6.0', '');
+    });
+
+    test('enabling lowers the versions, also on a member that has missed it', async () => {
+      await cluster.member('m3').stop();
+      await cluster.settled([cluster.member('m1'), cluster.member('m2')]);
+      expect(await downgrade('enable', '3.5.9')).toBe('Downgrade enable success, cluster version 3.6');
+      await cluster.member('m3').restart();
+      await allReport('3.5.0', '3.5.0');
+    }, 60_000);
+
+    test('there is no second downgrade meanwhile', async () => {
+      for (const action of ['validate', 'enable']) {
+        expect(await downgrade(action, '3.5')).toBe(INVALID);
+        expect(await downgrade(action, '3.4')).toBe(IN_PROGRESS);
+      }
+    });
+
+    test('a restart keeps it, and cancelling raises the versions again', async () => {
+      await cluster.member('m1').stop();
+      await cluster.member('m1').restart();
+      await allReport('3.5.0', '3.5.0');
+      expect(await downgrade('cancel')).toBe('Downgrade cancel success, cluster version 3.5');
+      await allReport('3.6.0', '');
+    }, 60_000);
+
+    // etcd would need the program of its previous version.
+    test.runIf(kind === 'confetd')(
+      'it ends when all members report the target version',
+      async () => {
+        await downgrade('enable', '3.5');
+        await eventually(async () => expect(cluster.output).toContain('--reported-version=3.5.0'));
+        for (const member of cluster.members) {
+          expect((await member.status()).downgradeInfo?.enabled).toBe(true);
+          flags.set(member.name, ['--reported-version=3.5.21']);
+          await member.stop();
+          await member.restart();
+        }
+        await allReport('3.5.0', '', '');
+      },
+      60_000,
+    );
+  },
+);

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import type { FlagSet, FlagSpec } from '../../../src/lib/flags/flag.js';
+import { convert } from '../../../src/lib/flags/flags.js';
+import { ETCD_WITHOUT_EFFECT } from '../../../src/main/flags/etcd-idle-flags.js';
+import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
+import { run } from '../../support/child.js';
+import { peer } from '../../support/peers.js';
+
+/**
+ * Flags with another default. docs/etcd-settings.md lists those that change what a member does; the others mean
+ * the same as etcd's default.
+ */
+const OTHER_DEFAULTS = [
+  'auto-compaction-retention',
+  'cors',
+  'corrupt-check-time',
+  'data-dir',
+  'discovery-fallback',
+  'host-whitelist',
+  'initial-cluster',
+  'log-format',
+  'max-concurrent-streams',
+  'self-signed-cert-validity',
+  'snapshot-count',
+  'tls-max-version',
+  'auth-token',
+];
+
+test.skipIf(peer('etcd') === undefined)('every flag of etcd is known, and has its default', async () => {
+  const { stdout, stderr } = await run(peer('etcd') ?? '', ['--help']);
+  const lines = [...`${stdout}${stderr}`.matchAll(/^ {2}--([a-z0-9-]+)(?: '(.*)'| (\d+))?$/gm)];
+  expect(lines.length).toBeGreaterThan(70);
+  const names = new Map(
+    Object.entries(DAEMON_FLAGS as FlagSet).flatMap(([name, spec]): [string, [string, FlagSpec]][] =>
+      [name, ...(spec.aliases ?? [])].map((each) => [each, [name, spec]]),
+    ),
+  );
+  expect(lines.flatMap(([, flag = '']) => (names.has(flag) ? [] : [flag]))).toEqual([]);
+  const other = lines.flatMap(([, flag = '', text, number]) => {
+    const [name, spec] = names.get(flag) ?? [];
+    const value = text ?? number;
+    if (name === undefined || spec === undefined || value === undefined) return [];
+    if (Object.hasOwn(ETCD_WITHOUT_EFFECT, name) || OTHER_DEFAULTS.includes(name)) return [];
+    const isEmpty = value === '' && spec.kind !== 'string';
+    const theirs = isEmpty ? [] : convert(spec, value, `for ${flag}`);
+    return JSON.stringify(theirs) === JSON.stringify(spec.default)
+      ? []
+      : [`${flag}: ${value}, here ${JSON.stringify(spec.default)}`];
+  });
+  expect(other).toEqual([]);
+});

@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs';
+import { afterEach, expect, test } from 'vitest';
+import { type Server, startServer } from './servers.js';
+
+/** One step of `etcd-gateway.jsonl`: a request to etcd 3.4.23 and its response. */
+interface Step {
+  readonly m: string;
+  readonly p: string;
+  readonly body?: string;
+  readonly h?: Record<string, string>;
+  /** The response doesn't end: as many lines are read as etcd sent. */
+  readonly stream?: number;
+  /** The name of a request whose response is read by the step with `join`. */
+  readonly bg?: string;
+  readonly join?: string;
+  readonly want?: Recorded;
+}
+
+interface Recorded {
+  readonly status: number;
+  readonly head: Readonly<Record<string, string>>;
+  readonly body: unknown;
+}
+
+const HEADERS = [
+  'content-type',
+  'allow',
+  'access-control-allow-origin',
+  'access-control-allow-methods',
+  'location',
+];
+/** Values that differ between two servers. */
+const OWN =
+  /"(cluster_id|member_id|raft_term|dbSize|dbSizeInUse|raftIndex|raftTerm|raftAppliedIndex|ID|leader|lease|hash)":("?)[1-9]\d*\2/g;
+/** Added after etcd 3.4. An alarm response has had a header since 3.6. */
+const NEWER = ['dbSizeQuota', 'downgradeInfo', 'storageVersion'];
+
+const groups: readonly { readonly group: string; readonly steps: readonly Step[] }[] = readFileSync(
+  new URL('../../support/fixtures/etcd-gateway.jsonl', import.meta.url),
+  'utf8',
+)
+  .trim()
+  .split('\n')
+  .map((line) => JSON.parse(line));
+
+let server: (Server & { stop(): Promise<void> }) | undefined;
+afterEach(() => server?.stop());
+
+test('the recording is complete', () => {
+  expect(groups.flatMap(({ steps }) => steps.filter(({ want }) => want !== undefined))).toHaveLength(57);
+});
+
+for (const { group, steps } of groups) {
+  test(`as etcd 3.4 responds: ${group}`, async () => {
+    server = await startServer('confetd', '--reported-version=3.4.23', '--cors=*');
+    const open = new Map<string, Response>();
+    for (const { m, p, body = null, h = {}, stream, bg, join, want } of steps) {
+      const response =
+        open.get(join ?? '') ??
+        (await fetch(`http://${server.endpoint}${p}`, { method: m, headers: h, body }));
+      if (bg !== undefined) open.set(bg, response);
+      if (want === undefined) continue;
+      const lines = Array.isArray(want.body) ? want.body.length : 1;
+      const text =
+        stream === undefined && join === undefined ? await response.text() : await read(response, lines);
+      const head = Object.fromEntries(
+        HEADERS.flatMap((name) => (response.headers.has(name) ? [[name, response.headers.get(name)]] : [])),
+      );
+      expect({ status: response.status, head, body: bodyOf(text, p) }, `${m} ${p} ${body}`).toEqual(want);
+    }
+  });
+}
+
+/** The first lines of a response that doesn't end. */
+async function read(response: Response, lines: number): Promise<string> {
+  let text = '';
+  for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += chunk;
+    if (text.split('\n').length > lines) break;
+  }
+  return text;
+}
+
+function bodyOf(text: string, path = ''): unknown {
+  if (!text.startsWith('{')) return text;
+  const masked = text
+    .replace(OWN, (_, name: string) => `"${name}":"N"`)
+    .replace(/http:\/\/[\w.]+:\d+/g, 'http://127.0.0.1:PORT');
+  const values = masked
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  for (const name of NEWER) delete values[0][name];
+  if (path === '/v3/maintenance/alarm') delete values[0].header;
+  return values.length === 1 ? values[0] : values;
+}

@@ -1,0 +1,70 @@
+import { Child, type ChildOptions, type Result, run } from '../../support/child.js';
+import { Daemon } from '../../support/daemon.js';
+import { startEtcd } from '../../support/etcd.js';
+import { NIGHTLY } from '../../support/nightly.js';
+import { peer } from '../../support/peers.js';
+
+/** Real etcd first: what it can't pass is no test of ours. */
+export type Kind = 'etcd' | 'confetd';
+
+/** The real etcd shows that the tests ask for no more than etcd does: once a night, and with TEST_NIGHTLY=1. */
+export const KINDS: readonly Kind[] =
+  NIGHTLY && peer('etcd') !== undefined ? ['etcd', 'confetd'] : ['confetd'];
+
+/** A new, empty server. Both kinds have etcd's default identities, whatever ports they listen on. */
+export interface Server {
+  readonly kind: Kind;
+  /** `127.0.0.1:PORT` */
+  readonly endpoint: string;
+}
+
+const CLIENT_URL = 'http://localhost:2379';
+const PEER_URL = 'http://localhost:2380';
+
+/** Of a member with default flags. */
+export const MEMBER_ID = 10276657743932975437n;
+export const CLUSTER_ID = 14841639068965178418n;
+
+/** Ended with the test file, or by its `stop`. The flags are for confetd. */
+export async function startServer(
+  kind: Kind,
+  ...flags: readonly string[]
+): Promise<Server & { stop(): Promise<void> }> {
+  if (kind === 'confetd') {
+    const daemon = await Daemon.start({
+      advertise: { client: CLIENT_URL, peer: PEER_URL },
+      args: ['--no-render', ...flags],
+    });
+    return { kind, endpoint: daemon.endpoint, stop: async () => void (await daemon.stop()) };
+  }
+  const etcd = await startEtcd(
+    '--initial-cluster-token=etcd-cluster',
+    `--advertise-client-urls=${CLIENT_URL}`,
+    `--initial-advertise-peer-urls=${PEER_URL}`,
+    `--initial-cluster=default=${PEER_URL}`,
+  );
+  return { kind, endpoint: etcd.endpoint, stop: () => etcd.stop() };
+}
+
+/** Stock etcdctl, run to its end. */
+export function etcdctl(
+  server: Server,
+  args: readonly string[],
+  options: ChildOptions = {},
+): Promise<Result> {
+  return run(peer('etcdctl') ?? 'etcdctl', ['--endpoints', server.endpoint, ...args], options);
+}
+
+/** Stock etcdctl's standard output, where it must succeed in silence on standard error. */
+export async function output(server: Server, ...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await etcdctl(server, args);
+  if (code !== 0 || stderr !== '') {
+    throw new Error(`etcdctl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
+  }
+  return stdout;
+}
+
+/** Stock etcdctl that goes on: watch, lock, keep-alive. */
+export function etcdctlGoing(server: Server, ...args: readonly string[]): Child {
+  return new Child(peer('etcdctl') ?? 'etcdctl', ['--endpoints', server.endpoint, ...args]);
+}

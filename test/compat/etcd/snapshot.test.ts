@@ -1,0 +1,183 @@
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Child, type Result, run } from '../../support/child.js';
+import { confetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
+import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { etcdVersion, type PeerName, peer, peers } from '../../support/peers.js';
+
+const etcdctl = (...args: readonly string[]): Promise<Result> =>
+  run(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });
+
+/** What restores and checks files: since 3.6 etcdctl doesn't. */
+const tool: PeerName = etcdVersion()?.startsWith('3.4.') === true ? 'etcdctl' : 'etcdutl';
+const snapshotTool = (...args: readonly string[]): Promise<Result> =>
+  run(peer(tool) as string, ['snapshot', ...args], { env: { ETCDCTL_API: '3' } });
+
+async function output(endpoint: string, ...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await etcdctl('--endpoints', endpoint, ...args);
+  expect({ code, stderr }).toMatchObject({ code: 0 });
+  return stdout;
+}
+
+/** Keys of several lives and revisions, some of them compacted, with a lease. */
+async function fill(endpoint: string): Promise<void> {
+  const put = (key: string, value: string, ...flags: readonly string[]) =>
+    output(endpoint, 'put', key, value, ...flags);
+  await put('old', 'deleted before the compaction');
+  await output(endpoint, 'del', 'old');
+  for (const value of ['1', '2', '3']) await put('a', value);
+  await put('b', 'written once, before the compaction');
+  await put('c', 'deleted after the compaction');
+  await output(endpoint, 'compact', '8');
+  const lease = (await output(endpoint, 'lease', 'grant', '3000')).split(' ')[1] as string;
+  await put('leased', 'value', `--lease=${lease}`);
+  await put('a', '4');
+  await output(endpoint, 'del', 'c');
+  await put('c', 'a new life');
+  await put('big', 'v'.repeat(100_000));
+  await output(endpoint, 'del', 'b');
+}
+
+/** What a client can see of a store: every revision, the history since the compaction, and the leases. */
+async function visible(endpoint: string): Promise<unknown> {
+  const read = async (revision: number) => {
+    const { code, stdout } = await etcdctl(
+      '--endpoints',
+      endpoint,
+      'get',
+      '',
+      '--prefix',
+      `--rev=${revision}`,
+      '-w=json',
+    );
+    return code === 0 ? JSON.parse(stdout).kvs : 'compacted';
+  };
+  const { header } = JSON.parse(await output(endpoint, 'get', 'x', '-w=json'));
+  const revisions: unknown[] = [];
+  for (let revision = 1; revision <= header.revision; revision++) revisions.push(await read(revision));
+  const leases = (await output(endpoint, 'lease', 'list')).trim().split('\n').slice(1);
+  const leaseKeys: string[] = [];
+  for (const lease of leases) {
+    const ttl = await output(endpoint, 'lease', 'timetolive', lease, '--keys');
+    leaseKeys.push(ttl.replace(/remaining\(\d+s\)/, ''));
+  }
+  return {
+    revision: header.revision,
+    revisions,
+    leaseKeys,
+    history: await history(endpoint, 9),
+  };
+}
+
+/** The events from a revision on, up to the last one of {@link fill}. */
+async function history(endpoint: string, revision: number): Promise<string> {
+  const args = ['--endpoints', endpoint, 'watch', '', '--prefix', `--rev=${revision}`];
+  const watch = new Child(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });
+  // The empty value is a line too, which etcdctl writes separately.
+  await watch.printed('DELETE\nb\n\n');
+  await watch.end('SIGINT');
+  return watch.stdout;
+}
+
+/** Reaches a restored member, which was made with the default identity. */
+const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
+
+describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () => {
+  const file = join(scratch(), 'snapshot.db');
+  let daemon: Daemon;
+  let etcd: RealEtcd;
+  beforeAll(async () => {
+    daemon = await Daemon.start({ args: ['--no-render'] });
+    await fill(daemon.endpoint);
+  });
+  afterAll(async () => {
+    await daemon?.stop();
+    await etcd?.stop();
+  });
+
+  test('etcdctl saves a running confetd, and etcd goes on from that with the same revisions, history and leases', async () => {
+    await output(daemon.endpoint, 'snapshot', 'save', file);
+    const dataDir = join(scratch(), 'restored');
+    expect(await snapshotTool('restore', file, '--data-dir', dataDir)).toMatchObject({ code: 0 });
+    etcd = await startEtcd('--data-dir', dataDir);
+    expect(await visible(etcd.endpoint)).toEqual(await visible(daemon.endpoint));
+  });
+
+  test('nothing of a snapshot stays in the data directory', async () => {
+    await eventually(async () => expect(await readdir(join(daemon.dataDir, 'member/snap'))).toEqual(['db']));
+  });
+
+  test('confetd goes on from a snapshot of etcd, which confetctl saves, checks and restores', async () => {
+    const saved = join(scratch(), 'etcd.db');
+    const save = await confetctl(['--endpoints', etcd.endpoint, 'snapshot', 'save', saved]);
+    expect(save).toMatchObject({ code: 0, stdout: expect.stringContaining(`Snapshot saved at ${saved}\n`) });
+    const ours = await confetctl(['snapshot', 'status', saved, '-w', 'json']);
+    const theirs = await snapshotTool('status', saved, '-w', 'json');
+    const { hash, revision, totalSize } = JSON.parse(theirs.stdout);
+    expect(JSON.parse(ours.stdout)).toMatchObject({ hash, revision, totalSize, totalKey: 4 });
+    const dataDir = join(scratch(), 'restored');
+    expect(await confetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({
+      code: 0,
+      stdout: `Restored revision ${revision} to ${dataDir}\n`,
+    });
+    const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
+    expect(await visible(restored.endpoint)).toEqual(await visible(etcd.endpoint));
+    expect(await output(restored.endpoint, 'put', 'goes', 'on')).toBe('OK\n');
+    await restored.stop();
+  });
+
+  test('with --bump-revision clients never see the revision fall', async () => {
+    const dataDir = join(scratch(), 'bumped');
+    const flags = ['--bump-revision', '1000000', '--mark-compacted'];
+    expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])).toMatchObject({
+      code: 0,
+    });
+    const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
+    const { header, kvs } = JSON.parse(await output(restored.endpoint, 'get', 'c', '-w=json'));
+    expect([header.revision, kvs[0].mod_revision]).toEqual([1_000_014, 12]);
+    const old = await etcdctl('--endpoints', restored.endpoint, 'get', 'c', '--rev=14');
+    expect(old.stderr).toContain('required revision has been compacted');
+    // And once more through a file: its newest change is older than its revision.
+    const again = join(scratch(), 'again.db');
+    await output(restored.endpoint, 'snapshot', 'save', again);
+    await restored.stop();
+    expect(await confetctl(['snapshot', 'restore', again, '--data-dir', `${dataDir}-again`])).toMatchObject({
+      stdout: expect.stringContaining('Restored revision 1000014 '),
+    });
+  });
+
+  test('a damaged, cut or missing file is refused, and so is a directory with a member', async () => {
+    const bytes = await readFile(file);
+    const directory = scratch();
+    const damaged = join(directory, 'damaged.db');
+    const restore = async (path: string, ...flags: readonly string[]) => {
+      const dataDir = join(directory, 'data');
+      const { code, stderr } = await confetctl([
+        'snapshot',
+        'restore',
+        path,
+        '--data-dir',
+        dataDir,
+        ...flags,
+      ]);
+      return { code, stderr, made: await readdir(dataDir).catch(() => []) };
+    };
+    const refusal = (why: string) => ({ code: 1, stderr: expect.stringContaining(why), made: [] });
+    await writeFile(
+      damaged,
+      Buffer.concat([bytes.subarray(0, 30_000), Buffer.from('?'), bytes.subarray(30_001)]),
+    );
+    expect(await restore(damaged)).toEqual(refusal(`${damaged}: its SHA-256 doesn't match`));
+    expect((await confetctl(['snapshot', 'status', damaged])).stderr).toContain("its SHA-256 doesn't match");
+    await writeFile(damaged, bytes.subarray(0, 20_480));
+    expect(await restore(damaged)).toEqual(refusal(`${damaged}: it has no SHA-256 at its end`));
+    expect(await restore(damaged, '--skip-hash-check')).toEqual(refusal(`${damaged}: it is truncated`));
+    expect(await restore(join(directory, 'none'))).toEqual(refusal('there is no such file'));
+    const { dataDir } = daemon;
+    expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('in use'),
+    });
+  });
+});

@@ -1,0 +1,74 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { confetctl } from '../../support/daemon.js';
+import { type Server, startServer } from './servers.js';
+
+const ROOT = 'root:r';
+const WEB = 'web:w';
+
+/** The bodies with which etcd 3.4 refuses a request for keys, and any other request. */
+const KEY_REFUSED =
+  '401 {"errorCode":110,"message":"The request requires user authentication","cause":"Insufficient credentials","index":0}';
+const REFUSED = '401 {"message":"Insufficient credentials"}';
+
+let server: Server & { stop(): Promise<void> };
+
+/** Runs commands of API 3. */
+async function administer(...lines: readonly string[]): Promise<void> {
+  for (const line of lines)
+    expect(await confetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({ code: 0 });
+}
+
+/** Returns the status and the body, with N for each index. `path` is below /v2. */
+async function request(method: string, path: string, login?: string): Promise<string> {
+  const response = await fetch(`http://${server.endpoint}/v2${path}`, {
+    method,
+    headers: login === undefined ? {} : { authorization: `Basic ${btoa(login)}` },
+    ...(method === 'PUT' && { body: new URLSearchParams({ value: '1' }) }),
+  });
+  return `${response.status} ${(await response.text()).trim().replace(/("\w+Index":)\d+/g, '$1N')}`;
+}
+
+beforeAll(async () => {
+  server = await startServer('confetd');
+  await administer(
+    `user add ${ROOT}`,
+    'user grant-role root root',
+    'role add web',
+    'role grant-permission web readwrite /web --prefix',
+    `user add ${WEB}`,
+    'user grant-role web web',
+    'auth enable',
+  );
+}, 60_000);
+afterAll(() => server?.stop());
+
+test('a user of the v3 API logs in through v2, and gets the responses of etcd 3.4', async () => {
+  const node = '{"key":"/web/a","value":"1","modifiedIndex":N,"createdIndex":N}';
+  expect(await request('PUT', '/keys/web/a', WEB)).toBe(`201 {"action":"set","node":${node}}`);
+  expect(await request('GET', '/keys/web?recursive=true', WEB)).toBe(
+    `200 {"action":"get","node":{"key":"/web","dir":true,"nodes":[${node}],"modifiedIndex":N,"createdIndex":N}}`,
+  );
+});
+
+test.each([
+  ['PUT', '/keys/web/a', 'web:bad', KEY_REFUSED],
+  ['PUT', '/keys/web/a', undefined, KEY_REFUSED],
+  ['PUT', '/keys/other', WEB, KEY_REFUSED],
+  ['GET', '/keys/?recursive=true', WEB, KEY_REFUSED],
+  ['GET', '/keys/other?wait=true', WEB, KEY_REFUSED],
+  ['DELETE', '/members/77', WEB, REFUSED],
+])('%s %s as %s is refused', async (method, path, login, refusal) => {
+  expect(await request(method, path, login)).toBe(refusal);
+});
+
+test('not even root disables authentication through v2', async () => {
+  expect(await request('DELETE', '/auth/enable', ROOT)).toMatch(/^410 .*v3 API/);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
+});
+
+test('requests without credentials have the permissions of the user guest', async () => {
+  expect(await request('PUT', '/keys/web/guest')).toBe(KEY_REFUSED);
+  await administer(`--user ${ROOT} user add guest --no-password`, `--user ${ROOT} user grant-role guest web`);
+  expect(await request('PUT', '/keys/web/guest')).toMatch(/^201 /);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
+});

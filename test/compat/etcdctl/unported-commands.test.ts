@@ -1,0 +1,63 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
+import { eventually } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { etcdctl, etcdctlGoing, output, type Server, startServer } from '../etcd/servers.js';
+
+describe.skipIf(peer('etcdctl') === undefined)(
+  'what confetctl leaves to stock etcdctl',
+  { timeout: 90_000 },
+  () => {
+    let server: Server & { stop(): Promise<void> };
+    beforeAll(async () => {
+      server = await startServer('confetd');
+    });
+    afterAll(() => server?.stop());
+
+    test('-w protobuf', async () => {
+      await output(server, 'put', 'encoded', 'value');
+      const { stdout } = await promisify(execFile)(
+        peer('etcdctl') ?? '',
+        ['--endpoints', server.endpoint, 'get', 'encoded', '-w', 'protobuf'],
+        { encoding: 'buffer' },
+      );
+      expect(RangeResponse.decode(stdout).kvs.map(({ key, value }) => [String(key), String(value)])).toEqual([
+        ['encoded', 'value'],
+      ]);
+    });
+
+    test('make-mirror copies the keys, and then their changes', async () => {
+      const destination = await startServer('confetd');
+      onTestFinished(() => destination.stop());
+      const mirrored = (expected: string) =>
+        eventually(async () => expect(await output(destination, 'get', '--prefix', '')).toBe(expected));
+      await output(server, 'put', '/app/a', '1');
+      const mirror = etcdctlGoing(server, 'make-mirror', '--prefix=/app/', destination.endpoint);
+      await mirrored('/app/a\n1\n');
+      await output(server, 'put', '/app/b', '2');
+      await output(server, 'del', '/app/a');
+      await mirrored('/app/b\n2\n');
+      await mirror.end('SIGTERM');
+    });
+
+    test('check datascale', async () => {
+      expect(await etcdctl(server, ['check', 'datascale'])).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('PASS: Approximate system memory used'),
+      });
+    });
+
+    test('check perf', async () => {
+      const check = etcdctlGoing(server, 'check', 'perf', '--prefix=/perf/');
+      await eventually(async () =>
+        expect(await output(server, 'get', '--prefix', '/perf/', '--limit=1', '--keys-only')).not.toBe(''),
+      );
+      // A full run takes a minute. Whether it passes depends on the machine's load, so only the report is checked.
+      await check.end('SIGINT');
+      expect(check.output).toMatch(/Throughput (is|too low:) \d+ writes\/s/);
+      expect(check.output).not.toContain('too many errors');
+    });
+  },
+);

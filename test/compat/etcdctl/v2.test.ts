@@ -1,0 +1,130 @@
+import { readFileSync, symlinkSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { Child } from '../../support/child.js';
+import { Daemon, scratch } from '../../support/daemon.js';
+import { NIGHTLY } from '../../support/nightly.js';
+import { etcdctlWithApi2 } from '../../support/peers.js';
+
+interface Outcome {
+  readonly out: string;
+  readonly err: string;
+  readonly code: number | null | 'still running';
+}
+
+/** A step of a recording: a command line, a pause, or the end of an earlier command that ran in the background. */
+interface Step {
+  readonly c?: string;
+  /** Name under which the command runs in the background until it is joined. */
+  readonly bg?: string;
+  readonly join?: string;
+  /** Seconds. */
+  readonly sleep?: number;
+  readonly want?: Outcome;
+}
+
+interface Group {
+  readonly group: string;
+  readonly steps: readonly Step[];
+}
+
+/** The others run at night: each command is a process. */
+const ALWAYS = ['v2-basic', 'v2-cas', 'v2-exec-watch'];
+
+/** What etcdctl 3.4.23 prints against etcd 3.4.23. IDs, ports and indexes are masked, and listings are sorted. */
+const GROUPS = readFileSync(join(import.meta.dirname, '../../support/fixtures/etcdctl/api-2.jsonl'), 'utf8')
+  .trimEnd()
+  .split('\n')
+  .map((line): Group => JSON.parse(line))
+  .filter(({ group }) => NIGHTLY || ALWAYS.includes(group));
+
+/** Where etcdctl drops words of the command line, confetctl does what they say. */
+const BETTER: Readonly<Record<string, string>> = {
+  // etcdctl ignores flags after the directory if another flag precedes it.
+  'etcdctl ls -p / --recursive': '/foo/\n/foo/bar\n/message1\n',
+  // etcdctl takes the last word for the key if no flag precedes the first one, so it never runs the command.
+  "etcdctl exec-watch mykey -- sh -c 'echo changed'": 'changed\n',
+};
+
+const CONFETCTL = resolve(import.meta.dirname, '../../../bin/confetctl.cjs');
+
+describe.each([
+  { client: 'confetctl', program: CONFETCTL },
+  { client: 'etcdctl', program: etcdctlWithApi2() },
+])('$client, called as etcdctl with ETCDCTL_API=2', ({ client, program }) => {
+  test.skipIf(program === undefined).each(GROUPS)('$group', async ({ steps }) => {
+    const directory = scratch();
+    symlinkSync(program ?? '', join(directory, 'etcdctl'));
+    const daemon = await Daemon.start({ args: ['--no-render'] });
+    // A new etcd is at index 3, because it writes its own name and version, and a new confetd at 1.
+    for (const value of ['1', '2']) {
+      await fetch(`${daemon.url}/v2/keys/_hidden`, { method: 'PUT', body: new URLSearchParams({ value }) });
+    }
+    const env = {
+      PATH: `${directory}${delimiter}${process.env.PATH}`,
+      ETCDCTL_API: '2',
+      ETCDCTL_ENDPOINT: daemon.url,
+    };
+    const background = new Map<string, { readonly line: string; readonly child: Child }>();
+    for (const { c: line = '', bg, join: joined, sleep = 0, want } of steps) {
+      await pause(sleep * 1_000);
+      if (bg !== undefined) {
+        // Changes before the watch has begun are not missed.
+        const watch = line.replace(/watch/, `watch --after-index ${await indexOf(daemon)}`);
+        background.set(bg, {
+          line,
+          child: new Child('sh', ['-c', `exec ${watch}`], { cwd: directory, env }),
+        });
+      }
+      if (want === undefined) continue;
+      const ran = background.get(joined ?? '') ?? {
+        line,
+        child: new Child('sh', ['-c', line], { cwd: directory, env, input: '' }),
+      };
+      const expected = client === 'confetctl' ? { ...want, out: BETTER[ran.line] ?? want.out } : want;
+      expect({ line: ran.line, ...(await outcome(ran, daemon, expected)) }).toEqual({
+        line: ran.line,
+        ...expected,
+      });
+    }
+  });
+});
+
+/** Waits for the end of a command, or for its output if it is expected to go on. */
+async function outcome(
+  { line, child }: { readonly line: string; readonly child: Child },
+  daemon: Daemon,
+  want: Outcome,
+): Promise<Outcome> {
+  const printed = () => ({ out: mask(child.stdout, daemon, line), err: mask(child.stderr, daemon, line) });
+  if (want.code !== 'still running') {
+    const { code } = await child.exited;
+    return { ...printed(), code };
+  }
+  await child.until(() => printed().out === want.out, want.out);
+  // What must not be printed, or must not end the command, would follow at once.
+  await pause(200);
+  const code = child.running ? want.code : (await child.exited).code;
+  await child.end('SIGKILL');
+  return { ...printed(), code };
+}
+
+/** Replaces what differs from run to run, as it was done when the recording was made. */
+function mask(text: string, { clientPort, peerPort }: Daemon, line: string): string {
+  const ofMembers = /member (add|list)|cluster-health/.test(line);
+  const masked = (ofMembers ? text.replace(/\b[0-9a-f]{10,16}\b/g, 'ID') : text)
+    .replaceAll(String(clientPort), 'CLIENT')
+    .replaceAll(String(peerPort), 'PEER')
+    .replace(/(ETCD_INITIAL_CLUSTER=")(.*)"/, (_all, name, urls) => `${name}${urls.split(',').sort()}"`)
+    .replace(/\[\d+\]$/gm, '[N]');
+  if (!ofMembers && !/\bls\b/.test(line)) return masked;
+  return (masked.match(/.*\n/g) ?? []).sort().join('');
+}
+
+async function indexOf(daemon: Daemon): Promise<string | null> {
+  return (await fetch(`${daemon.url}/v2/keys/`)).headers.get('x-etcd-index');
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

@@ -1,0 +1,144 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { silentLog } from '../../../src/lib/io/log.js';
+import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { ConnectionError } from '../../../src/server/http2/errors.js';
+import { FrameReader } from '../../../src/server/http2/frame-reader.js';
+import { MAX_FRAME_BYTES } from '../../../src/server/http2/frames.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { Harness } from '../../unit/server/harness.js';
+import { Connection } from './connection.js';
+import { usedBytes } from './memory.js';
+import { fields, message, request } from './request.js';
+import { Sessions } from './sessions.js';
+import { Witness } from './witness.js';
+
+/** A session has 24 frames on average, so the server gets more than two million at night. */
+const SESSIONS = NIGHTLY ? 90_000 : 300;
+const SPLIT_FRAMES = NIGHTLY ? 3_000_000 : 10_000;
+const MALFORMED_MESSAGES = NIGHTLY ? 200_000 : 500;
+const TIMEOUT_MS = NIGHTLY ? 7_200_000 : 120_000;
+/** Open at a time. */
+const WIDTH = 20;
+const MAX_GROWTH_BYTES = 16 * 2 ** 20;
+
+const errors: object[] = [];
+let harness: Harness;
+let other: Witness;
+beforeAll(async () => {
+  harness = await Harness.start({
+    log: { ...silentLog, error: (fields, text) => errors.push({ ...fields, text }) },
+  });
+  other = await Witness.open(harness.port);
+});
+afterAll(async () => {
+  other.close();
+  await harness.stop();
+});
+
+/** Sends a session, and leaves; the server must close its side as well. */
+async function visit(seed: number): Promise<void> {
+  const sessions = new Sessions(seed);
+  const connection = new Connection(harness.port);
+  const bytes = Buffer.concat(sessions.chance(0.1) ? sessions.valid() : sessions.damaged());
+  for (const piece of sessions.split(bytes)) {
+    if (connection.closed) break;
+    connection.send(piece);
+    await new Promise(setImmediate);
+  }
+  if (sessions.chance(0.2)) connection.socket.resetAndDestroy();
+  else connection.socket.end();
+  const isClosed = await connection.until(() => false);
+  connection.close();
+  expect({ seed, isClosed, errors }).toEqual({ seed, isClosed: true, errors: [] });
+}
+
+test(
+  `${SESSIONS} damaged sessions neither stop the server nor leave anything behind`,
+  async () => {
+    let next = 0;
+    let before = 0;
+    const visitor = async () => {
+      while (next < SESSIONS) {
+        const number = next++;
+        await visit(SEED * SESSIONS + number);
+        if (number === SESSIONS / 10) before = await usedBytes();
+      }
+    };
+    const ask = async () => {
+      while (next < SESSIONS) await other.ask();
+    };
+    await Promise.all([ask(), ...Array.from({ length: WIDTH }, visitor)]);
+    await expect.poll(() => harness.member.watchers.size, { timeout: 30_000 }).toBe(0);
+    expect((await usedBytes()) - before).toBeLessThan(MAX_GROWTH_BYTES);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  `${MALFORMED_MESSAGES} malformed messages are refused, each by itself`,
+  async () => {
+    const random = new Sessions(SEED);
+    const put = fields({ ':path': '/etcdserverpb.KV/Put' });
+    const connection = await Connection.open(harness.port);
+    for (let number = 0; number < MALFORMED_MESSAGES; number++) {
+      const valid = PutRequest.encode(
+        PutRequest.fromPartial({
+          key: Buffer.alloc(1 + random.below(50)),
+          value: Buffer.alloc(1 + random.below(50)),
+        }),
+      ).finish();
+      const body = random.pick<() => Uint8Array>([
+        // Ends within the value, the last field.
+        () => valid.subarray(0, valid.length - 1),
+        // A field whose length exceeds the message.
+        () => Buffer.concat([valid, Buffer.from([0x0a, 0x80 | random.below(128), 0x7f])]),
+        // A number that never ends.
+        () => Buffer.concat([valid, Buffer.alloc(11, 0x80)]),
+        // Types of fields that don't exist.
+        () => Buffer.concat([valid, Buffer.from([random.pick([0x0e, 0x0f, 0x16, 0x17])])]),
+      ])();
+      const stream = 1 + 2 * number;
+      connection.send(request(stream, put, message(Buffer.from(body))));
+      await connection.until(() => connection.ended(stream));
+      const status = (await connection.answer(stream))?.trailers['grpc-status'];
+      if (status !== '13')
+        expect({ body: Buffer.from(body).toString('hex'), status }, `TEST_SEED=${SEED}`).toBe('13');
+      connection.forget();
+    }
+    connection.close();
+    expect(harness.member.revision).toBe(1);
+    await other.ask();
+  },
+  TIMEOUT_MS,
+);
+
+/** The frames that the server's reader finds in these pieces, followed by the error at which it stops, if any. */
+function framesIn(pieces: readonly Buffer[]): string[] {
+  const found: string[] = [];
+  const reader = new FrameReader(MAX_FRAME_BYTES, (type, flags, stream, payload) =>
+    found.push(`${type} ${flags} ${stream} ${payload.toString('hex')}`),
+  );
+  try {
+    for (const piece of pieces) reader.read(piece);
+  } catch (error) {
+    if (!(error instanceof ConnectionError)) throw error;
+    found.push(error.message);
+  }
+  return found;
+}
+
+// TCP may join pieces again, so these go to the reader directly.
+test(
+  `${SPLIT_FRAMES} frames of damaged sessions are read alike when they are split at every byte`,
+  async () => {
+    for (let seed = SEED * SPLIT_FRAMES, count = 0; count < SPLIT_FRAMES; seed++) {
+      const bytes = Buffer.concat(new Sessions(seed).damaged().slice(1));
+      const whole = framesIn([bytes]);
+      const split = framesIn(Array.from(bytes, (_, at) => bytes.subarray(at, at + 1)));
+      expect(split, `seed ${seed}`).toEqual(whole);
+      count += whole.length;
+      await new Promise(setImmediate);
+    }
+  },
+  TIMEOUT_MS,
+);

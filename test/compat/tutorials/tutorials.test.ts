@@ -1,0 +1,56 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { canEnterMachine } from '../../support/new-machine.js';
+import { NIGHTLY } from '../../support/nightly.js';
+import { type Command, patternOf, sessionsOf } from './transcript.js';
+import { typeSession } from './typed.js';
+
+const sessions = sessionsOf(readFileSync('docs/tutorials.md', 'utf8'));
+
+/** The original client; the tutorials need one that still knows API 2. */
+const ORIGINAL = '/usr/bin/etcdctl';
+
+function knowsApi2(program: string): boolean {
+  try {
+    const env = { ...process.env, ETCDCTL_API: '2' };
+    return execFileSync(program, ['--version'], { env, encoding: 'utf8' }).includes('API version: 2');
+  } catch {
+    return false;
+  }
+}
+
+test('docs/tutorials.md has all 52 items', () => {
+  const numbers = sessions.flatMap(({ items }) => items.map(({ number }) => number));
+  expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 52 }, (_, at) => at + 1));
+});
+
+const CLIENTS = [
+  ['confetctl', undefined],
+  ['the original etcdctl', ORIGINAL],
+] as const;
+
+describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ lines with %s', (_client, etcdctl) => {
+  // Sessions that don't call etcdctl would only be repeated.
+  const all = sessions.filter(
+    ({ before, items }) =>
+      etcdctl === undefined ||
+      [...before, ...items.flatMap(({ commands }) => commands)].some(({ text }) => text.includes('etcdctl')),
+  );
+  const runs = etcdctl === undefined || (NIGHTLY && knowsApi2(etcdctl));
+  describe.runIf(runs).each(all)('$title', (session) => {
+    let printed: ReadonlyMap<Command, string>;
+    beforeAll(async () => {
+      printed = await typeSession(session, etcdctl);
+    });
+
+    test.each(session.items)('$number. $title', ({ commands }) => {
+      expect(commands).not.toEqual([]);
+      for (const command of [...session.before, ...commands]) {
+        const output = printed.get(command) ?? '';
+        if (patternOf(command.shown).test(output)) continue;
+        expect(output, `docs/tutorials.md:${command.line}: ${command.text}`).toBe(command.shown);
+      }
+    });
+  });
+});

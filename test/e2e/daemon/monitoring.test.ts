@@ -1,0 +1,199 @@
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { Child, run } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { type Metrics, samplesOf, scrape } from '../../support/metrics.js';
+import { peer } from '../../support/peers.js';
+import { fencesOf } from '../docs/resource-page.js';
+
+interface Group {
+  readonly rules: readonly { readonly expr: string }[];
+}
+
+/** As Prometheus reports it. */
+interface RuleGroup {
+  readonly rules: readonly { readonly health: string }[];
+}
+
+interface Series {
+  readonly metric: Readonly<Record<string, string>>;
+}
+
+const RULES = 'packaging/alerts.yml';
+const DASHBOARD = 'packaging/grafana-dashboard.json';
+const PAGE = 'docs/monitoring.md';
+
+/** As in the dashboard's file. */
+interface Target {
+  readonly expr: string;
+  readonly legendFormat?: string;
+}
+
+interface Panel {
+  readonly targets?: readonly Target[];
+  readonly transformations?: readonly {
+    readonly options: { readonly include?: { readonly names: string[] } };
+  }[];
+}
+
+interface DashboardQuery {
+  readonly query: string;
+  /** The labels that a menu, a legend or a table shows. */
+  readonly labels: readonly string[];
+}
+
+/** The queries of the dashboard's menus and panels, for all hosts of the job that the page configures. */
+function dashboardQueries(): readonly DashboardQuery[] {
+  const { panels, templating } = JSON.parse(readFileSync(DASHBOARD, 'utf8'));
+  const asked = ({ expr, legendFormat = '' }: Target, columns: readonly string[] = []): DashboardQuery => ({
+    query: expr
+      .replaceAll(/\$__(rate_)?interval/g, '1m')
+      .replaceAll('$job', 'confetd')
+      .replaceAll('$instance', '.*'),
+    labels: [...columns, ...[...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label)],
+  });
+  return [
+    ...templating.list.flatMap(({ query }: { readonly query: string }) => {
+      const [, expr, label = ''] = /^label_values\((.+), (\w+)\)$/.exec(query) ?? [];
+      return expr === undefined ? [] : [asked({ expr }, [label])];
+    }),
+    ...panels.flatMap(({ targets = [], transformations = [] }: Panel) => {
+      const columns = transformations.flatMap(({ options }) => options.include?.names ?? []);
+      return targets.map((target) => asked(target, columns));
+    }),
+  ];
+}
+
+describe.skipIf(peer('promtool') === undefined)('the rules for Prometheus', () => {
+  test.each([
+    ['check', RULES],
+    ['test', 'test/support/fixtures/alerts.yml'],
+  ])('pass promtool %s rules', async (command, file) => {
+    const { code, stdout, stderr } = await run(peer('promtool') ?? '', [command, 'rules', file], {
+      timeoutMs: 100_000,
+    });
+    expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
+  });
+});
+
+describe('a daemon in trouble', () => {
+  let daemon: Daemon;
+  let metrics: Metrics;
+  let service: Child;
+  beforeAll(async () => {
+    const directory = scratch();
+    service = new Child('sleep', ['600']);
+    const resource = (name: string, rest: string) =>
+      `[template]\nsrc = "a.tmpl"\ndest = "${directory}/${name}.out"\n${rest}\n`;
+    writeFiles(directory, {
+      'snapshots/.keep': '',
+      'templates/a.tmpl': 'text\n',
+      'conf.d/reload.toml': resource('reload', 'reload_cmd = "false"'),
+      'conf.d/service.toml': resource('service', 'service = "refuses"'),
+      'conf.d/broken.toml': resource('broken', 'chek_cmd = "true"'),
+      'services/refuses.toml': `programs = ["sleep"]
+reload_cmd = "false"
+proof = { exit = true }
+[settings]
+pid_file = "${directory}/pid"
+`,
+      pid: `${service.pid}\n`,
+    });
+    daemon = await Daemon.start({
+      cwd: directory,
+      args: [
+        ...['--confdir', directory, '--snapshot-dir', join(directory, 'snapshots'), '--snapshot-every', '1s'],
+        ...['--auto-tls', '--listen-client-http-urls', `https://127.0.0.1:${await claimPort()}`],
+      ],
+    });
+    metrics = await eventually(
+      async () => {
+        const now = await scrape(daemon.endpoint);
+        expect(samplesOf(now, 'confetd_render_resource_failed_reloads_total').length).toBe(2);
+        expect(samplesOf(now, 'confetd_snapshot_last_success_timestamp_seconds')[0]?.value).toBeGreaterThan(
+          0,
+        );
+        return now;
+      },
+      { timeoutMs: 60_000, what: () => daemon.process.output },
+    );
+  });
+  afterAll(async () => {
+    await service.end('SIGKILL');
+    await daemon?.stop();
+  });
+
+  test('has each metric of the rules', () => {
+    const { groups } = parse(readFileSync(RULES, 'utf8'));
+    const expressions: string[] = groups.flatMap(({ rules }: Group) => rules.map(({ expr }) => expr));
+    const names = new Set(expressions.flatMap((expr) => expr.match(/\b(?:confetd|etcd|process)_\w+/g) ?? []));
+    expect(names.size).toBeGreaterThan(8);
+    expect([...names].filter((name) => samplesOf(metrics, name).length === 0)).toEqual([]);
+  });
+
+  test('shows what is wrong with which file', async () => {
+    await eventually(
+      async () => {
+        const now = await scrape(daemon.endpoint);
+        const values = (name: string) =>
+          Object.fromEntries(samplesOf(now, name).map(({ labels, value }) => [labels.resource, value]));
+        expect(values('confetd_render_resource_ready')).toEqual({ reload: 0, service: 0 });
+        expect(values('confetd_render_resource_last_reload_ok')).toMatchObject({ reload: 0 });
+        expect(values('confetd_render_resource_refused')).toEqual({ reload: 0, service: 1 });
+        expect(samplesOf(now, 'confetd_render_config_errors')[0]?.value).toBe(1);
+      },
+      { timeoutMs: 60_000, what: () => daemon.process.output },
+    );
+    const [expiry] = samplesOf(metrics, 'confetd_certificate_expiry_timestamp_seconds');
+    expect(expiry?.labels).toEqual({ flag: '--cert-file' });
+    expect((expiry?.value ?? 0) * 1000).toBeGreaterThan(Date.now());
+  });
+
+  test.skipIf(peer('prometheus') === undefined)(
+    'gives Prometheus, configured as in docs/monitoring.md, what the alerts and the dashboard ask for',
+    async () => {
+      const directory = scratch();
+      const settings = fencesOf(readFileSync(PAGE, 'utf8')).find(({ info }) => info === 'prometheus.yml');
+      const configured = settings?.text.replace(/targets: .*/, `targets: ['${daemon.endpoint}']`) ?? '';
+      writeFiles(directory, {
+        'prometheus.yml': `global: { evaluation_interval: 1s }\n${configured.replace('scrape_interval: 15s', 'scrape_interval: 1s')}`,
+      });
+      cpSync(RULES, join(directory, 'alerts.yml'));
+      const endpoint = `127.0.0.1:${await claimPort()}`;
+      const prometheus = new Child(
+        peer('prometheus') ?? '',
+        ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${endpoint}`],
+        { cwd: directory },
+      );
+      const ask = async <T>(path: string, parameters: Readonly<Record<string, string>> = {}): Promise<T> => {
+        const query = new URLSearchParams(parameters).toString();
+        const response = await fetch(`http://${endpoint}/api/v1/${path}?${query}`);
+        const { data, error } = (await response.json()) as { readonly data: T; readonly error?: string };
+        if (error !== undefined) throw new Error(`${parameters.query}: ${error}`);
+        return data;
+      };
+      const queries = dashboardQueries();
+      expect(queries.length).toBeGreaterThan(20);
+      await eventually(
+        async () => {
+          await daemon.confetctl('put', '/a', 'b');
+          const lacking = queries.map(async ({ query, labels }) => {
+            const { result } = await ask<{ readonly result: readonly Series[] }>('query', { query });
+            const isShown = result.every(({ metric }) =>
+              labels.every((label) => metric[label] !== undefined),
+            );
+            return result.length > 0 && isShown ? [] : [query];
+          });
+          expect((await Promise.all(lacking)).flat()).toEqual([]);
+          const { groups } = await ask<{ readonly groups: readonly RuleGroup[] }>('rules');
+          const health = groups.flatMap(({ rules }) => rules.map((rule) => rule.health));
+          expect(new Set(health)).toEqual(new Set(['ok']));
+        },
+        { timeoutMs: 90_000, what: () => prometheus.output },
+      );
+      await prometheus.end('SIGTERM');
+    },
+  );
+});

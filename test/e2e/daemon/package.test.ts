@@ -1,0 +1,78 @@
+import { cpSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { basename, delimiter, join, resolve } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { Child, type Result, run } from '../../support/child.js';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+/** Not in a clean checkout; the package must build what it needs. */
+const MADE = ['.git', 'node_modules', 'dist', 'out'];
+
+/** CI adds the oldest and the newest versions of Node that confetd supports. */
+const NODES = [process.execPath, ...(process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean)];
+
+async function npm(args: readonly string[], cwd: string): Promise<Result> {
+  const env = { NODE_EXTRA_CA_CERTS: process.env.TEST_CA_CERTS ?? '' };
+  const result = await run('npm', args, { cwd, env, timeoutMs: 300_000 });
+  if (result.code !== 0) throw new Error(`npm ${args.join(' ')}:\n${result.stdout}${result.stderr}`);
+  return result;
+}
+
+describe('the package made from a clean checkout', () => {
+  let installed: string;
+  beforeAll(async () => {
+    const checkout = join(scratch(), 'confetd');
+    cpSync(ROOT, checkout, { recursive: true, filter: (path) => !MADE.includes(basename(path)) });
+    symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+    const { stdout } = await npm(['pack', '--silent'], checkout);
+    const prefix = scratch();
+    await npm(['install', '--global', '--prefix', prefix, join(checkout, stdout.trim())], prefix);
+    installed = join(prefix, 'lib/node_modules/confetd');
+    expect(readdirSync(join(prefix, 'bin')).sort()).toEqual(['confetctl', 'confetd']);
+  }, 600_000);
+
+  test('holds the program and nothing of its tests, benchmarks or simulator', () => {
+    const names = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
+      (name) => !name.startsWith('node_modules'),
+    );
+    expect(names).toContain('dist/main/confetd.cjs');
+    expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim|src)(\/|$)|\.map$/.test(name))).toEqual([]);
+  });
+
+  test('finds the recipes of services', async () => {
+    const { stdout } = await run(process.execPath, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
+    expect(stdout).toMatch(/^nginx /m);
+  });
+
+  test.each(NODES)('starts, takes a key and renders a file on %s', async (node) => {
+    const directory = scratch();
+    writeFiles(directory, {
+      'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\nkeys = ["/web"]\n',
+      'templates/web.hbs': 'address {{getv "/web/address" "none"}}\n',
+    });
+    const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
+    const daemon = new Child(
+      node,
+      [
+        ...[join(installed, 'bin/confetd.cjs'), '--confdir', '.', '--data-dir', 'data'],
+        ...['--listen-client-urls', `${client}`, '--advertise-client-urls', `${client}`],
+        ...['--listen-peer-urls', `${peer}`, '--initial-advertise-peer-urls', `${peer}`],
+        ...['--initial-cluster', `default=${peer}`],
+      ],
+      { cwd: directory },
+    );
+    await eventually(
+      async () => {
+        if (!(await fetch(`${client}/health`)).ok) throw new Error('not healthy');
+      },
+      { timeoutMs: 30_000, what: () => daemon.output },
+    );
+    const confetctl = join(installed, 'bin/confetctl.cjs');
+    const put = [confetctl, '--endpoints', `${client}`, 'put', '--wait', '/web/address', '127.0.0.1:8001'];
+    const { code, stdout, stderr } = await run(node, put);
+    expect([code, stderr]).toEqual([0, '']);
+    expect(stdout).toContain('web.conf');
+    expect(readFileSync(join(directory, 'web.conf'), 'utf8')).toBe('address 127.0.0.1:8001\n');
+    expect((await daemon.end('SIGTERM')).code).toBe(0);
+  });
+});

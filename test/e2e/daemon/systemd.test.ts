@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Child } from '../../support/child.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+
+async function notifySocket(path: string): Promise<Child> {
+  const socket = new Child('test/support/notify-socket.pl', [path]);
+  await socket.printed('listening\n');
+  return socket;
+}
+
+test('systemd is told when the first pass is done, that all is well, and of the end; commands can’t tell it', async () => {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/a.hbs': 'text\n',
+    'conf.d/a.toml': `[template]\nsrc = "a.hbs"\ndest = "${directory}/a.out"\nreload_cmd = "env > ${directory}/environment"\n`,
+  });
+  const env = { NOTIFY_SOCKET: join(directory, 'notify'), WATCHDOG_USEC: '200000' };
+  const systemd = await notifySocket(env.NOTIFY_SOCKET);
+  const daemon = await Daemon.start({ args: ['--confdir', directory], env });
+  await systemd.printed('READY=1 STATUS=files: 1 written\n', 60_000);
+  expect(readFileSync(join(directory, 'a.out'), 'utf8')).toBe('text\n');
+  await systemd.printed(/READY=1.*\n(?:.*\n)*WATCHDOG=1\nWATCHDOG=1\n/);
+  expect(readFileSync(join(directory, 'environment'), 'utf8')).not.toMatch(/NOTIFY_SOCKET|WATCHDOG_USEC/);
+  expect((await daemon.stop()).code).toBe(0);
+  await systemd.printed('STOPPING=1\n');
+});
+
+test('a plain store is ready when it serves; without a watchdog nothing more is told', async () => {
+  // In the abstract namespace, as in some containers.
+  const env = { NOTIFY_SOCKET: `@${scratch()}` };
+  const systemd = await notifySocket(env.NOTIFY_SOCKET);
+  const daemon = await Daemon.start({ args: ['--no-render'], env });
+  await systemd.printed('READY=1');
+  await daemon.stop();
+  await systemd.printed('STOPPING=1\n');
+  expect(systemd.stdout).toBe(
+    'listening\nSTATUS=started ERRNO=0\nREADY=1 STATUS=serving clients\nSTOPPING=1\n',
+  );
+});

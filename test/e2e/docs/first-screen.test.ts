@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { type Child, run } from '../../support/child.js';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+const COLUMNS = 80;
+const ROWS = 24;
+
+/** What `npm start` runs, in a directory of its own and without the build, which would disturb other tests. */
+async function start(): Promise<{ screen: Child; port: number; directory: string }> {
+  const directory = scratch();
+  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const script = scripts.start
+    .replace('npm run --silent build', 'true')
+    .replace('bin/confetd.cjs', join(ROOT, 'bin/confetd.cjs'));
+  expect(script).toMatch(/^true && exec node \//);
+  writeFiles(directory, { 'package.json': JSON.stringify({ name: 'x', scripts: { start: script } }) });
+  const port = await claimPort();
+  const client = `http://127.0.0.1:${port}`;
+  const peer = `http://127.0.0.1:${await claimPort()}`;
+  const flags = `--listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer}`;
+  const line = `exec npm start --silent -- ${flags}`;
+  return { screen: onTerminal(line, { columns: COLUMNS, rows: ROWS, cwd: directory }), port, directory };
+}
+
+const HINT = '\nNow type in another terminal, in this directory:\n  npx confetctl ';
+
+async function isServed(port: number): Promise<boolean> {
+  return await fetch(`http://127.0.0.1:${port}/health`).then(
+    () => true,
+    () => false,
+  );
+}
+
+const gone = (port: number) => eventually(async () => expect(await isServed(port)).toBe(false));
+
+describe.skipIf(!hasTerminals)('npm start, on a terminal of 80 × 24', () => {
+  test('shows a line for each new file, and at the end what to type; that shows what changed', async () => {
+    const { screen, port, directory } = await start();
+    await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
+    const shown = remaining(screen.stdout).replace(/^PID.*\n/, '');
+    for (const file of ['out/nginx.conf', 'out/haproxy.cfg']) {
+      const lines = readFileSync(join(directory, file), 'utf8').split('\n').length - 1;
+      expect(shown).toContain(`\n${file}  created  ${lines} lines`);
+    }
+    expect(shown).not.toMatch(/@@|\/dev\/null/);
+    const rows = shown
+      .split('\n')
+      .reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / COLUMNS)), 0);
+    expect(rows).toBeLessThan(ROWS);
+    const [before, hint = ''] = shown.split(HINT);
+    expect(before).toContain('out/haproxy.cfg');
+    expect(hint).toBe(`--endpoints 127.0.0.1:${port} put --wait /services/web/a 127.0.0.1:8001\n`);
+
+    const typed = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
+    expect([typed.code, typed.stderr]).toEqual([0, '']);
+    await screen.printed(/\+.*server a 127\.0\.0\.1:8001 check/);
+    const after = remaining(screen.stdout).slice(remaining(screen.stdout).indexOf(hint) + hint.length);
+    expect(after).toMatch(/^out\/nginx\.conf {2}written {2}rev 2 .*\n {2}\/services\/web\/a\n {2}@@/m);
+    expect(after).not.toMatch(/^ *(---|\+\+\+) /m);
+
+    // Ctrl+C reaches npm and confetd, and npm passes it on.
+    process.kill(-(await pidOf(screen)), 'SIGINT');
+    await screen.exited;
+    await gone(port);
+  });
+
+  test.each([
+    ['closing the terminal', async (screen: Child) => screen.signal('SIGKILL')],
+    ['ending npm', async (screen: Child) => process.kill(await pidOf(screen), 'SIGTERM')],
+  ])('%s ends the daemon', async (_, end) => {
+    const { screen, port } = await start();
+    await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
+    expect(await isServed(port)).toBe(true);
+    await end(screen);
+    await screen.exited;
+    await gone(port);
+  });
+});
+
+describe.skipIf(!hasTerminals)('a daemon whose terminal is closed', () => {
+  test('ends in good order, though nothing can be written any more', async () => {
+    const directory = scratch();
+    const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
+    const flags = `--demo --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer}`;
+    // The inner shell stays to write down how it ended; the outer one leads the session, and its end is the signal.
+    const line = `sh -c 'trap : HUP; node ${ROOT}/bin/confetd.cjs ${flags}; echo $? > code'; true`;
+    const screen = onTerminal(line, { cwd: directory });
+    await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
+    screen.signal('SIGKILL');
+    await eventually(() => expect(readFileSync(join(directory, 'code'), 'utf8')).toBe('0\n'));
+  });
+});

@@ -1,0 +1,79 @@
+/** Makes the terminal recording at the top of README.md: `npm run demo`. */
+import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { hasTerminals, onTerminal, remainingLines } from '../../support/terminal.js';
+import { PROMPT, type Step, terminalSvg } from '../../support/terminal-svg.js';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+const IMAGE = join(ROOT, 'docs/images/put.svg');
+const TITLES = ['npm start', 'a second terminal'];
+const LABEL =
+  'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. A wrong port is skipped, and a mistake in the template is refused by nginx.';
+
+test.skipIf(!hasTerminals || peer('nginx') === undefined)(
+  'the recording in README.md shows what confetd prints today',
+  async () => {
+    const directory = scratch();
+    for (const name of ['conf.d/nginx.toml', 'templates/nginx.conf.tmpl'])
+      cpSync(join(ROOT, name), join(directory, name));
+    const template = 'templates/nginx.conf.tmpl';
+    writeFiles(directory, {
+      [template]: readFileSync(join(ROOT, template), 'utf8').replace(':8080', `:${await claimPort()}`),
+    });
+    const endpoint = `127.0.0.1:${await claimPort()}`;
+    const daemon = onTerminal(
+      `exec ${process.execPath} ${ROOT}/bin/confetd.cjs --demo --confdir . --listen-client-urls http://${endpoint} \
+       --advertise-client-urls http://${endpoint} --listen-peer-urls http://127.0.0.1:${await claimPort()}`,
+      { cwd: directory },
+    );
+    const npx = `npx() { shift; ${process.execPath} ${ROOT}/bin/confetctl.cjs "$@"; }`;
+    const steps: Step[] = [];
+
+    /** Runs a command in the second terminal, until the first one has shown the line that contains `last`. */
+    const type = async (command: string, last: string): Promise<void> => {
+      const shownBefore = daemon.stdout.length;
+      const terminal = onTerminal(`${npx}; ${command}`, {
+        cwd: directory,
+        env: { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' },
+      });
+      await terminal.exited;
+      const endOfNews = (): number => daemon.stdout.indexOf('\r', daemon.stdout.indexOf(last, shownBefore));
+      await daemon.until(() => endOfNews() > shownBefore, `${last} after ${terminal.output}`, 100_000);
+      const news = daemon.stdout.slice(shownBefore, endOfNews());
+      steps.push(
+        { pane: 1, lines: [PROMPT + command], isTyped: true },
+        { pane: 0, lines: remainingLines(news) },
+        { pane: 1, lines: remainingLines(terminal.stdout).slice(1, -1) },
+      );
+    };
+
+    await daemon.printed('Now type', 200_000);
+    expect((await run(peer('nginx') ?? '', ['-p', 'out', '-c', 'nginx.conf'], { cwd: directory })).code).toBe(
+      0,
+    );
+    try {
+      await type('npx confetctl put --wait /services/web/a 127.0.0.1:8001', ' return 404');
+      // The recording begins with a server that is there already.
+      steps.length = 0;
+      await type('npx confetctl put --wait /services/web/b 127.0.0.1:8002', ' server {');
+      await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003', 'such as');
+      const checked = readFileSync(join(directory, 'out/nginx.conf'), 'utf8');
+      await type(`echo 'gzip on;' >> ${template}`, '| gzip on;');
+      expect(readFileSync(join(directory, 'out/nginx.conf'), 'utf8')).toBe(checked);
+    } finally {
+      await run(peer('nginx') ?? '', ['-p', 'out', '-c', 'nginx.conf', '-s', 'stop'], { cwd: directory });
+    }
+
+    const recorded = terminalSvg(LABEL, TITLES, steps);
+    const committed = existsSync(IMAGE) ? readFileSync(IMAGE, 'utf8') : '';
+    const withoutTimes = (svg: string): string =>
+      svg.replace(/[\d.]+ m?s\b/g, 'TIME').replace(/textLength="[\d.]+"/g, '');
+    const isSame = withoutTimes(recorded) === withoutTimes(committed);
+    await expect(isSame ? committed : recorded, 'run `npm run demo`').toMatchFileSnapshot(IMAGE);
+  },
+  400_000,
+);

@@ -1,0 +1,112 @@
+/** Writes the tables of docs/services.md from the recipes of the package: `npm run docs`. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { commandText, substitute } from '../../../src/lib/subprocess/substitute.js';
+import type { CommandSpec } from '../../../src/lib/subprocess/types.js';
+import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
+import { fillText } from '../../../src/render/confdir/recipes/placeholders.js';
+import type { Recipe } from '../../../src/render/confdir/recipes/types.js';
+import { shippedRecipes } from '../../../src/render/confdir/shipped-recipes.js';
+import type { Question } from '../../../src/render/service/types.js';
+
+const PAGE = join(import.meta.dirname, '../../../docs/services.md');
+const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
+
+/** What the settings that all recipes have in common are for. */
+const COMMON: Readonly<Record<string, string>> = {
+  config: 'The main file.',
+  pid_file: 'The file that contains the PID of the main process.',
+  log_file: 'The file to which the service writes its errors.',
+  unit: 'The systemd unit.',
+  options: 'Further options for the commands of the recipe.',
+};
+
+function recipes(): readonly Recipe[] {
+  const all = [...shippedRecipes.names].sort().map((name) => shippedRecipes.read(name));
+  return all.map((recipe) => {
+    if ('wrong' in recipe) throw new Error(recipe.wrong);
+    return recipe;
+  });
+}
+
+function row(recipe: Recipe): string {
+  const values = new Map<string, string>();
+  for (const [name, { fallback }] of recipe.settings)
+    values.set(name, fillText(fallback ?? name.toUpperCase(), values));
+  const filled = fillRecipe(recipe, values);
+  const check = filled.checkCmd ?? filled.verifyCmd;
+  return line([
+    recipe.title,
+    `[\`${recipe.name}\`](#${recipe.name})`,
+    check === undefined ? '' : code(substitute(check, { src: 'FILE', dest: 'FILE' }), recipe.programs),
+    reloadOf(filled),
+    proofOf(filled),
+    recipe.limits,
+    recipe.tested.join(', '),
+  ]);
+}
+
+function reloadOf({ spec: { reload, programs } }: FilledRecipe): string {
+  if (reload === undefined) return 'notices a change by itself';
+  if (reload === 'restart') return 'restart';
+  return 'signal' in reload ? reload.signal : code(reload.command, programs);
+}
+
+function proofOf({ spec: { proof, reload, programs } }: FilledRecipe): string {
+  switch (proof.type) {
+    case 'exit':
+      return reload === 'restart' ? 'it runs after the restart' : 'exit code of the reload';
+    case 'workers':
+      return 'new worker processes';
+    case 'sockets':
+      return 'new listening sockets';
+    case 'log':
+      return 'a line in its log';
+    case 'haproxy':
+      return "the master process's count of reloads";
+    case 'answer':
+      return `${questionOf(proof.ask, programs)} reports the reload`;
+  }
+}
+
+function questionOf(ask: Question, programs: readonly string[]): string {
+  if ('command' in ask) return code(ask.command, programs);
+  return 'http' in ask ? `\`${ask.http}\`` : `\`${ask.send}\` on \`${ask.socket}\``;
+}
+
+/** A script is named by its first line if that is a comment, and otherwise by the service's program in it. */
+function code(spec: CommandSpec, programs: readonly string[]): string {
+  const text = commandText(spec).trim();
+  const [, name] = /^# (.*)\n/.exec(text) ?? [];
+  if (name !== undefined || !/[\n|;{]/.test(text)) return `\`${name ?? text}\``;
+  const program = programs.find((one) => text.includes(one));
+  return program === undefined ? 'a script' : `a script with \`${program}\``;
+}
+
+function section({ name, settings }: Recipe): string {
+  const rows = [...settings].map(([setting, { fallback, help }]) => {
+    const value = fallback === undefined ? 'required' : fallback === '' ? '' : `\`${fallback}\``;
+    return line([`\`${setting}\``, value, help || (COMMON[setting] ?? '')]);
+  });
+  if (rows.length === 0) return `### ${name}\nIt has no settings.\n`;
+  return `### ${name}\n| setting | default | |\n|---|---|---|\n${rows.join('')}`;
+}
+
+function line(cells: readonly string[]): string {
+  return `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replace(/\s+/g, ' ')).join(' | ')} |\n`;
+}
+
+it('docs/services.md describes the recipes as they are; otherwise run `npm run docs`', async () => {
+  const page = readFileSync(PAGE, 'utf8');
+  const [before, rest] = page.split(BEGIN);
+  const [, after] = (rest ?? '').split(END);
+  if (after === undefined) throw new Error(`${PAGE} has lost its marks ${BEGIN}${END}`);
+  const table = [
+    '| | `service` | checked by | reloaded by | proof | what the proof does not show | tested with |\n',
+    '|---|---|---|---|---|---|---|\n',
+    ...recipes().map(row),
+  ];
+  const tables = [table.join(''), ...recipes().map(section)].join('\n');
+  await expect(`${before}${BEGIN}\n${tables}\n${END}${after}`).toMatchFileSnapshot(PAGE);
+});

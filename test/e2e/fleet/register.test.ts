@@ -1,0 +1,165 @@
+import { cpSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { Child } from '../../support/child.js';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import {
+  claimPort,
+  Daemon,
+  eventually,
+  fileThat,
+  scratch,
+  spawnConfetctl,
+  writeFiles,
+} from '../../support/daemon.js';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+
+/** A web server that saves the files as they are when it is told to stop. */
+const SERVER = `
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+const [port, saved] = process.argv.slice(2);
+createServer((_request, response) => response.end('well')).listen(port, '127.0.0.1');
+process.on('SIGTERM', () => {
+  const files = ['nginx.conf', 'haproxy.cfg', 'slow.conf'];
+  writeFileSync(saved, files.map((name) => readFileSync('out/' + name, 'utf8')).join(''));
+  process.exit(0);
+});
+console.log(\`server \${process.pid}\`);
+`;
+
+describe('registered web servers', () => {
+  let directory: string;
+  let daemon: Daemon;
+  beforeAll(async () => {
+    directory = scratch();
+    for (const name of ['conf.d', 'templates'])
+      cpSync(join(ROOT, name), join(directory, name), { recursive: true });
+    writeFiles(directory, {
+      'server.mjs': SERVER,
+      'conf.d/slow.toml':
+        '[template]\nsrc = "slow.tmpl"\ndest = "out/slow.conf"\nkeys = ["/services"]\nwait = { min = "4s", max = "4s" }\n',
+      'templates/slow.tmpl': '{{range gets "/services/web/*"}}{{.Value}}\n{{end}}',
+    });
+    daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
+  });
+  afterAll(() => daemon?.stop());
+
+  const files = (): string =>
+    ['nginx.conf', 'haproxy.cfg'].map((name) => readFileSync(join(directory, 'out', name), 'utf8')).join('');
+  const times = (port: number): number => files().split(`127.0.0.1:${port}`).length - 1;
+
+  /** Resolves when the server is in both files. */
+  async function start(name: string, ttl: number): Promise<{ child: Child; port: number; pid: number }> {
+    const port = await claimPort();
+    const child = spawnConfetctl(
+      [
+        ...['--endpoints', daemon.endpoint, 'register', `/services/web/${name}`, `127.0.0.1:${port}`],
+        ...['--ttl', `${ttl}s`, '--probe-http', `http://127.0.0.1:${port}/`],
+        ...['--', process.execPath, 'server.mjs', `${port}`, `${name}.saved`],
+      ],
+      { cwd: directory },
+    );
+    const pid = Number((await child.printed(/server \d+/)).split(' ')[1]);
+    await eventually(() => expect(times(port)).toBe(2), { what: () => child.output + files() });
+    return { child, port, pid };
+  }
+
+  test('one that is stopped is out of all files before it is told, also if one takes longer than --drain', async () => {
+    const [a, b] = [await start('a', 10), await start('b', 10)];
+    await fileThat(join(directory, 'out/slow.conf'), (text) =>
+      text.includes(`${a.port}\n127.0.0.1:${b.port}`),
+    );
+    expect(await a.child.end('SIGTERM')).toEqual({ code: 0, signal: null });
+    const saved = readFileSync(join(directory, 'a.saved'), 'utf8');
+    expect(saved).not.toContain(`127.0.0.1:${a.port}`);
+    expect(saved.split(`127.0.0.1:${b.port}`).length).toBe(4);
+    await b.child.end('SIGTERM');
+  });
+
+  test('one that npx has started is stopped when npx is killed, which tells nobody', async () => {
+    const port = await claimPort();
+    const script = 'console.log("server", process.pid); setInterval(() => {}, 1e9)';
+    const command = ['--', process.execPath, '-e', script];
+    const register = ['register', '/services/web/npx', `127.0.0.1:${port}`, '--drain', '0s'];
+    const npx = new Child('npx', ['confetctl', '--endpoints', daemon.endpoint, ...register, ...command], {
+      cwd: ROOT,
+    });
+    const pid = Number((await npx.printed(/server \d+/)).split(' ')[1]);
+    await eventually(() => expect(times(port)).toBe(2));
+    await npx.end('SIGTERM');
+    await eventually(() => expect(times(port)).toBe(0));
+    await eventually(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'));
+  });
+
+  test('one that is killed is out at once, and the exit code says how it ended', async () => {
+    const [a, b] = [await start('a', 60), await start('b', 60)];
+    process.kill(a.pid, 'SIGKILL');
+    await eventually(() => expect([times(a.port), times(b.port)]).toEqual([0, 2]), { timeoutMs: 5_000 });
+    expect(await a.child.exited).toEqual({ code: 137, signal: null });
+    await b.child.end('SIGTERM');
+  });
+
+  test('one whose host dies is out within its TTL and a second', async () => {
+    const [a, b] = [await start('a', 3), await start('b', 3)];
+    const began = Date.now();
+    a.child.signal('SIGKILL');
+    process.kill(a.pid, 'SIGKILL');
+    await eventually(() => expect(times(a.port)).toBe(0));
+    expect(Date.now() - began).toBeLessThan(4_000);
+    expect(times(b.port)).toBe(2);
+    await b.child.end('SIGTERM');
+  });
+
+  test('the server of another host keeps its key; one that starts again takes its own back at once', async () => {
+    await daemon.confetctl('put', '/services/web/c', '10.0.0.6:8001');
+    const register = (value: string): Child =>
+      spawnConfetctl(['--endpoints', daemon.endpoint, 'register', '/services/web/c', value, '--ttl', '60s']);
+    const refused = register('127.0.0.1:9');
+    await refused.printed(
+      '/services/web/c: not registered: the key has the value "10.0.0.6:8001" without a lease',
+    );
+    await daemon.confetctl('del', '/services/web/c');
+    await refused.printed('/services/web/c: registered');
+    await refused.end('SIGKILL');
+    const next = register('127.0.0.1:10');
+    await next.printed('/services/web/c: registered', 5_000);
+    await next.end('SIGTERM');
+    await fileThat(join(directory, 'out/nginx.conf'), (text) => !text.includes('127.0.0.1:10'));
+  });
+});
+
+test(
+  'a registration survives the loss of its endpoint, which leads, and then of the quorum',
+  async () => {
+    const cluster = await Cluster.start();
+    const leader = await cluster.leader();
+    const [second, third] = cluster.others(leader);
+    if (second === undefined || third === undefined) throw new Error('three members');
+    const endpoints = [leader, second, third].map(({ endpoint }) => endpoint).join(',');
+    const child = spawnConfetctl(['--endpoints', endpoints, 'register', '/a', 'b', '--ttl', '3s']);
+    const request = RangeRequest.fromPartial({ key: Buffer.from('/a') });
+    const read = async () => (await second.ask(KVService.range, request)).kvs[0];
+    const ttlPasses = (): Promise<void> => new Promise((wake) => setTimeout(wake, 4_000));
+    const lastLine = (): string => child.stderr.trimEnd().split('\n').at(-1) ?? '';
+    await child.printed('/a: registered');
+    const before = await read();
+    expect(before?.lease).toBeGreaterThan(0n);
+    await leader.kill();
+    await ttlPasses();
+    expect(await read()).toEqual(before);
+
+    third.pause();
+    await ttlPasses();
+    await child.until(() => lastLine().includes("the store doesn't answer"), 'the loss');
+    third.resume();
+    await child.until(() => lastLine() === '/a: registered', 'its return');
+    expect((await read())?.value.toString()).toBe('b');
+    expect(await child.end('SIGINT')).toEqual({ code: 0, signal: null });
+    expect(await read()).toBeUndefined();
+    await cluster.close();
+  },
+  PATIENCE_MS,
+);

@@ -1,0 +1,39 @@
+import { claimPort, writeFiles } from '../../../support/daemon.js';
+import { askDns } from '../ask.js';
+import { trial } from '../trial.js';
+import { writeZones } from './zones.js';
+
+trial({
+  recipe: 'named',
+  program: 'named',
+  prepare: async ({ directory, file, program }) => {
+    const control = await claimPort();
+    const key = 'key "rndc-key" { algorithm hmac-sha256; secret "dGVzdA=="; };';
+    writeFiles(directory, { 'rndc.key': key });
+    writeZones(directory);
+    return {
+      settings: {
+        config: file,
+        pid_file: `${directory}/named.pid`,
+        rndc: `rndc -k ${directory}/rndc.key -p ${control}`,
+      },
+      start: [program, '-g', '-c', file],
+      config: ({ answer, port, include }) => `
+${key}
+controls { inet 127.0.0.1 port ${control} allow { 127.0.0.1; } keys { "rndc-key"; }; };
+options {
+  directory "${directory}";
+  pid-file "${directory}/named.pid";
+  session-keyfile "${directory}/session.key";
+  listen-on port ${port} { 127.0.0.1; };
+  listen-on-v6 { none; };
+  recursion no;
+  dnssec-validation no;
+};
+zone "test" { type primary; file "${answer}.zone"; };
+${include === undefined ? '' : `include "${include}";`}
+`,
+      ask: askDns,
+    };
+  },
+});

@@ -1,0 +1,15 @@
+import { writeFiles } from '../../../support/daemon.js';
+
+/** Writes the files 1.zone to 20.zone, in which the TXT record of `answer.test` is the number. */
+export function writeZones(directory: string): void {
+  for (let answer = 1; answer <= 20; answer++) {
+    writeFiles(directory, {
+      [`${answer}.zone`]: `$TTL 60
+@ SOA ns.test. admin.test. ${answer} 60 60 60 60
+@ NS ns.test.
+ns A 127.0.0.1
+answer TXT "${answer}"
+`,
+    });
+  }
+}

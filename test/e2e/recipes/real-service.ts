@@ -1,0 +1,53 @@
+import type { PeerName } from '../../support/peers.js';
+
+/** How a test runs one real daemon, as Debian packages it. */
+export interface RealService {
+  /** Name of the recipe. */
+  readonly recipe: string;
+  /** The tests are skipped where this program isn't installed. */
+  readonly program: PeerName;
+  /** Name of the file, if the service doesn't read any other. */
+  readonly fileName?: string;
+  /** Time limit for its reload command; 3 s unless given. */
+  readonly reloadTimeout?: string;
+  /** Bad changes that can't be made in this service's file. */
+  readonly except?: readonly BadChange[];
+  /** Bad changes that the service ignores, so that it takes the rest of the file. */
+  readonly harmless?: readonly BadChange[];
+  /** Set if another port needs a restart that the recipe refuses, because it would interrupt too much. */
+  readonly keepsPort?: true;
+  prepare(place: Place): Setup | Promise<Setup>;
+}
+
+export type BadChange = 'syntax error' | 'missing include' | 'taken port';
+
+/** What a test gives a daemon. */
+export interface Place {
+  /** A new directory that every user may read. */
+  readonly directory: string;
+  /** The file in it that confetd writes. */
+  readonly file: string;
+  /** Path of the program. */
+  readonly program: string;
+  /** The port of the first configuration. */
+  readonly port: number;
+}
+
+export interface Setup {
+  /** The resource's `service` table, besides the name. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** Command that runs the daemon in the foreground. */
+  readonly start: readonly [program: string, ...args: string[]];
+  /** Contents of the file. */
+  config(wanted: Wanted): string;
+  /** Asks the daemon on this port, and returns the number from its configuration. Rejects if it doesn't answer. */
+  ask(port: number): Promise<number>;
+}
+
+export interface Wanted {
+  /** A number from 1 to 250 by which an answer shows which configuration it comes from. */
+  readonly answer: number;
+  readonly port: number;
+  /** Path of another file to include. */
+  readonly include?: string;
+}

@@ -1,0 +1,46 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { eventually } from '../../../support/daemon.js';
+import { trial } from '../trial.js';
+
+let messages = 0;
+
+trial({
+  recipe: 'rsyslog',
+  program: 'rsyslogd',
+  prepare: ({ directory, file, program }) => ({
+    settings: {
+      config: file,
+      pid_file: `${directory}/rsyslogd.pid`,
+      log_file: `${directory}/syslog`,
+      options: `-i ${directory}/rsyslogd.pid`,
+    },
+    start: [program, '-n', '-i', `${directory}/rsyslogd.pid`, '-f', file],
+    config: ({ answer, port, include }) => `
+global(processInternalMessages="on")
+module(load="imtcp")
+syslog.* action(type="omfile" file="${directory}/syslog")
+template(name="answer" type="string" string="${answer} %msg%\\n")
+input(type="imtcp" address="127.0.0.1" port="${port}" ruleset="answer")
+ruleset(name="answer") { action(type="omfile" file="${directory}/answers" template="answer") }
+${include === undefined ? '' : `include(file="${include}")`}
+`,
+    ask: async (port) => {
+      const marker = `message-${++messages}-`;
+      const socket = connect(port, '127.0.0.1');
+      await once(socket, 'connect');
+      socket.end(`<14>Jan  1 00:00:00 test test: ${marker}\n`);
+      const line = await eventually(
+        () => {
+          const written = readFileSync(`${directory}/answers`, 'utf8');
+          const found = written.split('\n').find((one) => one.includes(marker));
+          if (found === undefined) throw new Error('not yet');
+          return found;
+        },
+        { timeoutMs: 1_000 },
+      );
+      return Number.parseInt(line, 10);
+    },
+  }),
+});

@@ -1,0 +1,174 @@
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { type FilledRecipe, fillRecipe } from '../../../../src/render/confdir/recipes/fill.js';
+import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
+import { linuxHost } from '../../../../src/render/service/linux/host.js';
+import { servicesOf } from '../../../../src/render/service/services.js';
+import type { Service, ServiceResult } from '../../../../src/render/service/types.js';
+import { claimPort, eventually, scratch, writeFiles } from '../../../support/daemon.js';
+import { askHttp } from '../ask.js';
+import { UnitManager } from './unit-manager.js';
+
+const NAME = 'answer.service';
+const host = { ...linuxHost(new NodeClock()), hasSystemd: () => Promise.resolve(true) };
+const signal = new AbortController().signal;
+const { PATH } = process.env;
+let directory: string;
+let file: string;
+let port: number;
+let manager: UnitManager;
+
+/** Serves the number in its file, on the port there. It ends if it can't. */
+const DAEMON = `
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+let server, answer;
+const read = () => {
+  const { include, port, ...text } = JSON.parse(readFileSync(process.argv[2], 'utf8'));
+  if (include) readFileSync(include);
+  answer = text.answer;
+  if (server?.address().port === port) return;
+  server?.close();
+  server = createServer((_request, response) => response.end(String(answer))).listen(port, '127.0.0.1');
+};
+process.on('SIGHUP', read);
+read();
+`;
+
+const unit = { execReload: 'kill -HUP $MAINPID', restart: 'on-failure' } as const;
+const config = (more: object = {}): string => JSON.stringify({ answer: 1, port, ...more });
+const answers = (answer: number) =>
+  eventually(async () => expect(await askHttp(port)).toBe(answer), { timeoutMs: 5_000 });
+
+function recipe(settings: Readonly<Record<string, string>> = {}): FilledRecipe {
+  const found = new Recipes().find(NAME);
+  if ('wrong' in found) throw new Error(found.wrong);
+  const values = [...found.settings].map(
+    ([name, { fallback = '' }]) => [name, settings[name] ?? fallback] as const,
+  );
+  return fillRecipe(found, new Map(values));
+}
+
+async function start(more: object = {}, settings: Readonly<Record<string, string>> = {}): Promise<Service> {
+  manager = new UnitManager(NAME, {
+    ...unit,
+    execStart: `${process.execPath} ${directory}/daemon.mjs ${file}`,
+    ...more,
+  });
+  await manager.serve(directory);
+  manager.start();
+  await answers(1);
+  const probe = { http: `http://127.0.0.1:${port}`, tcp: undefined, command: undefined, timeoutMs: 1_000 };
+  return servicesOf(host)({ ...recipe(settings).spec, probe, reloadTimeoutMs: 3_000 });
+}
+
+/** As the renderer does it: the previous file comes back if the service refuses the new one. */
+async function change(service: Service, text: string): Promise<ServiceResult> {
+  const before = readFileSync(file);
+  const after = Buffer.from(text);
+  writeFileSync(file, after);
+  const result = await service.apply(
+    { files: [{ dest: file, before, after }], purpose: 'change', checkMs: 0 },
+    signal,
+  );
+  if (result.status !== 'refused') return result;
+  writeFileSync(file, before);
+  const files = [{ dest: file, before: after, after: before }];
+  if (result.disturbed) {
+    const restored = await service.apply({ files, purpose: 'restore', checkMs: 0 }, signal);
+    expect(restored).toMatchObject({ status: 'taken' });
+  }
+  return result;
+}
+
+beforeAll(() => {
+  directory = scratch();
+  file = join(directory, 'answer.json');
+  process.env.PATH = `${directory}:${PATH}`;
+});
+afterAll(() => {
+  process.env.PATH = PATH;
+});
+beforeEach(async () => {
+  port = await claimPort();
+  writeFiles(directory, { 'daemon.mjs': DAEMON, 'answer.json': config() });
+  return () => manager.close();
+});
+
+test('a unit takes a good change', async () => {
+  const service = await start();
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  await answers(2);
+});
+
+test('a unit goes on as before after each bad change, although systemctl reload succeeds', async () => {
+  const service = await start();
+  const taken = createServer().listen(0, '127.0.0.1');
+  await once(taken, 'listening');
+  const address = taken.address();
+  const bad = [
+    '}}} {{{',
+    config({ include: join(directory, 'missing') }),
+    config({ port: typeof address === 'object' ? address?.port : 0 }),
+  ];
+  for (const text of bad) {
+    const { status, steps } = await change(service, text);
+    expect([status, steps[0]?.text]).toEqual(['refused', `systemctl reload ${NAME}: exit 0`]);
+    await answers(1);
+  }
+  taken.close();
+});
+
+test('a unit that has failed is started again with the new file', async () => {
+  const service = await start({ restart: 'no' });
+  manager.kill('SIGKILL');
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  await answers(2);
+});
+
+test('a unit that systemd is starting again, and that the reload of a restore kills, is started', async () => {
+  const slow = join(directory, 'slow');
+  const daemon = `${process.execPath} ${directory}/daemon.mjs ${file}`;
+  // Until it has started, it has no handler for SIGHUP. For systemd, an end by this signal is no failure.
+  const service = await start({ execStart: `sh -c 'rm ${slow} && exec sleep 60; exec ${daemon}'` });
+  await change(service, config({ answer: 2 }));
+  writeFileSync(slow, '');
+  manager.kill('SIGKILL');
+  await eventually(() => expect(existsSync(slow)).toBe(false));
+  const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(config()) }];
+  writeFileSync(file, config());
+  expect(await service.apply({ files, purpose: 'restore', checkMs: 0 }, signal)).toMatchObject({
+    status: 'taken',
+  });
+  await answers(1);
+});
+
+test('a unit that was stopped is left alone', async () => {
+  const service = await start();
+  await manager.stop();
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'stopped', disturbed: false });
+});
+
+test('a unit whose reload hangs refuses the change', async () => {
+  const hang = join(directory, 'hang');
+  const service = await start({ execReload: `rm ${hang} && sleep 4; ${unit.execReload}` });
+  writeFileSync(hang, '');
+  const { status, reason } = await change(service, config({ answer: 2 }));
+  expect([status, reason]).toEqual(['refused', `systemctl reload ${NAME}: timed out after 3s`]);
+  await answers(1);
+});
+
+test('a unit without ExecReload= is restarted only if the resource says so', async () => {
+  const service = await start({ execReload: undefined }, { action: 'restart' });
+  const verified = await host.run(recipe().verifyCmd ?? '', { timeoutMs: 3_000 });
+  expect(verified).toMatchObject({ ok: false, output: expect.stringContaining('action = "restart"') });
+  expect(await host.run(recipe({ action: 'restart' }).verifyCmd ?? '', { timeoutMs: 3_000 })).toMatchObject({
+    ok: true,
+  });
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  await answers(2);
+});

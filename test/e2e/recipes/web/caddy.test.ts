@@ -1,0 +1,35 @@
+import { claimPort } from '../../../support/daemon.js';
+import { askHttp } from '../ask.js';
+import { trial } from '../trial.js';
+
+trial({
+  recipe: 'caddy',
+  program: 'caddy',
+  prepare: async ({ directory, file, program }) => {
+    const admin = `127.0.0.1:${await claimPort()}`;
+    return {
+      settings: { config: file, pid_file: `${directory}/caddy.pid`, admin },
+      start: [
+        program,
+        'run',
+        '--adapter',
+        'caddyfile',
+        '--config',
+        file,
+        '--pidfile',
+        `${directory}/caddy.pid`,
+      ],
+      config: ({ answer, port, include }) => `
+{
+  admin ${admin}
+  auto_https off
+}
+http://127.0.0.1:${port} {
+  ${include === undefined ? '' : `import ${include}`}
+  respond ${answer}
+}
+`,
+      ask: askHttp,
+    };
+  },
+});

@@ -1,0 +1,34 @@
+import { writeFiles } from '../../../support/daemon.js';
+import { askHttp } from '../ask.js';
+import { trial } from '../trial.js';
+
+trial({
+  recipe: 'varnish',
+  program: 'varnishd',
+  // Its port is a flag.
+  except: ['taken port'],
+  prepare: ({ directory, file, program, port }) => {
+    writeFiles(directory, { secret: 'secret\n' });
+    const options = `-F -n ${directory}/varnish -a 127.0.0.1:${port} -s malloc,16m -P ${directory}/varnish.pid`;
+    return {
+      settings: {
+        config: file,
+        pid_file: `${directory}/varnish.pid`,
+        varnishadm: `varnishadm -n ${directory}/varnish`,
+        options,
+      },
+      start: [program, '-f', file, ...options.split(' ')],
+      config: ({ answer, include }) => `
+vcl 4.1;
+${include === undefined ? '' : `include "${include}";`}
+backend none none;
+sub vcl_recv { return (synth(200)); }
+sub vcl_synth {
+  set resp.body = "${answer}";
+  return (deliver);
+}
+`,
+      ask: () => askHttp(port),
+    };
+  },
+});

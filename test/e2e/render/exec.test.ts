@@ -1,0 +1,103 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+
+/** Says in `said` what it is told, and with which text it was told it; ends with the code that is in the file `code`. */
+const SERVICE = `#!/bin/sh
+cd "$(dirname "$0")"
+say() { echo "$1 $(cat a.out)" >> said; }
+trap 'say reload' HUP
+trap 'say usr1' USR1
+trap 'say end; exit 0' TERM
+say "start $*"
+echo $$ > pid
+while [ ! -e code ]; do sleep 0.05; done
+exit "$(cat code)"
+`;
+
+/** A resource that can't be rendered before its key is there, and a service that lives on its file. */
+function service(exec = ''): { directory: string; said: string; args: string[]; command: string[] } {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/a.hbs': '{{getv "/app/value"}}\n',
+    'conf.d/a.toml': `[template]\nsrc = "a.hbs"\ndest = "${directory}/a.out"\nkeys = ["/app"]\n`,
+    'confd.toml': exec,
+    'service.sh': SERVICE,
+  });
+  const args = ['--confdir', directory, '--config-file', join(directory, 'confd.toml')];
+  return { directory, said: join(directory, 'said'), args, command: ['sh', join(directory, 'service.sh')] };
+}
+
+const isRunning = (pid: number): boolean => {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+};
+
+describe('a supervised command', () => {
+  test('starts when all files are there, is signalled when they change, ends with the daemon', async () => {
+    const { directory, said, args, command } = service('[exec]\nreload_signal = "HUP"\n');
+    const daemon = await Daemon.start({ args: [...args, '--', ...command, 'one', '--two'] });
+    const shown = { what: () => daemon.process.output };
+    await daemon.process.printed('key does not exist: /app/value');
+    expect(existsSync(said)).toBe(false);
+    await daemon.confetctl('put', '/app/value', '1');
+    await fileThat(said, (text) => text === 'start one --two 1\n', shown);
+    await daemon.confetctl('put', '/app/value', '2');
+    await fileThat(said, (text) => text.endsWith('\nreload 2\n'), shown);
+    daemon.process.signal('SIGUSR1');
+    await fileThat(said, (text) => text.endsWith('\nusr1 2\n'), shown);
+    const pid = Number(readFileSync(join(directory, 'pid'), 'utf8'));
+    expect(isRunning(pid)).toBe(true);
+    expect(await daemon.stop()).toEqual({ code: 0, signal: null });
+    expect(readFileSync(said, 'utf8')).toBe('start one --two 1\nreload 2\nusr1 2\nend 2\n');
+    expect(isRunning(pid)).toBe(false);
+  });
+
+  test('without a reload signal it is started anew', async () => {
+    const { said, args, command } = service(`[exec]\nkill_timeout = "5s"\n`);
+    const daemon = await Daemon.start({ args: [...args, '--', ...command] });
+    await daemon.confetctl('put', '/app/value', '1');
+    await fileThat(said, (text) => text === 'start  1\n');
+    await daemon.confetctl('put', '/app/value', '2');
+    await fileThat(said, (text) => text === 'start  1\nend 2\nstart  2\n');
+    expect((await daemon.stop()).code).toBe(0);
+  });
+
+  test('that ends by itself ends the daemon, with its own exit code', async () => {
+    const found = service();
+    writeFiles(found.directory, {
+      'confd.toml': `[exec]\ncommand = ["sh", "${found.directory}/service.sh"]\n`,
+    });
+    const daemon = await Daemon.start({ args: found.args });
+    await daemon.confetctl('put', '/app/value', '1');
+    await fileThat(found.said, (text) => text.startsWith('start'));
+    writeFiles(found.directory, { code: '7' });
+    expect(await daemon.process.exited).toEqual({ code: 7, signal: null });
+    expect(daemon.process.output).toContain('the supervised command has exited');
+  });
+
+  test('that can’t be found: 127, as in a shell', async () => {
+    const { directory, args } = service();
+    const daemon = await Daemon.start({ args: [...args, '--', join(directory, 'none')] });
+    await daemon.confetctl('put', '/app/value', '1');
+    expect(await daemon.process.exited).toEqual({ code: 127, signal: null });
+    expect(daemon.process.output).toContain(`can't run ${directory}/none`);
+  });
+
+  test('a second signal doesn’t wait for one that won’t end, and doesn’t leave it behind', async () => {
+    const { directory, args } = service();
+    writeFiles(directory, {
+      'stubborn.sh': `trap '' TERM\necho $$ > "${directory}/pid"\nwhile :; do sleep 0.05; done\n`,
+    });
+    const daemon = await Daemon.start({ args: [...args, '--', 'sh', join(directory, 'stubborn.sh')] });
+    await daemon.confetctl('put', '/app/value', '1');
+    const pid = Number(await fileThat(join(directory, 'pid'), (text) => text !== ''));
+    daemon.process.signal('SIGTERM');
+    expect((await daemon.process.end('SIGINT')).code).toBe(1);
+    await eventually(() => expect(isRunning(pid)).toBe(false));
+  });
+});

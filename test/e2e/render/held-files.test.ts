@@ -1,0 +1,75 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+
+const SERVER = 'server 10.0.0.1:80;\n';
+
+/** A host whose service runs on a file that an earlier daemon made; the data directory is lost. */
+async function wipedHost(): Promise<{ readonly directory: string; readonly file: () => string }> {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/s.tmpl': '{{range gets "/s/*"}}server {{.Value}};{{end}}\n',
+    'conf.d/s.toml': `[template]\nsrc = "s.tmpl"\ndest = "${directory}/s.conf"\nkeys = ["/s"]\n`,
+  });
+  const before = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  expect((await before.confetctl('put', '--wait', '/s/a', '10.0.0.1:80')).code).toBe(0);
+  await before.stop();
+  rmSync(before.dataDir, { recursive: true });
+  const file = () => readFileSync(join(directory, 's.conf'), 'utf8');
+  expect(file()).toBe(SERVER);
+  return { directory, file };
+}
+
+test('a host that lost its data directory keeps its files, says so everywhere, and goes on with the first key', async () => {
+  const { directory, file } = await wipedHost();
+  const command = ['--', 'sh', '-c', `echo started > ${directory}/started; exec sleep 600`];
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...command] });
+  // A supervised command starts with the file that is there.
+  await fileThat(join(directory, 'started'), (text) => text !== '');
+  expect(file()).toBe(SERVER);
+  const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
+  expect(JSON.parse(status).resources).toMatchObject([
+    { state: 'held', last_error: expect.stringContaining(`confetctl render accept ${directory}/s.conf`) },
+  ]);
+  const ready = await fetch(`${daemon.url}/readyz/render`);
+  expect([ready.status, await ready.text()]).toEqual([
+    503,
+    expect.stringContaining('\theld\tsee confetctl render status'),
+  ]);
+
+  const near = await daemon.confetctl('put', '--wait', '/s/a/note', 'x');
+  expect(near).toMatchObject({ code: 1, stderr: expect.stringContaining('s.conf: held: none of the keys') });
+  const far = await daemon.confetctl('put', '--wait', '/other', 'x');
+  expect(far).toMatchObject({ code: 0, stderr: expect.stringMatching(/^warning: .*s\.conf: held: none of/) });
+  expect(file()).toBe(SERVER);
+
+  expect((await daemon.confetctl('put', '--wait', '/s/a', '10.0.0.2:80')).code).toBe(0);
+  expect(file()).toBe('server 10.0.0.2:80;\n');
+  // From now on the keys are the daemon's own: those that go leave the file.
+  expect((await daemon.confetctl('put', '--wait', '/other', 'y')).stderr).toBe('');
+  await daemon.confetctl('del', '--prefix', '/s');
+  await eventually(() => expect(file()).toBe('\n'));
+  await eventually(() => expect(daemon.process.output).toContain('none of the keys that the template of'));
+  await daemon.stop();
+});
+
+test('render accept --all and --accept-source take the store as it is', async () => {
+  const { directory, file } = await wipedHost();
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  await eventually(() => expect(daemon.process.output).toContain('none of the keys'));
+  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
+    `${directory}/s.conf is now rendered from the current source\n`,
+  );
+  await eventually(() => expect(file()).toBe('\n'));
+  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
+    'no file is held because of its source\n',
+  );
+  await daemon.stop();
+
+  const other = await wipedHost();
+  const accepting = ['--confdir', other.directory, '--accept-source'];
+  const again = await Daemon.start({ cwd: other.directory, args: accepting });
+  await eventually(() => expect(other.file()).toBe('\n'));
+  await again.stop();
+});

@@ -1,0 +1,50 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { BundledFile } from '../../support/bundle.js';
+import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+
+/** Writes the paths of all modules that were loaded into the file $LOADED. */
+const RECORDER = `process.once('exit', () => {
+  require('node:fs').writeFileSync(process.env.LOADED, Object.keys(require.cache).join('\\n'));
+});`;
+
+/** The modules that a one-shot with a Go template loads: paths in src/, and those of packages. */
+async function loadedBy(...source: readonly string[]): Promise<readonly string[]> {
+  const directory = scratch();
+  const list = join(directory, 'loaded');
+  const recorder = join(directory, 'recorder.cjs');
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{getv "/a" "none"}}\n',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a.out"\n`,
+    'keys.json': '{"a": "1"}',
+  });
+  writeFileSync(recorder, RECORDER);
+  await runConfetd(['--onetime', '--confdir', directory, ...source], {
+    cwd: directory,
+    env: { LOADED: list, NODE_OPTIONS: `--require ${recorder}` },
+  });
+  const loaded = readFileSync(list, 'utf8')
+    .split('\n')
+    .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]));
+  expect(loaded).toContain('main/onetime/onetime.ts');
+  return loaded;
+}
+
+/** What takes its time to load, and this template has no need of. */
+const NEEDLESS =
+  /^(proto\/generated|render\/template\/engines\/handlebars|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|yaml)\//;
+
+test.each([
+  ['the environment', ['--backend', 'env']],
+  ['JSON files', ['--backend', 'file', '--file', 'keys.json']],
+])('a one-shot from %s loads no more than it needs', async (_name, source) => {
+  const loaded = await loadedBy(...source);
+  expect(loaded.filter((path) => NEEDLESS.test(path))).toEqual([]);
+});
+
+test('a one-shot from etcdv3 loads the protocol of keys alone', async () => {
+  const loaded = await loadedBy('--backend', 'etcdv3', '--node', `http://127.0.0.1:${await claimPort()}`);
+  const protocol = loaded.flatMap((path) => /^proto\/generated\/(\w+)\.ts$/.exec(path)?.[1] ?? []);
+  expect(new Set(protocol)).toEqual(new Set(['etcd_auth', 'etcd_kv', 'etcd_rpc']));
+});

@@ -1,0 +1,153 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Rpc } from '../../compat/etcd/rpc.js';
+import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+
+const TEMPLATE = `# {{#each (gets "/app/*") as |pair|}}{{base pair.key}}={{pair.value}} {{/each}}\n`;
+
+function confdir(extra: Readonly<Record<string, string>> = {}): string {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/app.hbs': TEMPLATE,
+    'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\nkeys = ["/app"]\n`,
+    ...extra,
+  });
+  return directory;
+}
+
+const once = (directory: string, ...args: readonly string[]) =>
+  runConfetd(['--onetime', '--confdir', directory, ...args], { cwd: directory });
+const rendered = (directory: string): string => readFileSync(join(directory, 'app.out'), 'utf8');
+
+describe.each(KINDS)('confetd --onetime --backend etcdv3, from %s', (kind) => {
+  let server: Server & { stop(): Promise<void> };
+  beforeAll(async () => {
+    server = await startServer(kind);
+    const rpc = new Rpc(server.endpoint);
+    await rpc.put('/app/port', '80');
+    await rpc.put('/app/host', 'here');
+    rpc.close();
+  });
+  afterAll(() => server?.stop());
+
+  test('renders, and exits 0; again, and changes nothing', async () => {
+    const directory = confdir();
+    const source = ['--backend', 'etcdv3', '--node', `http://${server.endpoint}`];
+    const { code, stderr } = await once(directory, ...source);
+    expect([code, stderr]).toEqual([0, expect.any(String)]);
+    expect(rendered(directory)).toBe('# host=here port=80 \n');
+    const again = await once(directory, ...source);
+    expect(again.code).toBe(0);
+    expect(again.stderr + again.stdout).not.toContain('has been updated');
+  });
+
+  test('--noop prints a unified diff of what would change, and writes nothing', async () => {
+    const directory = confdir();
+    writeFileSync(join(directory, 'app.out'), '# old\n');
+    const { code, stdout } = await once(
+      directory,
+      '--noop',
+      '--backend',
+      'etcdv3',
+      '--node',
+      server.endpoint,
+    );
+    expect(code).toBe(0);
+    expect(stdout).toMatch(/^--- .*app\.out/m);
+    expect(stdout).toMatch(/^\+\+\+ .*app\.out/m);
+    expect(stdout).toMatch(/^@@ -1(,1)? \+1(,1)? @@/m);
+    expect(stdout).toContain('\n-# old\n+# host=here port=80 \n');
+    expect(rendered(directory)).toBe('# old\n');
+  });
+});
+
+describe('confetd --onetime', () => {
+  test('--backend env', async () => {
+    const directory = confdir();
+    const { code } = await runConfetd(['--onetime', '--confdir', directory, '--backend', 'env'], {
+      cwd: directory,
+      env: { APP_PORT: '8080' },
+    });
+    expect(code).toBe(0);
+    expect(rendered(directory)).toContain('port=8080');
+  });
+
+  test.each([
+    ['keys.yaml', 'app:\n  port: 81\n  host: there\n'],
+    ['keys.json', '{"app": {"host": "there", "port": 81}}'],
+  ])('--backend file, %s', async (name, text) => {
+    const directory = confdir({ [name]: text });
+    const { code, stderr } = await once(directory, '--backend', 'file', '--file', join(directory, name));
+    expect([code, stderr]).toEqual([0, expect.any(String)]);
+    expect(rendered(directory)).toBe('# host=there port=81 \n');
+  });
+
+  test('exits 1 if any resource failed, after trying all', async () => {
+    const directory = confdir({ 'keys.yaml': 'app: { port: 1 }\n' });
+    writeFiles(directory, {
+      'templates/missing.hbs': '{{getv "/app/none"}}\n',
+      'conf.d/aaa.toml': `[template]\nsrc = "missing.hbs"\ndest = "${directory}/missing.out"\nkeys = ["/app"]\n`,
+    });
+    const { code, stderr } = await once(
+      directory,
+      '--backend',
+      'file',
+      '--file',
+      join(directory, 'keys.yaml'),
+    );
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/missing\.hbs:1:\d+/);
+    expect(rendered(directory)).toBe('# port=1 \n');
+    expect(existsSync(join(directory, 'missing.out'))).toBe(false);
+  });
+
+  test('exits 1 where the source can’t be reached, in bounded time, and the file stays', async () => {
+    const directory = confdir();
+    writeFileSync(join(directory, 'app.out'), 'before\n');
+    const began = Date.now();
+    const { code, stderr } = await once(
+      directory,
+      '--backend',
+      'etcdv3',
+      '--node',
+      '127.0.0.1:1',
+      '--timeout',
+      '1s',
+    );
+    expect([code, stderr]).toEqual([1, expect.stringContaining('127.0.0.1:1')]);
+    expect(Date.now() - began).toBeLessThan(6_000);
+    expect(rendered(directory)).toBe('before\n');
+  });
+
+  test('exits 1 where a check refuses the file, which stays, or a reload fails', async () => {
+    const directory = confdir({ 'keys.yaml': 'app: { port: 1 }\n' });
+    const resource = `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\nkeys = ["/app"]\n`;
+    const source = ['--backend', 'file', '--file', join(directory, 'keys.yaml')];
+    writeFiles(directory, {
+      'app.out': 'before\n',
+      'conf.d/app.toml': `${resource}check_cmd = "grep -q nope {{.src}}"\n`,
+    });
+    expect((await once(directory, ...source)).code).toBe(1);
+    expect(rendered(directory)).toBe('before\n');
+    writeFiles(directory, {
+      'conf.d/app.toml': `${resource}check_cmd = "grep -q port {{.src}}"\nreload_cmd = "exit 7"\n`,
+    });
+    const { code, stderr } = await once(directory, ...source);
+    expect([code, stderr.match(/exit 7/g)]).toEqual([1, ['exit 7']]);
+    expect(rendered(directory)).toBe('# port=1 \n');
+  });
+
+  test('an etcd that is down is waited for as long as confd waits: three seconds', async () => {
+    const directory = confdir({});
+    writeFiles(directory, {
+      'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\n`,
+    });
+    const beganMs = performance.now();
+    const { code, stderr } = await once(directory, '--backend', 'etcdv3', '--node', 'http://127.0.0.1:1');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('ECONNREFUSED')]);
+    expect(performance.now() - beganMs).toBeGreaterThan(2_500);
+    expect(performance.now() - beganMs).toBeLessThan(6_000);
+  });
+});

@@ -1,0 +1,105 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import {
+  claimPort,
+  confetctl,
+  Daemon,
+  eventually,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
+
+/** Two files: one of /wait/a, whose check waits for a file `go`, and one of /wait/b. */
+function directoryOf(): string {
+  const directory = scratch();
+  const resource = (name: string, more = ''): string =>
+    `[template]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.out"\n${more}`;
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{getv "/wait/a" "none"}}\n',
+    'templates/b.tmpl': '{{getv "/wait/b" "none"}}\n',
+    'conf.d/a.toml': resource(
+      'a',
+      `check_cmd = "grep -qv bad {{.src}} && until test -e ${directory}/go; do sleep 0.02; done"\n`,
+    ),
+    'conf.d/b.toml': resource('b'),
+    go: '',
+  });
+  return directory;
+}
+
+test('render wait: files of the newest revision and of those before it, failures, and a timeout', async () => {
+  const directory = directoryOf();
+  const dest = join(directory, 'a.out');
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  const first = await daemon.confetctl('render', 'wait');
+  expect(first.code).toBe(0);
+  expect(first.stdout).toMatch(/a\.out +rev 1/);
+  expect(readFileSync(dest, 'utf8')).toBe('none\n');
+  await daemon.confetctl('put', '/wait/other', '1');
+  expect((await daemon.confetctl('render', 'wait')).stdout).toBe(
+    'no file changed: all match the keys of revision 2\n',
+  );
+
+  // The check of /wait/a's file hangs while a newer revision changes the other file.
+  rmSync(join(directory, 'go'));
+  await daemon.confetctl('put', '/wait/a', '1');
+  await daemon.confetctl('put', '--wait', '/wait/b', '1', '--wait-timeout', '100ms');
+  const late = await daemon.confetctl('render', 'wait', '--timeout', '100ms');
+  expect(late).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/revision 4 was not rendered within 100ms, still pending: \S*a\.out: see/),
+  });
+  expect(readFileSync(dest, 'utf8')).toBe('none\n');
+  const waiting = daemon.confetctl('render', 'wait', '-w', 'json');
+  writeFileSync(join(directory, 'go'), '');
+  const { stdout, code } = await waiting;
+  expect(code).toBe(0);
+  expect(JSON.parse(stdout)).toMatchObject({ revision: 4, timed_out: false, errors: [], pending: [] });
+  expect(readFileSync(dest, 'utf8')).toBe('1\n');
+  // Asked for again, the past revision still has its file.
+  expect((await daemon.confetctl('render', 'wait', '3')).stdout).toMatch(/a\.out +rev [34] +[\d.]+ ms\n/);
+
+  await daemon.confetctl('put', '/wait/a', 'bad');
+  await daemon.confetctl('put', '--wait', '/wait/b', '2');
+  const failed = await daemon.confetctl('render', 'wait');
+  expect(failed.code).toBe(1);
+  expect(failed.stderr).toContain(`${dest}: Config check failed: exit 1`);
+  expect(failed.stderr).toContain('1 file could not be brought to revision 6');
+  expect((await daemon.confetctl('render', 'wait', '7', '--timeout', '50ms')).stderr).toContain(
+    'the renderer has the keys of revision 6',
+  );
+  await daemon.stop();
+
+  const store = await Daemon.start({ args: ['--no-render'] });
+  expect(await store.confetctl('render', 'wait')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('this server renders no files'),
+  });
+  await store.stop();
+});
+
+test('a proxy answers --wait and render wait for revisions that change none of its keys', async () => {
+  const directory = scratch();
+  const dest = join(directory, 'a.out');
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{getv "/wait/a" "none"}}',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/wait"]\n`,
+  });
+  const member = await Daemon.start({ args: ['--no-render'] });
+  const url = `http://127.0.0.1:${await claimPort()}`;
+  const proxy = spawnConfetd([
+    ...['--proxy', 'on', '--initial-cluster', `a=http://127.0.0.1:${member.peerPort}`],
+    ...['--data-dir', scratch(), '--listen-client-urls', url, '--confdir', directory],
+  ]);
+  await eventually(async () => expect(readFileSync(dest, 'utf8')).toBe('none'), { what: () => proxy.output });
+  const run = (line: string) => confetctl(['--endpoints', url, ...line.split(' ')]);
+  const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
+  expect((await run('put --wait /wait/a 1')).stdout).toContain('a.out');
+  expect(await run('put --wait --wait-timeout 10s /other 1')).toMatchObject(unchanged);
+  await member.confetctl('del', '/other');
+  expect(await run('render wait --timeout 10s')).toMatchObject({ code: 0 });
+  await proxy.end('SIGTERM');
+  await member.stop();
+});

@@ -1,0 +1,97 @@
+import { renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Rpc } from '../../compat/etcd/rpc.js';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
+import { confetctl } from '../../support/daemon.js';
+import { startEtcd } from '../../support/etcd.js';
+import { peer } from '../../support/peers.js';
+import { startRedis } from '../../support/redis.js';
+
+describe('a source that comes back empty doesn’t empty a file', { timeout: 90_000 }, () => {
+  test
+    .skipIf(peer('redis-server') === undefined)
+    .for([{ flags: [] }, { flags: ['-watch=false', '-interval=1'] }])(
+    'redis $flags, but a deletion does',
+    async ({ flags }) => {
+      const server = await startRedis();
+      onTestFinished(() => server.stop());
+      await server.put('/app/a', '1');
+      const directory = confdir();
+      const daemon = daemonIn(directory, ['redis', '-n', server.node, '-retry-max-delay=200ms', ...flags]);
+      await daemon.renders('a=1 \n');
+      await server.kill();
+      await server.restart();
+      await daemon.printed(KEYS_LOST);
+      expect(rendered(directory)).toBe('a=1 \n');
+      await server.put('/app/b', '2');
+      await daemon.renders('b=2 \n');
+      await server.delete('/app/b');
+      await daemon.renders('\n');
+    },
+  );
+
+  test.each([
+    ['is truncated', truncateSync, []],
+    ['vanishes', rmSync, []],
+    ['vanishes and is polled', rmSync, ['-watch=false', '-interval=1']],
+  ])('a file of keys that %s, but an edit does', async (_what, lose, flags) => {
+    const directory = confdir('', { 'keys/app.yaml': 'app: {a: 1}', 'keys/other.yaml': 'other: 1' });
+    const path = join(directory, 'keys/app.yaml');
+    const replace = (text: string): void => {
+      writeFileSync(join(directory, 'new'), text);
+      renameSync(join(directory, 'new'), path);
+    };
+    const daemon = daemonIn(directory, ['file', '-file', 'keys', ...flags]);
+    await daemon.renders('a=1 \n');
+    lose(path);
+    await daemon.printed(KEYS_LOST);
+    expect(rendered(directory)).toBe('a=1 \n');
+    replace('app: {b: 2}');
+    await daemon.renders('b=2 \n');
+    replace('app: {}');
+    await daemon.renders('\n');
+  });
+
+  test('after a restart of confetd, and in a one-shot with a state directory, until that is accepted', async () => {
+    const directory = confdir('', { 'keys.yaml': 'app: {a: 1}' });
+    const source = ['file', '-file', 'keys.yaml'];
+    const once = (...flags: string[]) =>
+      confetd(directory, [...source, '-onetime', '-state-dir=state', ...flags]);
+    await once();
+    truncateSync(join(directory, 'keys.yaml'));
+    expect(await once()).toMatchObject({ code: 1, stderr: expect.stringMatching(KEYS_LOST) });
+    const daemon = daemonIn(directory, source);
+    await daemon.printed(KEYS_LOST);
+    await daemon.end('SIGTERM');
+    expect(rendered(directory)).toBe('a=1 \n');
+    expect((await once('-accept-source')).code).toBe(0);
+    expect(rendered(directory)).toBe('\n');
+  });
+
+  test.skipIf(peer('etcd') === undefined)(
+    'etcdv3 with the same ID and a higher revision, but a deletion in its history does',
+    async () => {
+      const etcd = await startEtcd();
+      onTestFinished(() => etcd.stop());
+      const put = async (...keys: string[]): Promise<void> => {
+        const rpc = new Rpc(etcd.endpoint);
+        for (const key of keys) await rpc.put(key, '1');
+        rpc.close();
+      };
+      const directory = confdir();
+      const once = () => confetd(directory, ['etcdv3', '-n', etcd.endpoint, '-onetime', '-state-dir=state']);
+      await put('/app/a');
+      await once();
+      await etcd.restart({ token: 'first' });
+      await put('/x', '/y', '/z');
+      expect(await once()).toMatchObject({ code: 1, stderr: expect.stringMatching(KEYS_LOST) });
+      await put('/app/b');
+      await once();
+      expect(rendered(directory)).toBe('b=1 \n');
+      await confetctl(['--endpoints', etcd.endpoint, 'del', '/app/b']);
+      expect((await once()).code).toBe(0);
+      expect(rendered(directory)).toBe('\n');
+    },
+  );
+});

@@ -1,0 +1,205 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import https from 'node:https';
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type Child, run } from '../../support/child.js';
+import {
+  claimPort,
+  confetctl,
+  eventually,
+  fileThat,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
+import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
+import { etcdctlWithApi2, peer } from '../../support/peers.js';
+import { Certificates, type Pair } from '../../unit/server/certificates.js';
+
+let files: Certificates;
+let ca: Pair;
+let server: Pair;
+let client: Pair;
+let revoked: Pair;
+let expired: Pair;
+let foreign: Pair;
+let crl: string;
+let member: Child;
+let plainUrl: string;
+let url: string;
+let peerUrl: string;
+
+beforeAll(async () => {
+  files = await Certificates.create();
+  ca = await files.authority('ca');
+  server = await files.issue('server', ca, 'IP:127.0.0.1');
+  client = await files.issue('client', ca, 'DNS:client');
+  revoked = await files.issue('revoked', ca, 'DNS:client');
+  expect(new X509Certificate(readFileSync(revoked.certFile)).serialNumber).toBe('04');
+  expired = await files.issue('expired', ca, 'DNS:client', true);
+  foreign = await files.issue('foreign', await files.authority('other'), 'DNS:client');
+  crl = files.path('crl.pem');
+  writeFileSync(crl, REVOKES_4);
+  const [plain, secure, forPeers] = [await claimPort(), await claimPort(), await claimPort()];
+  plainUrl = `http://127.0.0.1:${plain}`;
+  url = `https://127.0.0.1:${secure}`;
+  peerUrl = `http://127.0.0.1:${forPeers}`;
+  member = spawnConfetd([
+    ...['--data-dir', join(scratch(), 'data'), '--no-render'],
+    ...['--listen-client-urls', `${plainUrl},${url}`, '--advertise-client-urls', url],
+    ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
+    ...['--initial-cluster', `default=${peerUrl}`, ...ownFlags(), '--client-crl-file', crl],
+  ]);
+  await eventually(async () => expect((await fetch(`${plainUrl}/health`)).status).toBe(200), {
+    timeoutMs: 60_000,
+    what: () => member.output,
+  });
+}, 90_000);
+afterAll(() => files.remove());
+
+function ownFlags(): readonly string[] {
+  return ['--cert-file', server.certFile, '--key-file', server.keyFile, '--trusted-ca-file', ca.certFile];
+}
+
+function flagsOf({ certFile, keyFile }: Pair): readonly string[] {
+  return ['--cacert', ca.certFile, '--cert', certFile, '--key', keyFile];
+}
+
+const etcdctl34 = etcdctlWithApi2();
+const etcdctl36 = peer('etcdctl');
+const CLIENTS = [
+  ['etcdctl 3.4', etcdctl34],
+  ['etcdctl 3.6', etcdctl36],
+  ['confetctl', 'confetctl'],
+] as const;
+
+describe.each(CLIENTS)('%s', (name, program = '') => {
+  const call = async (...args: readonly string[]) => {
+    const all = ['--endpoints', url, '--command-timeout=2s', ...args];
+    const env = { ETCDCTL_API: '3' };
+    return await (name === 'confetctl' ? confetctl(all, { env }) : run(program, all, { env }));
+  };
+
+  test.skipIf(program === '')('reads and writes with a certificate', async () => {
+    expect(await call(...flagsOf(client), 'put', '/a', name)).toMatchObject({ code: 0, stdout: 'OK\n' });
+    expect((await call(...flagsOf(client), 'get', '/a')).stdout).toBe(`/a\n${name}\n`);
+  });
+
+  test.skipIf(program === '')(
+    'is refused without one, or with one that is not valid',
+    async () => {
+      const refused = [['--cacert', ca.certFile], flagsOf(expired), flagsOf(foreign), flagsOf(revoked)];
+      const results = await Promise.all(refused.map((flags) => call(...flags, 'get', '/a')));
+      expect(results.map(({ code, stdout }) => [code, stdout])).toEqual(refused.map(() => [1, '']));
+    },
+    30_000,
+  );
+});
+
+test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => {
+  const curl = (...args: readonly string[]) => run('curl', ['-sS', ...flagsOf(client), ...args]);
+  const { stdout } = await curl('-X', 'PUT', `${url}/v2/keys/b`, '-d', 'value=1');
+  expect(stdout).toContain('"node":{"key":"/b","value":"1"');
+  expect((await curl('--http2', `${url}/health`)).stdout).toBe('{"health":"true"}');
+  const flags = ['--ca-file', ca.certFile, '--cert-file', client.certFile, '--key-file', client.keyFile];
+  const env = { ETCDCTL_API: '2' };
+  const get = ['--endpoints', url, ...flags, 'get', '/b'];
+  expect((await confetctl(get, { env })).stdout).toBe('1\n');
+  if (etcdctl34 !== undefined) expect((await run(etcdctl34, get, { env })).stdout).toBe('1\n');
+});
+
+test('confetctl says why it can’t connect', async () => {
+  const get = async (...flags: readonly string[]) =>
+    (await confetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
+  expect(await get('--cacert', ca.certFile)).toContain('the server requires a client certificate');
+  expect(await get('--cacert', foreign.certFile)).toContain('is not signed by a trusted CA');
+  const own = ['--cert', client.certFile, '--key', client.keyFile];
+  expect(await get('--insecure-skip-tls-verify', ...own)).toBe('');
+});
+
+test('the log says why clients are refused, at most once per second', async () => {
+  await eventually(async () => {
+    await confetctl(['--endpoints', url, ...flagsOf(revoked), '--command-timeout=1s', 'get', '/a']);
+    expect(member.output).toMatch(/refused a TLS connection: the client's certificate 04 is revoked/);
+  });
+  const times = [...member.output.matchAll(/"time":(\d+).*refused a TLS connection/g)].map(([, ms]) =>
+    Number(ms),
+  );
+  for (const [at, ms] of times.slice(1).entries()) expect(ms - (times[at] ?? 0)).toBeGreaterThanOrEqual(990);
+});
+
+test('renewed certificates and revocation lists are used without cutting connections', async () => {
+  const { certFile, keyFile } = client;
+  const pem = { ca: readFileSync(ca.certFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
+  const serial = () =>
+    new Promise<string>((resolve, reject) => {
+      const socket = connect({ host: '127.0.0.1', port: Number(new URL(url).port), ...pem }, () => {
+        resolve(socket.getPeerCertificate().serialNumber);
+        socket.destroy();
+      }).on('error', reject);
+    });
+  const waiting = new Promise<string>((resolve, reject) => {
+    https
+      .get(`${url}/v2/keys/renewed?wait=true`, { ...pem, agent: false }, (response) => {
+        response.setEncoding('utf8').on('data', resolve);
+      })
+      .on('error', reject);
+  });
+  const before = await serial();
+  server = await files.issue('server', ca, 'IP:127.0.0.1');
+  writeFileSync(crl, REVOKES_NONE);
+  const after = await serial();
+  expect(after).not.toBe(before);
+  expect(after).toBe(new X509Certificate(readFileSync(server.certFile)).serialNumber);
+  const put = ['--endpoints', url, ...flagsOf(revoked), 'put', '/renewed', 'yes'];
+  expect((await confetctl(put)).stdout).toBe('OK\n');
+  expect(await waiting).toContain('"value":"yes"');
+});
+
+/** A directory with the configuration for a file `out` made from the key /a. */
+function rendering(): string {
+  const directory = scratch();
+  writeFiles(directory, {
+    'etc/conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${join(directory, 'out')}"\nkeys = ["/a"]\n`,
+    'etc/templates/a.tmpl': 'a={{getv "/a"}}\n',
+  });
+  return directory;
+}
+
+test('a proxy serves TLS, and its renderer reads through it', async () => {
+  const directory = rendering();
+  const proxyUrl = `https://127.0.0.1:${await claimPort()}`;
+  const proxy = spawnConfetd([
+    ...['--proxy', 'on', '--data-dir', join(directory, 'data'), '--confdir', join(directory, 'etc')],
+    ...['--listen-client-urls', proxyUrl, '--initial-cluster', `default=${peerUrl}`, ...ownFlags()],
+  ]);
+  const what = (): string => proxy.output;
+  await eventually(
+    async () => {
+      const put = await confetctl(['--endpoints', proxyUrl, ...flagsOf(client), 'put', '/a', 'proxied']);
+      expect(put.stdout).toBe('OK\n');
+    },
+    { timeoutMs: 30_000, what },
+  );
+  await fileThat(join(directory, 'out'), (text) => text === 'a=proxied\n', { timeoutMs: 30_000, what });
+}, 70_000);
+
+test('a daemon without a member reads from the member over TLS, with a certificate of its own', async () => {
+  const directory = rendering();
+  await confetctl(['--endpoints', url, ...flagsOf(client), 'put', '/a', 'sourced']);
+  const ownUrl = `https://127.0.0.1:${await claimPort()}`;
+  const daemon = spawnConfetd([
+    ...['--backend', 'etcdv3', '--node', url, '--client-ca-keys', ca.certFile],
+    ...['--client-cert', client.certFile, '--client-key', client.keyFile],
+    ...['--confdir', join(directory, 'etc'), '--state-dir', join(directory, 'state')],
+    ...['--listen-client-urls', ownUrl, '--auto-tls'],
+  ]);
+  const what = (): string => daemon.output;
+  await fileThat(join(directory, 'out'), (text) => text === 'a=sourced\n', { timeoutMs: 30_000, what });
+  const status = ['--endpoints', ownUrl, 'render', 'status', '--cacert'];
+  const certificate = join(directory, 'state/fixtures/client/cert.pem');
+  expect((await confetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);
+  expect(daemon.output).not.toContain('Deprecation');
+}, 70_000);

@@ -1,0 +1,71 @@
+import { resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confetctl, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { hasTerminals, onTerminal } from '../../support/terminal.js';
+
+const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
+/** A bell, an escape, DEL, C1's escape and an override of the text direction, without effect on a terminal. */
+const VALUE = 'before\x07\x1b\x7f\x9b\u202eafter';
+const FILTERED = `before${'\ufffd'.repeat(5)}after`;
+
+function expectFiltered(output: string): void {
+  expect(output).toContain('after');
+  for (const control of ['\x07', '\x7f', '\x9b', '\u202e']) expect(output).not.toContain(control);
+}
+
+describe('control characters from a key, which a failing check prints', () => {
+  const cwd = scratch();
+  let daemon: Daemon;
+  beforeAll(async () => {
+    writeFiles(cwd, {
+      'templates/a.tmpl': '{{getv "/a" "good"}}\n',
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nmode = "0644"\nkeys = ["/a"]\ncheck_cmd = "! grep before {{.src}}"\n`,
+      'mock.json': JSON.stringify({ a: VALUE }),
+    });
+    daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+    await daemon.confetctl('put', '--wait', '/a', VALUE);
+  });
+  afterAll(() => daemon?.stop());
+
+  test("are replaced in confetctl's messages", async () => {
+    expect((await daemon.confetctl('put', '--wait', '/a', VALUE)).stderr).toContain(FILTERED);
+    const commands = [
+      'render wait',
+      'render status',
+      'render status -w table',
+      'render status -w json',
+      `render why ${cwd}/a.conf`,
+    ];
+    for (const command of commands) {
+      const { stdout, stderr } = await daemon.confetctl(...command.split(' '));
+      expectFiltered(stdout + stderr);
+    }
+  });
+
+  test('stay in the data that get prints, in both APIs', async () => {
+    expect((await daemon.confetctl('get', '/a')).stdout).toBe(`/a\n${VALUE}\n`);
+    const v2 = await confetctl(['--endpoints', `http://${daemon.endpoint}`, 'get', '/a'], {
+      env: { ETCDCTL_API: '2' },
+    });
+    expect(v2.stdout).toBe(`${VALUE}\n`);
+  });
+
+  test("are replaced in confetd's logs and messages", async () => {
+    expectFiltered(daemon.process.output);
+    const once = ['--onetime', '--backend', 'file', '--file', 'mock.json'];
+    for (const args of [once, [...once, '--log-format', 'json'], ['validate', '--mock', 'mock.json']]) {
+      const { stdout, stderr } = await runConfetd([...args, '--confdir', '.'], { cwd });
+      expectFiltered(stdout + stderr);
+    }
+  });
+
+  test.skipIf(!hasTerminals)("are replaced on confetd's terminal, which keeps its colors", async () => {
+    const command = `exec ${process.execPath} ${CONFETD} --confdir . --backend file --file mock.json`;
+    const terminal = onTerminal(command, { cwd });
+    await terminal.printed('1 file failed', 60_000);
+    await terminal.end('SIGTERM');
+    expectFiltered(terminal.stdout);
+    expect(terminal.stdout).toContain(FILTERED);
+    expect(terminal.stdout).toContain('\x1b[31mfailed');
+  });
+});

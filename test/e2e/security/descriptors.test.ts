@@ -1,0 +1,69 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Daemon, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+
+const DIRECTORY = scratch();
+const LIST = `sh ${DIRECTORY}/list.sh`;
+
+/** Each way to start a program: its descriptors must not give it confetd's files and sockets. */
+let daemon: Daemon;
+beforeAll(async () => {
+  const { pid } = spawnSync('true');
+  writeFiles(DIRECTORY, {
+    // The listing is complete when it has its final name.
+    'list.sh': `cd ${DIRECTORY} && ls -l /proc/self/fd > "$1.new" && mv "$1.new" "$1"\n`,
+    'start.sh': `${LIST} start_cmd; echo $$ > ${DIRECTORY}/pid; exec sleep 300\n`,
+    // The service has ended, so it is started again.
+    pid: `${pid}\n`,
+    'services/sleeper.toml': `programs = ["sleep"]
+reload_cmd = "true"
+start_cmd = "sh ${DIRECTORY}/start.sh"
+proof = { exit = true }
+[settings]
+pid_file = "${DIRECTORY}/pid"
+`,
+    'templates/a.hbs': '{{getv "/app/value" "none"}}\n',
+    'conf.d/commands.toml': `[template]
+src = "a.hbs"
+dest = "${DIRECTORY}/commands.out"
+keys = ["/app"]
+check_cmd = "${LIST} check_cmd"
+reload_cmd = "${LIST} reload_cmd"
+`,
+    'conf.d/service.toml': `[template]
+src = "a.hbs"
+dest = "${DIRECTORY}/service.out"
+keys = ["/app"]
+service = "sleeper"
+`,
+    'conf.d/hook.toml': `[[hook]]\nkeys = ["/app"]\ncommand = "${LIST} hook"\n`,
+  });
+  daemon = await Daemon.start({
+    cwd: DIRECTORY,
+    args: ['--confdir', DIRECTORY, '--', 'sh', '-c', `${LIST} supervised; exec sleep 300`],
+  });
+  await fileThat(join(DIRECTORY, 'supervised'), (text) => text !== '', { what: () => daemon.process.output });
+  // Hooks run for changes after the start.
+  for (let n = 0; n < 1_000 && !existsSync(join(DIRECTORY, 'hook')); n++)
+    await daemon.confetctl('put', '/app/value', String(n));
+});
+afterAll(async () => {
+  await daemon?.stop();
+  const pid = Number(readFileSync(join(DIRECTORY, 'pid'), 'utf8'));
+  spawnSync('kill', [String(pid)]);
+});
+
+test.each(['check_cmd', 'reload_cmd', 'start_cmd', 'hook', 'supervised'])(
+  '%s inherits only its standard streams',
+  async (name) => {
+    const text = await fileThat(join(DIRECTORY, name), (listing) => listing !== '', {
+      what: () => daemon.process.output,
+    });
+    const open = [...text.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);
+    // The last one is the directory that ls itself reads.
+    expect(open.filter((one) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(one))).toEqual([]);
+    expect(open.length).toBe(4);
+  },
+);

@@ -1,0 +1,442 @@
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ALIVE } from '../../../src/fleet/keys.js';
+import { Child, type Result, run } from '../../support/child.js';
+import {
+  claimPort,
+  confetctl,
+  Daemon,
+  eventually,
+  fileThat,
+  runConfetd,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
+import { recorded } from '../../unit/render/backends/recorded.js';
+import { asUser } from '../recipes/as-user.js';
+
+/** In every secret of these tests, and nowhere else. */
+const MARKER = 'hunter2';
+const ROOT = resolve(import.meta.dirname, '../../..');
+
+const said = ({ stdout, stderr }: Result): string => stdout + stderr;
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+const get = async (url: string): Promise<string> => (await fetch(url)).text();
+const post = async (url: string, body: object): Promise<string> =>
+  (await fetch(url, { method: 'POST', body: JSON.stringify(body) })).text();
+
+describe.skipIf(peer('nginx') === undefined)('a sensitive file of a running nginx', () => {
+  const program = peer('nginx') ?? 'nginx';
+  let directory: string;
+  let file: string;
+  let daemon: Daemon;
+  let nginx: Child;
+  let proxy: Child;
+  let proxyEndpoint: string;
+
+  beforeAll(async () => {
+    directory = scratch();
+    file = join(directory, 'nginx.conf');
+    const port = await claimPort();
+    const config = (more: string): string => `pid ${directory}/nginx.pid;
+error_log ${directory}/error.log notice;
+events {}
+http {
+  ${more}
+  access_log off;
+  server { listen 127.0.0.1:${port}; return 204; }
+}
+`;
+    const service = `service = { name = "nginx", config = "${file}", pid_file = "${directory}/nginx.pid", log_file = "${directory}/error.log" }`;
+    writeFiles(directory, {
+      'nginx.conf': config(''),
+      'templates/nginx.tmpl': config(
+        `{{getv "/secret/line" ""}} add_header X-Host {{getenv "HOST_SECRET"}}; keepalive_timeout {{atoi (getv "/secret/seconds" "1")}}; include ${directory}/*.part;`,
+      ),
+      'templates/public.tmpl': '{{getv "/public/line" ""}}\n',
+      'templates/app.hbs': '{"password": {{getv "/app/password" "1"}} }\n',
+      'conf.d/all.toml': `[[template]]
+src = "nginx.tmpl"
+dest = "${file}"
+keys = ["/secret"]
+mode = "0600"
+${service}
+rollout = { name = "web", healthy_for = "10ms" }
+min_reload_interval = "0s"
+
+[[template]]
+src = "public.tmpl"
+dest = "${directory}/public.part"
+keys = ["/public"]
+${service}
+min_reload_interval = "0s"
+verify_cmd = "! grep -q quote ${directory}/public.part || ! cat ${file}"
+
+[[template]]
+src = "app.hbs"
+dest = "${directory}/app.json"
+keys = ["/app"]
+mode = "0640"
+output_format = "json"
+on_drift = "report"
+verify_cmd = "cat {{.dest}}; ! grep -q unverified {{.dest}}"
+reload_cmd = "cat {{.dest}}; ! grep -q unloaded {{.dest}} || exit 7"
+rollback_on_reload_failure = true
+
+[[hook]]
+keys = ["/app"]
+sensitive = true
+command = "cat; exit 3"
+`,
+    });
+    nginx = new Child(program, ['-p', directory, '-c', file, '-g', 'daemon off;']);
+    await eventually(() => get(`http://127.0.0.1:${port}/`), { what: () => nginx.output });
+    daemon = await Daemon.start({
+      cwd: directory,
+      args: ['--confdir', directory, '--log-level', 'debug', '--name', 'main'],
+      env: { HOST_SECRET: `${MARKER}-of-host` },
+    });
+    // A lone member reports only if there is another host.
+    await daemon.confetctl('put', `${ALIVE}other`, '1');
+    proxyEndpoint = `127.0.0.1:${await claimPort()}`;
+    proxy = spawnConfetd([
+      ...['--proxy', 'on', '--initial-cluster', `main=http://127.0.0.1:${daemon.peerPort}`, '--no-render'],
+      ...['--data-dir', scratch(), '--listen-client-urls', `http://${proxyEndpoint}`],
+    ]);
+    await put('/secret/line', `add_header X-Token ${MARKER}-first;`);
+    await eventually(async () => expect(await reserved()).toContain('/_confetd/hosts/main'), {
+      timeoutMs: 45_000,
+      what: () => proxy.output,
+    });
+  }, 90_000);
+  afterAll(async () => {
+    await proxy?.end('SIGTERM');
+    await daemon?.stop();
+    if (nginx?.running) await nginx.end('SIGTERM');
+  });
+
+  const put = (key: string, value: string) =>
+    daemon.confetctl('put', '--wait', '--wait-timeout', '30s', key, value);
+  const reserved = async () => said(await daemon.confetctl('get', '--prefix', '/_confetd/'));
+  const why = async (dest: string, ...flags: readonly string[]) =>
+    said(await daemon.confetctl('render', 'why', ...flags, dest));
+
+  /** Everything that the daemon has written or answers, apart from the keys themselves and the rendered files. */
+  async function outputs(): Promise<Record<string, string>> {
+    const found: Record<string, string> = {};
+    for (const words of [
+      ['render', 'status'],
+      ['render', 'status', '-w', 'json'],
+      ['render', 'wait', '--timeout', '1s'],
+      ['fleet', 'status'],
+      ['get', '--prefix', '/_confetd/'],
+    ])
+      found[words.join(' ')] = said(await daemon.confetctl(...words));
+    for (const path of ['/health', '/readyz?verbose', '/readyz/render?verbose', '/metrics'])
+      found[path] = await get(daemon.url + path);
+    const { kvs } = JSON.parse(await post(`${daemon.url}/v3/kv/range`, { key: base64('/secret/line') }));
+    found.status = await post(`${daemon.url}/v3/render/status`, {});
+    for (const dest of [file, `${directory}/public.part`, `${directory}/app.json`]) {
+      found[`why ${dest}`] = (await why(dest)) + (await why(dest, '-w', 'json'));
+      found[`page ${dest}`] = await post(`${daemon.url}/v3/render/why`, { dest, limit: 100 });
+      expect(found[`page ${dest}`]).toContain('"template_files"');
+    }
+    const keys = [{ key: base64('/secret/line') }];
+    found.preview = await post(`${daemon.url}/v3/render/preview`, { keys, revision: kvs[0].mod_revision });
+    const states = join(daemon.dataDir, 'render');
+    for (const name of readdirSync(states, { recursive: true, encoding: 'utf8' })) {
+      const path = join(states, name);
+      if (((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0 && statSync(path).isFile())
+        found[path] = readFileSync(path, 'utf8');
+    }
+    return { ...found, log: daemon.process.output, 'log of the proxy': proxy.output };
+  }
+
+  async function expectNoLeak(): Promise<Record<string, string>> {
+    const found = await outputs();
+    const leaks = Object.entries(found).flatMap(([name, text]) =>
+      text.split('\n').flatMap((line) => (line.includes(MARKER) ? `${name}: ${line}` : [])),
+    );
+    expect(leaks).toEqual([]);
+    return found;
+  }
+
+  const reported = (text: string) => eventually(async () => expect(await reserved()).toContain(text));
+
+  test('a good change shows its diff only with --reveal', async () => {
+    expect(await put('/secret/line', `add_header X-Token ${MARKER}-second;`)).toMatchObject({ code: 0 });
+    const { preview, log } = await expectNoLeak();
+    expect(preview).toContain('"sensitive":true');
+    expect(log).not.toMatch(/nginx\.conf has md5sum/);
+    expect(await why(file, '--reveal')).toMatch(/^-.*hunter2-first.*\n\+.*hunter2-second/m);
+    await reported('"sensitive":["/app","/secret"]');
+  });
+
+  test("a failed check leaves the exit code and the line, and root gets nginx's error", async () => {
+    const failed = await put('/secret/line', `${MARKER}-directive on;`);
+    expect(failed.code).toBe(1);
+    expect(said(failed)).toContain(`nginx.conf:5: unknown directive "${MARKER}-directive"`);
+    await reported('Config check failed');
+    const found = await expectNoLeak();
+    const redacted =
+      /Config check failed: exit 1: nginx\.conf:5: \[redacted \w+: see confetctl render why --reveal]/;
+    for (const name of ['log', 'status', 'get --prefix /_confetd/']) expect(found[name]).toMatch(redacted);
+    expect(await why(file, '--reveal')).toContain(`5 | ${MARKER}-directive on;`);
+  });
+
+  test('nothing is revealed through a proxy', async () => {
+    const refused = '--reveal is for root';
+    expect(await post(`http://${proxyEndpoint}/v3/render/why`, { dest: file, reveal: true })).toContain(
+      refused,
+    );
+    expect(
+      said(await confetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
+    ).toContain(refused);
+    const through = ['--endpoints', proxyEndpoint, 'put', '--wait', '/secret/line', `${MARKER}-proxied on;`];
+    const failed = said(await confetctl(through));
+    expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
+    expect(failed).not.toContain(MARKER);
+  });
+
+  test.skipIf(process.getuid?.() !== 0)('nothing is revealed to another account of the host', async () => {
+    const [setpriv, ...words] = asUser('65534');
+    const asNobody = async (...args: readonly string[]) =>
+      said(
+        await run(setpriv, [
+          ...words,
+          // The checkout and Node.js may be in root's home directory.
+          ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'],
+          ...[process.execPath, `${ROOT}/bin/confetctl.cjs`, '--endpoints', daemon.endpoint, ...args],
+        ]),
+      );
+    const failed = await asNobody('put', '--wait', '/secret/line', `${MARKER}-nobody on;`);
+    expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
+    expect(failed).not.toContain(MARKER);
+    expect(await asNobody('render', 'why', '--reveal', file)).toContain('--reveal is for root');
+  });
+
+  test('an error of the template keeps its place and the name of the key', async () => {
+    await put('/secret/line', '');
+    expect(said(await put('/secret/seconds', `${MARKER}-seconds`))).toContain(`parsing "${MARKER}-seconds"`);
+    const { log } = await expectNoLeak();
+    expect(log).toMatch(/nginx\.tmpl:5:\d+: executing .* at <atoi \(getv \\?"\/secret\/seconds.*\[redacted/);
+    await put('/secret/seconds', '2');
+  });
+
+  test('the commands of a public file of the same service may quote it', async () => {
+    const failed = await put('/public/line', '# quote');
+    expect(said(failed)).toContain(`${MARKER}-of-host`);
+    const { status } = await expectNoLeak();
+    expect(status).toContain('verify failed, the previous file was restored: exit 1: [redacted');
+    await put('/public/line', '');
+  });
+
+  test("a file that nginx refuses is rolled back, and nginx's log is redacted", async () => {
+    // The check doesn't see that a shared zone is used for something else than before.
+    await put('/secret/line', `limit_conn_zone $binary_remote_addr zone=${MARKER}:1m;`);
+    const failed = await put('/secret/line', `limit_conn_zone $server_name zone=${MARKER}:1m;`);
+    expect(said(failed)).toMatch(/nginx refused the new file.*limit_conn_zone "hunter2" uses/s);
+    await reported('nginx refused the new file');
+    await expectNoLeak();
+    expect(await why(file, '--reveal')).toContain(`limit_conn_zone "${MARKER}" uses`);
+  }, 60_000);
+
+  test('so are output_format, verify_cmd, reload_cmd, a hook and an edit by hand', async () => {
+    const app = `${directory}/app.json`;
+    expect(said(await put('/app/password', MARKER))).toContain('is not json');
+    expect(said(await put('/app/password', `"${MARKER}-unverified"`))).toContain(`${MARKER}-unverified`);
+    await expectNoLeak();
+    expect(said(await put('/app/password', `"${MARKER}-unloaded"`))).toContain(`${MARKER}-unloaded`);
+    expect((await expectNoLeak()).log).toContain('reload failed: exit 7: [redacted');
+    expect(await put('/app/password', `"${MARKER}-good"`)).toMatchObject({ code: 0 });
+    writeFileSync(app, `${MARKER}-by-hand\n`);
+    await eventually(async () =>
+      expect(said(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),
+    );
+    expect((await expectNoLeak()).log).toContain('hook failed');
+    expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`);
+  }, 60_000);
+
+  test('with users, one who may read only the keys of the file gets nothing of its host', async () => {
+    for (const words of [
+      ['user', 'add', 'root:pw'],
+      ['user', 'grant-role', 'root', 'root'],
+      ['user', 'add', 'narrow:pw'],
+      ['role', 'add', 'narrow'],
+      ['role', 'grant-permission', 'narrow', '--prefix', 'readwrite', '/secret'],
+      ['user', 'grant-role', 'narrow', 'narrow'],
+      ['auth', 'enable'],
+    ])
+      expect(await daemon.confetctl('--command-timeout', '60s', ...words)).toMatchObject({ code: 0 });
+    const as = async (user: string, ...args: readonly string[]) =>
+      said(await daemon.confetctl('--user', `${user}:pw`, ...args));
+    const { token } = JSON.parse(
+      await post(`${daemon.url}/v3/auth/authenticate`, { name: 'narrow', password: 'pw' }),
+    );
+    const page = async (method: string, body: object) => {
+      const request = { method: 'POST', headers: { authorization: token }, body: JSON.stringify(body) };
+      return (await fetch(`${daemon.url}/v3/render/${method}`, request)).text();
+    };
+    const answers = [
+      await page('why', { dest: file }),
+      await page('preview', { keys: [{ key: base64('/secret/line'), value: base64('#') }] }),
+      await as('narrow', 'render', 'why', '-w', 'json', file),
+    ];
+    for (const answer of answers) expect(answer).toContain('"sensitive":true');
+    expect(answers.join()).not.toContain(MARKER);
+    expect(await as('narrow', 'render', 'why', '--reveal', file)).toContain('--reveal is for root');
+    expect(await as('root', 'render', 'why', '--reveal', file)).toContain(`${MARKER}-of-host`);
+  }, 60_000);
+});
+
+describe('which files are sensitive', () => {
+  /** A file whose check prints it and fails. */
+  async function isRedacted(settings: string, prepare: (out: string) => void = () => {}): Promise<boolean> {
+    const directory = scratch();
+    const out = join(directory, 'out');
+    mkdirSync(out, { mode: 0o755 });
+    writeFiles(directory, {
+      'templates/a.tmpl': '{{getv "/password"}}\n',
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${out}/a"\nkeys = ["/password"]\ncheck_cmd = "! cat {{.src}}"\n${settings}\n`,
+    });
+    prepare(out);
+    const result = await runConfetd(['env', '--onetime', '--confdir', directory], {
+      env: { PASSWORD: MARKER },
+    });
+    expect(said(result)).toContain('Config check failed: exit 1');
+    return !said(result).includes(MARKER);
+  }
+
+  test('those that others may not read, by their mode, the existing file or a directory', async () => {
+    expect(await isRedacted('')).toBe(false);
+    expect(await isRedacted('mode = "0640"')).toBe(true);
+    expect(await isRedacted('', (out) => writeFileSync(`${out}/a`, '', { mode: 0o600 }))).toBe(true);
+    expect(await isRedacted('mode = "0644"', (out) => chmodSync(out, 0o750))).toBe(true);
+  });
+
+  test('the setting overrides that in both directions', async () => {
+    expect(await isRedacted('sensitive = true')).toBe(true);
+    expect(await isRedacted('mode = "0600"\nsensitive = false')).toBe(false);
+  });
+
+  test('all files and hooks whose keys come from Vault', async () => {
+    const secret = (password: string) => [
+      {
+        request: 'GET /v1/sys/internal/ui/mounts/kv/db',
+        body: { data: { type: 'kv', path: 'kv/', options: { version: '1' } } },
+      },
+      { request: 'GET /v1/auth/token/lookup-self', body: { data: { ttl: 0, renewable: false } } },
+      { request: 'GET /v1/kv/db', body: { data: { password } } },
+      { request: 'GET /v1/kv/db/?list=true', status: 404, body: { errors: [] } },
+    ];
+    const vault = await recorded(secret(`${MARKER}-1`));
+    const directory = scratch();
+    const resource = (name: string) =>
+      `[[template]]\nsrc = "${name}"\ndest = "${directory}/${name}.out"\nkeys = ["/kv/db"]\nmode = "0644"\n`;
+    writeFiles(directory, {
+      'templates/a.tmpl': '{{atoi (getv "/kv/db/password")}}',
+      'templates/b.hbs': '{{getv (getv "/kv/db/password")}}',
+      'conf.d/all.toml': `${resource('a.tmpl')}${resource('b.hbs')}[[hook]]\nkeys = ["/kv/db"]\ncommand = "! cat"\n`,
+    });
+    const daemon = spawnConfetd([
+      ...[
+        '--backend',
+        'vault',
+        '--node',
+        `http://${vault.node}`,
+        '--auth-type',
+        'token',
+        '--auth-token',
+        't',
+      ],
+      ...['--confdir', directory, '--interval', '1', '--log-level', 'debug'],
+    ]);
+    onTestFinished(async () => void (await daemon.end('SIGTERM')));
+    await daemon.printed(/a\.tmpl:1:\d+: executing .*\[redacted/);
+    await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: \[redacted/);
+    vault.play(secret(`${MARKER}-2`));
+    await daemon.printed(/hook failed/);
+    expect(daemon.output).not.toContain(MARKER);
+  });
+});
+
+describe('a sensitive file on the command line', () => {
+  function confdir(): string {
+    const directory = scratch();
+    writeFiles(directory, {
+      'keys.yaml': `password: ${MARKER}-new\n`,
+      'templates/a.tmpl': '{{getv "/password"}}\n',
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a"\nkeys = ["/password"]\n`,
+    });
+    writeFileSync(`${directory}/a`, `${MARKER}-old\n`, { mode: 0o600 });
+    return directory;
+  }
+
+  test.each([
+    ['render --mock keys.yaml', 'is sensitive: name it, or add --reveal'],
+    ['render --mock keys.yaml --output json', '"sensitive": true'],
+    ['render --mock keys.yaml --diff', 'differs, and is sensitive: --reveal shows how'],
+    ['render --mock keys.yaml --diff --output json', '"would change"'],
+    ['validate --mock keys.yaml --output json', '"sensitive": true'],
+    ['--noop --backend file --file keys.yaml', 'differs, and is sensitive: --reveal shows how'],
+  ])('confetd %s shows it only with --reveal', async (line, instead) => {
+    const args = [...line.split(' '), '--confdir', '.'];
+    const cwd = confdir();
+    const redacted = said(await runConfetd(args, { cwd }));
+    expect(redacted).toContain(instead);
+    expect(redacted).not.toContain(MARKER);
+    expect(said(await runConfetd([...args, '--reveal'], { cwd }))).toContain(`${MARKER}-new`);
+  });
+
+  test('confetd render prints a file that is named', async () => {
+    const { stdout } = await runConfetd(['render', '--mock', 'keys.yaml', '--confdir', '.', './a'], {
+      cwd: confdir(),
+    });
+    expect(stdout).toBe(`${MARKER}-new\n`);
+  });
+
+  test('a command that it shares is redacted even if fail-fast stops before its turn', async () => {
+    const cwd = confdir();
+    const resource = (dest: string) =>
+      `[[template]]\nsrc = "b.tmpl"\ndest = "${dest}"\nreload_cmd = "! cat a"\n`;
+    writeFiles(cwd, { 'templates/b.tmpl': 'b', 'conf.d/a.toml': resource('public') + resource('a') });
+    const result = await runConfetd(['env', '--onetime', '--failure-mode', 'fail-fast', '--confdir', '.'], {
+      cwd,
+    });
+    expect(said(result)).toContain('reload failed: exit 1: [redacted: see --reveal]');
+    expect(said(result)).not.toContain(MARKER);
+  });
+
+  test.each(['*', '|'])(
+    "an error in the backend's YAML doesn't quote a value that begins with %s",
+    async (first) => {
+      const cwd = confdir();
+      writeFiles(cwd, { 'keys.yaml': `password: ${first}${MARKER}\n` });
+      const result = await runConfetd(['file', '--onetime', '--file', 'keys.yaml', '--confdir', '.'], {
+        cwd,
+      });
+      expect([result.code, result.stderr]).toEqual([1, expect.stringContaining('keys.yaml')]);
+      expect(said(result)).not.toContain(MARKER);
+    },
+  );
+
+  test('a daemon refuses --reveal', async () => {
+    const refused = await runConfetd(['env', '--reveal', '--confdir', confdir()]);
+    expect(refused.stderr).toContain('--reveal is not for a daemon');
+  });
+
+  test.skipIf(!hasTerminals)("a daemon's terminal shows no diff of it", async () => {
+    const cwd = confdir();
+    const line = `exec ${process.execPath} ${ROOT}/bin/confetd.cjs --backend file --file keys.yaml --watch --confdir .`;
+    const terminal = onTerminal(line, { cwd });
+    await terminal.printed(/written/);
+    await fileThat(`${cwd}/a`, (text) => text.includes('new'));
+    process.kill(await pidOf(terminal), 'SIGTERM');
+    await terminal.exited;
+    expect(terminal.output).not.toContain(MARKER);
+  });
+});

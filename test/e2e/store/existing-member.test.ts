@@ -1,0 +1,73 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Daemon, scratch, spawnConfetd } from '../../support/daemon.js';
+
+const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
+const WAIT_MS = 60_000;
+
+/** The data directory of a lone member that has run these commands. After `kill` they are only in the WAL. */
+async function dataAfter(
+  commands: readonly string[],
+  end: 'stop' | 'kill',
+  args: string[] = [],
+): Promise<string> {
+  const daemon = await Daemon.start({ args: ['--no-render', ...args] });
+  for (const command of commands) expect((await daemon.confetctl(...command.split(' '))).stderr).toBe('');
+  await daemon[end]();
+  return daemon.dataDir;
+}
+
+/** The log of a start with these settings, until it serves clients. */
+async function logOfStart(dataDir: string, args: readonly string[]): Promise<string> {
+  const daemon = await Daemon.spawn({ dataDir, args: ['--no-render', ...args] });
+  await daemon.process.printed('serving clients', WAIT_MS);
+  await daemon.stop();
+  return daemon.process.output;
+}
+
+test.each(['stop', 'kill'] as const)(
+  'after %s, a member with only confetd’s own keys is moved aside',
+  async (end) => {
+    const data = await dataAfter(['put /_confetd/a 1', 'lease grant 60'], end);
+    expect(await logOfStart(data, PROXY)).toContain('serving clients as a proxy');
+    expect(existsSync(join(data, 'member'))).toBe(false);
+    expect(readdirSync(join(data, 'member.unused'))).toContain('wal');
+  },
+);
+
+test.each([
+  [['put /a 1'], 'stop'],
+  [['put /a 1'], 'kill'],
+  [['put z 1', 'del z'], 'stop'],
+  [['put /a 1', 'del /a', 'compaction --physical 3'], 'stop'],
+  [['user add alice --no-password', 'user delete alice'], 'stop'],
+  [['user add alice --no-password'], 'kill'],
+] as const)('after %j and %s, the member stays, and the contradiction is reported', async (commands, end) => {
+  const data = await dataAfter(commands, end);
+  expect(await logOfStart(data, PROXY)).toContain('--proxy has no effect');
+  expect(existsSync(join(data, 'member.unused'))).toBe(false);
+});
+
+test('the next member can use the same --wal-dir, and stays at the next start with the same settings', async () => {
+  const walDir = `--wal-dir=${scratch()}`;
+  const data = await dataAfter([], 'stop', [walDir]);
+  const args = [
+    walDir,
+    '--name=a',
+    '--initial-cluster=a=http://a:2380',
+    '--initial-advertise-peer-urls=http://a:2380',
+  ];
+  expect(await logOfStart(data, args)).toContain('moved the previous member aside');
+  expect(await logOfStart(data, args)).not.toMatch(/moved the previous member aside|has no effect/);
+});
+
+test('a daemon with another backend reports a member with data, but not an unused one', async () => {
+  for (const commands of [['put /a 1'], []]) {
+    const args = ['--backend=env', '--data-dir', await dataAfter(commands, 'stop'), '--confdir', scratch()];
+    const daemon = spawnConfetd(args);
+    await daemon.printed('without --state-dir', WAIT_MS);
+    await daemon.end('SIGTERM');
+    expect(daemon.output.includes('holds a member with data')).toBe(commands.length > 0);
+  }
+});

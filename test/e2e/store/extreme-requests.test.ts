@@ -1,0 +1,254 @@
+import { type ClientHttp2Session, connect } from 'node:http2';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { framed } from '../../../src/lib/grpc-framing.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { ENUMS, type FieldDescriptor, MESSAGES, METHODS } from '../../../src/proto/generated/descriptors.js';
+import { BinaryWriter, WireType } from '../../../src/proto/wire.js';
+import { confetctl, Daemon, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+
+const ROUNDS = NIGHTLY ? 20 : 3;
+const random = new Prng(SEED);
+const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
+
+/** Around the longest key of confetd, in which zero bytes count twice, and around that of LMDB. */
+const LENGTHS = [0, 1, 633, 949, 950, 951, 1_883, 1_899, 1_900, 1_901, 1_978, 3_000, 5_000, 100_000];
+const RESERVED = ['hosts/a', 'files/a', 'alive/a', 'requests/a/1', 'rollouts/a', 'turns/a/a'];
+const VALUES = ['null', '[]', '{"state":"asked"}', '{"state":"done"}', '{"toString":1}', '__proto__'];
+const NUMBERS = [8n, 31n, 32n, 48n, 53n, 63n].flatMap((bits) =>
+  [-1n, 0n, 1n, 2n].flatMap((offset) => [2n ** bits + offset, -(2n ** bits) + offset]),
+);
+/** Streams that the daemon doesn't end, and calls that may wait for others. */
+const WAITING = /\/(Watch|Observe|Lock|Campaign|Wait)$/;
+/** The tests disable authentication and save a snapshot when it is time. */
+const PATHS = Object.keys(METHODS).filter((path) => !/AuthDisable|Snapshot/.test(path));
+const WRITES = PATHS.filter((path) => /Put|Txn/.test(path));
+
+const directory = scratch();
+let daemon: Daemon;
+let session: ClientHttp2Session;
+/** Root's comes first. */
+let tokens = [''];
+let revision = 1n;
+let members: readonly bigint[] = [];
+
+/** Each character stands for a byte. Half of the texts are ordinary, so that requests get past the first check. */
+function text(name: string): string {
+  if (name === 'peerURLs')
+    return `http://${pick(['127.0.0.1', '[::1]', `127.0.0.${'0'.repeat(pick(LENGTHS))}1`])}:${pick([0, 1, 65_536])}`;
+  if (name === 'dest' && random.chance(0.7)) return join(directory, 'all');
+  if (name === 'value' && random.chance(0.3)) return pick(VALUES);
+  if (name === 'key' && random.chance(0.1)) return `/_confetd/${pick(RESERVED)}`;
+  if (random.chance(0.5)) return pick(['a', '/a', '/a/b', '\0']);
+  return pick(['', '/', '/a/']).padEnd(pick(LENGTHS), pick(['k', '\0', '\xff', `${'k'.repeat(99)}/`]));
+}
+
+function number({ name, type, typeName = '' }: Pick<FieldDescriptor, 'name' | 'type' | 'typeName'>): bigint {
+  if (type === 'bool') return random.chance(name.startsWith('ignore') ? 0.1 : 0.5) ? 1n : 0n;
+  if (type === 'enum' && random.chance(0.8)) return BigInt(pick(Object.values(ENUMS[typeName] ?? {})));
+  if (type === 'uint64' && random.chance(0.5)) return pick(members);
+  if (/revision|Index/.test(name) && random.chance(0.7)) return revision - BigInt(random.below(5));
+  if (name === 'lease' && random.chance(0.5)) return 0n;
+  return BigInt.asIntN(64, pick(random.chance(0.5) ? [-1n, 0n, 1n, 2n] : NUMBERS));
+}
+
+function message(type: string, depth = 0): Buffer {
+  const writer = new BinaryWriter();
+  const fields = MESSAGES[type] ?? [];
+  const alternatives = fields.filter(({ oneof }) => oneof !== undefined);
+  const chosen = alternatives.length > 0 ? pick(alternatives) : undefined;
+  for (const field of fields.filter((one) => one.oneof === undefined || one === chosen)) {
+    const isPresent = random.chance(
+      field === chosen || field.number === 1 || field.name === 'key' ? 0.97 : 0.5,
+    );
+    const count = field.repeated === true ? random.below(depth < 4 ? 3 : 1) : Number(isPresent);
+    for (let made = 0; made < count; made++) {
+      if (field.type === 'message')
+        writer.tag(field.number, WireType.LengthDelimited).bytes(message(field.typeName ?? '', depth + 1));
+      else if (field.type === 'bytes' || field.type === 'string')
+        writer.tag(field.number, WireType.LengthDelimited).bytes(Buffer.from(text(field.name), 'latin1'));
+      else writer.tag(field.number, WireType.Varint).int64(number(field));
+    }
+    // A second voter that never starts would cost the quorum.
+    if (field.name === 'isLearner') writer.tag(field.number, WireType.Varint).bool(true);
+  }
+  return writer.finish();
+}
+
+/** A message with one field. */
+function within(field: number, inner: Buffer): Buffer {
+  return new BinaryWriter().tag(field, WireType.LengthDelimited).bytes(inner).finish();
+}
+
+/** Any answer will do. */
+async function call(path: string, request = message(METHODS[path]?.request ?? '')): Promise<void> {
+  if (session.closed || session.destroyed) expect.fail(daemon.process.output.slice(-2_000));
+  const token = pick(tokens);
+  const stream = session.request(
+    { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...(token && { token }) },
+    // A host whose keys were overwritten doesn't answer about its files.
+    { signal: AbortSignal.timeout(WAITING.test(path) || path.includes('Render') ? 1_000 : 30_000) },
+  );
+  const closed = new Promise((resolve) => {
+    stream.on('error', resolve).on('close', resolve).resume().write(framed(request));
+  });
+  if (path.endsWith('/Watch'))
+    for (let count = 0; count < 10; count++) stream.write(framed(message('etcdserverpb.WatchRequest')));
+  else stream.end();
+  if (!WAITING.test(path)) await closed;
+}
+
+async function callV2(): Promise<void> {
+  const escaped = (bytes: string) =>
+    bytes.replace(/[^\w/]/g, (byte) => `%${Buffer.from(byte, 'latin1').toString('hex')}`);
+  const method = pick(['GET', 'PUT', 'PUT', 'POST', 'DELETE']);
+  const area = random.chance(0.8) ? 'keys' : pick(['auth/users', 'auth/roles', 'members']);
+  const name = text('key');
+  const query = [
+    ...['dir', 'recursive', 'quorum', 'wait', 'refresh', 'prevExist'].map(
+      (flag) => `${flag}=${random.chance(0.8)}`,
+    ),
+    ...['ttl', 'prevIndex', 'waitIndex'].map((field) => `${field}=${number({ name: field, type: 'int64' })}`),
+    ...['value', 'prevValue'].map((field) => `${field}=${escaped(text(field))}`),
+  ].filter(() => random.chance(0.2));
+  const grant = pick([[text('role')], { kv: { read: [text('key')], write: [`${text('key')}*`] } }]);
+  const body = JSON.stringify({
+    user: name,
+    role: name,
+    password: text('password'),
+    [pick(['grant', 'revoke'])]: grant,
+  });
+  await fetch(`${daemon.url}/v2/${area}/${escaped(name)}?${query.join('&')}`, {
+    method,
+    headers: { authorization: `Basic ${btoa(`${pick(['root', 'root', 'limited', text('user')])}:secret`)}` },
+    body: method === 'PUT' ? body : null,
+    signal: AbortSignal.timeout(query.includes('wait=true') ? 20 : 1_000),
+  })
+    .then((response) => response.arrayBuffer())
+    .catch(() => undefined);
+}
+
+/** An ordinary request of root, which must succeed. */
+async function ask<Answer>(path: string, request: object = {}): Promise<Answer> {
+  const response = await fetch(`${daemon.url}/v3/${path}`, {
+    method: 'POST',
+    headers: { authorization: tokens[0] ?? '' },
+    body: JSON.stringify(request),
+  }).finally(expectNoFault);
+  const answer = await response.text();
+  expect(response.status, `${path}: ${answer}`).toBe(200);
+  return JSON.parse(answer) as Answer;
+}
+
+function expectNoFault(): void {
+  const { output, running } = daemon.process;
+  const faults = output
+    .split('\n')
+    .filter((line) => /unexpected error|halts|Invalid time|(Type|Range|Assertion)Error/.test(line));
+  expect(faults).toEqual([]);
+  expect(running, output.slice(-2_000)).toBe(true);
+}
+
+/** Ends the alarms, which would keep most requests from being applied, and shows that the member still writes. */
+async function expectWorking(): Promise<void> {
+  const { alarms = [] } = await ask<{ alarms?: object[] }>('maintenance/alarm');
+  for (const alarm of alarms) await ask('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
+  revision = BigInt(
+    (await ask<{ header: { revision: string } }>('kv/put', { key: btoa('a') })).header.revision,
+  );
+  members = (await ask<{ members: { ID: string }[] }>('cluster/member/list')).members.map(({ ID }) =>
+    BigInt(ID),
+  );
+}
+
+async function callEverything(): Promise<void> {
+  for (let round = 0; round < ROUNDS; round++) {
+    await expectWorking();
+    for (let count = 0; count < 20; count++)
+      await Promise.all([call(pick(WRITES)), call(pick(WRITES)), callV2()]);
+    for (const path of PATHS) await call(path);
+  }
+  await expectWorking();
+}
+
+describe(`well-formed requests with extreme values don't harm a member (TEST_SEED=${SEED})`, {
+  timeout: 120_000,
+}, () => {
+  beforeAll(async () => {
+    writeFiles(directory, {
+      'templates/all.tmpl': '{{range gets "/*"}}{{.Key}}={{.Value}}\n{{end}}{{lsdir "/a"}}',
+      'conf.d/all.toml': `[template]\nsrc = "all.tmpl"\ndest = "${directory}/all"\n`,
+    });
+    daemon = await Daemon.start({
+      args: ['--name', 'a', '--confdir', directory, '--report', '--bcrypt-cost', '4'],
+    });
+    session = connect(daemon.url).on('error', () => {});
+  });
+  afterAll(() => session?.destroy());
+
+  // The decoder limits the depth, and a request lies one level deeper in the log than in a call.
+  test('transactions that are nested ever deeper', async () => {
+    // TxnRequest.success is field 2; in it, a put is field 2 and a transaction field 4.
+    for (const innermost of [within(2, within(1, Buffer.from('a'))), within(4, Buffer.alloc(0))]) {
+      const put = within(2, within(2, within(1, Buffer.from('b'))));
+      let txn = within(2, innermost);
+      for (let depth = 0; depth < 60; depth++) {
+        await call('/etcdserverpb.KV/Txn', Buffer.concat([put, txn]));
+        txn = within(2, within(4, txn));
+      }
+    }
+    await expectWorking();
+  });
+
+  test('the longest pause', async () => {
+    await ask('render/pause', { for_ms: String(2n ** 63n - 1n) });
+    await daemon.process.printed('paused until 9999-12-31');
+    await ask('render/resume');
+  });
+
+  test('without authentication', callEverything);
+
+  test('with authentication', async () => {
+    const users = ['root', 'limited'].map((name) => ({ name, password: 'secret' }));
+    for (const { name, password } of users) {
+      await ask('auth/user/add', { name, password });
+      await ask('auth/role/add', { name });
+      await ask('auth/user/grant', { user: name, role: name });
+    }
+    await ask('auth/role/grant', {
+      name: 'limited',
+      perm: { permType: 'READWRITE', key: btoa('\0'), range_end: btoa('z') },
+    });
+    await ask('auth/enable');
+    tokens = await Promise.all(
+      users.map(async (user) => (await ask<{ token: string }>('auth/authenticate', user)).token),
+    );
+    // Hashes that bcrypt can't check.
+    for (const name of ['$2$04$', '$2x$04$', '$2a$00$', '$2a$99$']) {
+      await ask('auth/user/add', { name, hashedPassword: btoa(name + 'a'.repeat(53)) });
+      await call('/etcdserverpb.Auth/Authenticate', within(1, Buffer.from(name)));
+    }
+    await callEverything();
+    await ask('auth/disable');
+    tokens = [''];
+  });
+
+  test('afterwards it renders, saves a snapshot that can be restored, and starts again', async () => {
+    await daemon.confetctl('render', 'resume');
+    await ask('kv/put', { key: btoa('/last'), value: btoa('word') });
+    await fileThat(join(directory, 'all'), (content) => content.includes('/last=word'));
+    const [file, dataDir] = [join(directory, 'snapshot'), join(directory, 'restored')];
+    expect(await daemon.confetctl('snapshot', 'save', file)).toMatchObject({ code: 0 });
+    expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({ code: 0 });
+    expectNoFault();
+    await daemon.kill();
+    await daemon.restart();
+    await expectWorking();
+    await ask('kv/compaction', { revision: String(revision), physical: true });
+    expect(await daemon.stop()).toMatchObject({ code: 0 });
+    daemon = await Daemon.start({ dataDir, args: ['--no-render'] });
+    await expectWorking();
+    expect(await daemon.stop()).toMatchObject({ code: 0 });
+  });
+});

@@ -1,0 +1,105 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Client } from '../../../src/client/client.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { NodeDisk } from '../../../src/lib/node/disk.js';
+import { NodeRandom } from '../../../src/lib/node/random.js';
+import { KeyValue } from '../../../src/proto/generated/etcd_kv.js';
+import { PutRequest as Put, type PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { openSnapshot } from '../../../src/store/snapshot/snapshot-file.js';
+import { snapshotStatus } from '../../../src/store/snapshot/status.js';
+import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.js';
+
+const KEYS = ['a', 'b', 'c', 'd', 'e'];
+
+describe('snapshots of a member that is written to', () => {
+  let daemon: Daemon;
+  let client: Client;
+  beforeAll(async () => {
+    daemon = await Daemon.start({ args: ['--no-render'] });
+    client = new Client({ endpoints: [daemon.endpoint], clock: new NodeClock(), random: new NodeRandom() });
+  });
+  afterAll(async () => {
+    client?.close();
+    await daemon?.stop();
+  });
+
+  /** Gives all keys the same value, in one revision. */
+  const write = (count: number) => {
+    const put = (key: string): PutRequest =>
+      Put.fromPartial({ key: Buffer.from(key), value: Buffer.from(`${count}`) });
+    const success = KEYS.map((key) => ({ request: { $case: 'requestPut' as const, value: put(key) } }));
+    return client.txn({ success });
+  };
+  const leftovers = () => readdir(join(daemon.dataDir, 'member/snap'));
+
+  test('hold whole revisions', async () => {
+    const directory = scratch();
+    let count = 0;
+    let isOver = false;
+    const writing = (async () => {
+      while (!isOver) await write(++count);
+    })();
+    await eventually(() => expect(count).toBeGreaterThan(50));
+    for (const name of ['1', '2', '3']) {
+      const before = count;
+      const path = join(directory, name);
+      expect(await daemon.confetctl('snapshot', 'save', path)).toMatchObject({ code: 0 });
+      const file = await openSnapshot(new NodeDisk(), path, 'required');
+      const values = new Map<string, number>();
+      for await (const pairs of file.database.pairs('key')) {
+        for (const { value } of pairs) {
+          const kv = KeyValue.decode(value);
+          values.set(kv.key.toString(), Number(kv.value.toString()));
+        }
+      }
+      await file.close();
+      const [first = 0] = values.values();
+      expect(values).toEqual(new Map(KEYS.map((key) => [key, first])));
+      // What was acknowledged before the snapshot began is in it.
+      expect(first).toBeGreaterThanOrEqual(before - 1);
+    }
+    isOver = true;
+    await writing;
+  });
+
+  test('leave nothing behind when their client, or the daemon, is killed', async () => {
+    const begin = () =>
+      spawnConfetctl(['--endpoints', daemon.endpoint, 'snapshot', 'save', join(scratch(), 'file')]);
+    const copying = () => eventually(async () => expect((await leftovers()).length).toBeGreaterThan(1));
+    const nothingLeft = () => eventually(async () => expect(await leftovers()).toEqual(['db']));
+    await nothingLeft();
+    let saving = begin();
+    await copying();
+    await saving.end('SIGKILL');
+    await nothingLeft();
+    saving = begin();
+    await copying();
+    await daemon.kill();
+    // As etcdctl.
+    expect(await saving.exited).toMatchObject({ code: 5 });
+    expect((await leftovers()).length).toBeGreaterThan(1);
+    await daemon.restart();
+    await nothingLeft();
+  });
+});
+
+test('a daemon saves snapshots regularly, and keeps the newest', async () => {
+  const directory = scratch();
+  const schedule = ['--snapshot-dir', directory, '--snapshot-every', '1s', '--snapshot-keep', '2'];
+  const daemon = await Daemon.start({ args: ['--no-render', ...schedule] });
+  expect(await daemon.confetctl('put', 'a', '1')).toMatchObject({ code: 0 });
+  const saved = async () => (await readdir(directory)).filter((name) => name.endsWith('-rev2.db'));
+  await eventually(async () => expect(await saved()).not.toEqual([]));
+  const [first = ''] = await saved();
+  await eventually(async () => expect(await saved()).not.toContain(first));
+  expect(await daemon.stop()).toMatchObject({ code: 0 });
+  const kept = await readdir(directory);
+  expect(kept).toHaveLength(2);
+  for (const name of kept) {
+    const file = await openSnapshot(new NodeDisk(), join(directory, name), 'required');
+    expect((await snapshotStatus(file.database)).revision).toBe(2);
+    await file.close();
+  }
+});

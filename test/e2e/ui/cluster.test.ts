@@ -1,0 +1,53 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { scratch, writeFiles } from '../../support/daemon.js';
+import { confetctl } from '../../unit/cli/harness.js';
+import { CHROMIUM, openPage, useBrowser } from './browser.js';
+
+useBrowser();
+
+/** Only m3 refuses the value `odd`. */
+function confdirOf(name: string): string {
+  const directory = scratch();
+  const check = name === 'm3' ? "if grep -q odd {{.src}}; then echo 'odd is unknown'; exit 1; fi" : 'true';
+  writeFiles(directory, {
+    'templates/web.tmpl': 'web {{getv "/web" ""}}\n',
+    'conf.d/web.toml': `[template]
+src = "web.tmpl"
+dest = "${directory}/web.conf"
+keys = ["/web"]
+check_cmd = "${check}"
+`,
+  });
+  return directory;
+}
+
+describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    const args = (name: string) => ['--confdir', confdirOf(name)];
+    cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
+  }, PATIENCE_MS);
+  afterAll(() => cluster.close());
+
+  test(
+    'shows on every member which host failed and why, even without a majority',
+    async () => {
+      const { endpoint } = cluster.member('m1');
+      await using first = await openPage(`http://${endpoint}/ui`);
+      await first.page.getByRole('heading', { name: 'All 3 files are in sync on 3 hosts' }).waitFor();
+      expect(await confetctl(['--endpoints', endpoint, 'put', '/web', 'odd'])).toMatchObject({ exitCode: 0 });
+      await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
+      const problem = await first.page.getByRole('article').textContent();
+      expect(problem).toContain('after a change of /web');
+      expect(problem).toContain('Config check failed: exit 1\nodd is unknown');
+
+      await cluster.member('m1').stop();
+      await cluster.member('m2').stop();
+      await using last = await openPage(`http://${cluster.member('m3').endpoint}/ui`);
+      await last.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor({ timeout: 60_000 });
+      await last.page.getByText('none', { exact: true }).waitFor();
+    },
+    2 * PATIENCE_MS,
+  );
+});

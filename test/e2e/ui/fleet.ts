@@ -1,0 +1,81 @@
+import { ALIVE, FILES, HOSTS } from '../../../src/fleet/keys.js';
+import type { HostReport, TroubledFile, WaitingFile } from '../../../src/fleet/report.js';
+import type { Daemon } from '../../support/daemon.js';
+
+export interface ReportedHost {
+  readonly name: string;
+  readonly files: readonly string[];
+  readonly revision?: number;
+  readonly troubled?: readonly TroubledFile[];
+  readonly waiting?: readonly WaitingFile[];
+  readonly isSilent?: boolean;
+  /** The keys that its files may use. */
+  readonly subtrees?: readonly string[];
+  /** Those that its sensitive files may use. */
+  readonly sensitive?: readonly string[];
+}
+
+/** Writes the reports of hosts that don't exist, as their daemons would. */
+export async function report(daemon: Daemon, hosts: readonly ReportedHost[], token = ''): Promise<void> {
+  for (const {
+    name,
+    files,
+    revision = 1,
+    troubled = [],
+    waiting = [],
+    isSilent = false,
+    subtrees = ['/web'],
+    sensitive = [],
+  } of hosts) {
+    const content: HostReport = {
+      revision,
+      total: files.length,
+      subtrees,
+      sensitive,
+      files: troubled,
+      troubled: troubled.length,
+      waiting,
+      pending: waiting.length,
+      errors: [],
+    };
+    await put(daemon, FILES + name, JSON.stringify(files), token);
+    await put(daemon, ALIVE + name, '1', token);
+    const alive = Buffer.from(ALIVE + name).toString('base64');
+    if (isSilent) await ask(daemon, 'kv/deleterange', { key: alive }, token);
+    await put(daemon, HOSTS + name, JSON.stringify(content), token);
+  }
+}
+
+/** Sets a key over the JSON gateway, which takes any bytes. With authentication, needs a token. */
+export async function put(
+  daemon: Daemon,
+  key: string | Buffer,
+  value: string | Buffer,
+  token = '',
+): Promise<void> {
+  const base64 = { key: Buffer.from(key).toString('base64'), value: Buffer.from(value).toString('base64') };
+  await ask(daemon, 'kv/put', base64, token);
+}
+
+interface Answer {
+  readonly token?: string;
+  readonly header?: { readonly revision: string };
+}
+
+/** Any request over the JSON gateway. */
+export async function ask(
+  daemon: Daemon,
+  path: string,
+  request: Readonly<Record<string, unknown>>,
+  token = '',
+): Promise<Answer> {
+  const headers = token === '' ? undefined : { authorization: token };
+  const body = JSON.stringify(request);
+  const response = await fetch(`${daemon.url}/v3/${path}`, {
+    method: 'POST',
+    body,
+    ...(headers && { headers }),
+  });
+  if (!response.ok) throw new Error(await response.text());
+  return (await response.json()) as Answer;
+}

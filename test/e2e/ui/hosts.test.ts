@@ -1,0 +1,268 @@
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { CHROMIUM, openPage, PATIENCE, useBrowser } from './browser.js';
+import { put, report } from './fleet.js';
+
+useBrowser();
+
+const CERTIFICATE = 'nginx: [emerg] cannot load certificate "/etc/ssl/2026.pem"';
+
+/** A file in conf.d whose check refuses the value `odd`. */
+const WEB = (directory: string) => ({
+  'templates/web.tmpl': 'web {{getv "/web" ""}}\nnote {{getv "/note" ""}}\n',
+  'conf.d/web.toml': `[template]
+src = "web.tmpl"
+dest = "${directory}/web.conf"
+keys = ["/web", "/note"]
+check_cmd = "if grep -q odd {{.src}}; then echo '<b>odd</b> is unknown'; exit 1; fi"
+`,
+});
+
+describe.skipIf(CHROMIUM === undefined)('a single member', () => {
+  let daemon: Daemon;
+  let directory: string;
+  beforeAll(async () => {
+    directory = scratch();
+    writeFiles(directory, WEB(directory));
+    daemon = await Daemon.start({ args: ['--confdir', directory] });
+  });
+  afterAll(() => daemon.stop());
+
+  test('shows a change that is refused, with its cause, and that it is solved, without being loaded again', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
+    await put(daemon, '/web', 'odd');
+    await page.getByRole('heading', { name: '1 file failed on default' }).waitFor();
+    expect(await page.title()).toBe('1 file failed on default · confetd');
+    const problem = page.getByRole('article');
+    // HTML in the output of a command is text.
+    expect(await problem.textContent()).toContain('<b>odd</b> is unknown');
+    expect(await problem.getByRole('link', { name: '/web', exact: true }).getAttribute('href')).toBe(
+      '#keys=/web',
+    );
+    // A later change of the same file isn't the cause.
+    await put(daemon, '/note', 'harmless');
+    await page.getByRole('row').filter({ hasText: '/note new, harmless' }).waitFor();
+    await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), PATIENCE).toBe(0);
+    expect(await problem.getByRole('heading').textContent()).toMatch(/after a change of \/web$/);
+    await put(daemon, '/web', 'even');
+    await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
+  });
+
+  test('shows what each change has done to the files, and older changes', async () => {
+    for (let at = 0; at < 50; at++) await put(daemon, `/old/${at}`, 'x');
+    await put(daemon, '/web', 'new');
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    const row = page.getByRole('row').filter({ hasText: '/web even to newanonymousweb.conf' });
+    await row.getByRole('button', { name: 'Diff' }).click();
+    const diff = page.getByLabel(`Change of ${directory}/web.conf`);
+    // The first preview starts a thread, which takes long on a busy machine.
+    await diff.waitFor({ timeout: 60_000 });
+    expect(await diff.locator('del, ins').allTextContents()).toEqual(['web even', 'web new']);
+
+    const older = page.getByRole('button', { name: 'Older changes' });
+    for (const [key, rows] of [
+      ['/old/45', 10],
+      ['/old/20', 40],
+      ['/note', 70],
+    ] as const) {
+      await page.getByRole('link', { name: key, exact: true }).waitFor();
+      expect(await page.locator('.changes tbody tr:not(.open)').count()).toBeLessThanOrEqual(rows);
+      await older.click();
+    }
+    await page.getByText('There are no older changes').waitFor();
+  });
+
+  test('keeps what it shows while the connection is lost, and continues when the daemon is back', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByRole('heading', { name: 'in sync' }).waitFor();
+    await daemon.stop();
+    await page.getByRole('alert').filter({ hasText: 'No connection to default since' }).waitFor();
+    await page.getByRole('heading', { name: 'in sync' }).waitFor();
+    await daemon.restart();
+    await page.getByRole('button', { name: 'Try now' }).click();
+    await page.getByRole('alert').waitFor({ state: 'detached' });
+  });
+
+  test('is loaded again after an upgrade of its host, but not while somebody types', async () => {
+    await using opened = await openPage(`${daemon.url}/ui#keys=/web`);
+    const { page } = opened;
+    const reconnect = async () => {
+      const asked = page.waitForResponse('**/ui/page.js');
+      await page.evaluate("dispatchEvent(new Event('online'))");
+      await asked;
+    };
+    await reconnect();
+    let loads = 0;
+    page.on('load', () => loads++);
+    await page.route('**/ui/page.js', async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, headers: { ...response.headers(), etag: '"newer"' } });
+    });
+    await page.evaluate("document.body.append(document.createElement('textarea'))");
+    await reconnect();
+    expect(loads).toBe(0);
+    await page.evaluate("document.querySelector('textarea').remove()");
+    await reconnect();
+    await expect.poll(() => loads, PATIENCE).toBe(1);
+  });
+
+  test('is small', async () => {
+    const files = ['/ui', '/ui/page.js', '/ui/page.css'].map(async (path) => {
+      const response = await fetch(daemon.url + path);
+      expect(response.headers.get('content-security-policy')).toContain(
+        "default-src 'none'; script-src 'self'",
+      );
+      return gzipSync(await response.text()).length;
+    });
+    expect((await Promise.all(files)).reduce((sum, size) => sum + size)).toBeLessThan(60_000);
+  });
+
+  test('is shown at / to browsers only', async () => {
+    await using opened = await openPage(daemon.url);
+    await opened.page.getByRole('heading', { name: 'in sync' }).waitFor();
+    expect((await fetch(daemon.url)).status).toBe(404);
+    expect((await fetch(daemon.url, { method: 'POST', headers: { accept: 'text/html' } })).status).toBe(404);
+  });
+});
+
+describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
+  let daemon: Daemon;
+  beforeAll(async () => {
+    daemon = await Daemon.start({ args: ['--confdir', scratch()] });
+  });
+  afterAll(() => daemon.stop());
+
+  const files = [
+    '/etc/nginx/nginx.conf',
+    '/etc/haproxy/haproxy.cfg',
+    ...Array.from({ length: 198 }, (_, at) => `/etc/nginx/sites/${at}.conf`),
+  ];
+  const cause = { key: '/web/cert', revision: 1, author: 'alice through m1', at: Date.now() - 120_000 };
+  const refused = ['/etc/nginx/sites/7.conf', '/etc/nginx/sites/8.conf'].map((dest) => ({
+    dest,
+    state: 'failed' as const,
+    revision: 1,
+    reason: `Config check failed: exit 1: ${dest}: ${CERTIFICATE}`,
+    subtrees: ['/web'],
+    cause,
+  }));
+
+  test('with 200 files each fit on the page, and equal problems are shown together', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByRole('heading', { name: 'No files yet' }).waitFor();
+    const hosts = Array.from({ length: 50 }, (_, at) => ({
+      name: `web${at}`,
+      files,
+      troubled: at === 3 || at === 4 ? refused : [],
+      isSilent: at === 5,
+    }));
+    await report(daemon, hosts);
+    await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is silent' }).waitFor();
+    // The reports arrive one after another.
+    await page.getByText('47 other hosts take this change').waitFor();
+    const [problem, silent] = await page.getByRole('article').allTextContents();
+    expect(problem).toMatch(/^2 files failed on web3 and web4 \d+ min ago, after alice changed \/web\/cert/);
+    expect(problem).toContain(CERTIFICATE);
+    expect(problem).toContain('47 other hosts take this change, so look for what web3 and web4 lack.');
+    expect(silent).toContain('web5 has stopped reporting');
+    await page.getByText(/^web5 has stopped reporting (just now|\d+ (s|min) ago)$/).waitFor();
+
+    const rows = page.getByRole('row');
+    await expect.poll(() => rows.filter({ hasText: '47 hosts alike' }).count(), PATIENCE).toBe(1);
+    await page.getByRole('button', { name: /^Show all/ }).click();
+    await expect.poll(() => rows.count(), PATIENCE).toBeGreaterThan(50);
+    // "/" selects the search, which also finds files.
+    await page.keyboard.press('/');
+    await page.keyboard.type('web42');
+    await expect.poll(() => page.locator('.grid tbody tr').count(), PATIENCE).toBe(1);
+    await page.getByRole('link', { name: 'web42' }).click();
+    await page.getByRole('heading', { name: 'web42' }).waitFor();
+    await expect
+      .poll(() => page.getByRole('listitem').filter({ hasText: '/etc/nginx/sites/7.conf' }).count(), PATIENCE)
+      .toBe(1);
+  });
+
+  test('are named on the page of a file, with the state that they have reported', async () => {
+    await using opened = await openPage(`${daemon.url}/ui#file=web3${refused[0]?.dest}`);
+    const { page } = opened;
+    await page.getByRole('heading', { name: 'Failed' }).waitFor();
+    await page.getByText(CERTIFICATE).waitFor();
+    const others = page.getByRole('navigation', { name: 'The same file on other hosts' });
+    expect(await others.getByRole('link').count()).toBe(16);
+    expect(await others.getByRole('link', { name: 'web4 failed' }).count()).toBe(1);
+    await page.getByText(`confetctl render why ${refused[0]?.dest}`).waitFor();
+    await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);
+    await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
+  });
+
+  test('can be reached by the arrow keys, while Tab stops only at exceptions', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.locator('.grid a.bad').first().focus();
+    const focused = () => page.evaluate('document.activeElement.closest("tr").textContent');
+    const first = await focused();
+    await page.keyboard.press('ArrowDown');
+    expect(await focused()).not.toBe(first);
+    await page.keyboard.press('ArrowUp');
+    await page.keyboard.press('ArrowLeft');
+    expect(await page.evaluate('document.activeElement.className')).toBe('mark ok');
+    await expect.poll(() => page.locator('.grid a.mark.ok[tabindex="0"]').count(), PATIENCE).toBe(0);
+  });
+
+  test('fit on a phone, where a host lists its exceptions', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
+    const { page } = opened;
+    await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
+    const row = page.locator('.grid tbody tr').filter({ hasText: 'web3' });
+    expect(await row.locator('a.mark:visible').allTextContents()).toEqual(['sites/ 2 failed']);
+    await row.getByRole('button', { name: '198 in sync' }).click();
+    expect(await row.locator('a.mark:visible').count()).toBe(3);
+  });
+
+  test('are counted only for the newest change of a key, since an undone one may have reached none', async () => {
+    await put(daemon, '/web/cert', 'refused');
+    await put(daemon, '/web/cert', 'undone');
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const rows = opened.page.locator('.changes tr');
+    await rows.filter({ hasText: /refused to undone.*0 of 49 hosts/ }).waitFor();
+    await rows.filter({ hasText: /new, refused.*replaced since/ }).waitFor();
+  });
+
+  test('show the files that they report as waiting, and why', async () => {
+    const reason = 'waits for its turn in the rollout of nginx';
+    await report(daemon, [
+      { name: 'web9', files, waiting: [{ dest: '/etc/nginx/nginx.conf', revision: 1, reason }] },
+    ]);
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByText('1 waiting', { exact: true }).waitFor();
+    await page.getByRole('link', { name: 'nginx.conf waiting' }).click();
+    await page.getByText(reason).waitFor();
+  });
+
+  test('10,000 changes a minute don’t freeze the page', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    const { page } = opened;
+    await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
+    // The longest time in which the page can't respond.
+    await page.evaluate(`
+      window.longest = 0;
+      new PerformanceObserver((list) => {
+        for (const { duration } of list.getEntries()) window.longest = Math.max(window.longest, duration);
+      }).observe({ type: 'longtask' });
+    `);
+    for (let at = 0; at < 500; at++) await put(daemon, `/busy/${at % 10}`, String(at));
+    await page
+      .getByRole('row')
+      .filter({ hasText: /\/busy\/9 .*499/ })
+      .waitFor();
+    expect(await page.evaluate('window.longest')).toBeLessThan(500);
+  });
+});

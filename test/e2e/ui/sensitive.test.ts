@@ -1,0 +1,99 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { CHROMIUM, type OpenPage, useBrowser } from './browser.js';
+import { put, report } from './fleet.js';
+import { PATIENT, signedIn } from './signed-in.js';
+
+useBrowser();
+
+const MARKER = 'hunter2';
+
+describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
+  let daemon: Daemon;
+  let directory: string;
+  const open = (at = '') => signedIn(daemon, 'root', 'secret', at);
+  /** Fields have their values outside of the markup. */
+  const shown = async ({ page }: OpenPage): Promise<string> =>
+    (await page.content()) +
+    (await page.evaluate('[...document.querySelectorAll("textarea")].map((one) => one.value).join()'));
+
+  beforeAll(async () => {
+    directory = scratch();
+    const resource = (name: string, more = '') =>
+      `[[template]]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.conf"\nkeys = ["/${name}"]\n${more}\n`;
+    writeFiles(directory, {
+      'templates/db.tmpl': 'password {{getv "/db/password" ""}}\n',
+      'templates/shared.tmpl': 'token {{getv "/shared/token" ""}}\n',
+      'conf.d/all.toml': resource('db', 'mode = "0600"') + resource('shared'),
+    });
+    // The only reports are those of the test.
+    daemon = await Daemon.start({ args: ['--confdir', directory, '--report=false'] });
+    await put(daemon, '/web/port', '8080');
+    for (const version of ['old', 'new']) {
+      await put(daemon, '/shared/token', `${MARKER}-token-${version}`);
+      await put(daemon, '/db/password', `${MARKER}-${version}\nsecond line`);
+    }
+    await report(daemon, [
+      {
+        name: 'default',
+        files: [`${directory}/db.conf`, `${directory}/shared.conf`],
+        subtrees: ['/db', '/shared'],
+      },
+      { name: 'fra-1', files: ['/etc/token'], subtrees: ['/shared'], sensitive: ['/shared'] },
+    ]);
+    for (const words of [
+      ['user', 'add', 'root:secret'],
+      ['user', 'grant-role', 'root', 'root'],
+      ['auth', 'enable'],
+    ])
+      expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
+  });
+  afterAll(() => daemon.stop());
+
+  test('are masked in changes, diffs and the undo dialog until asked, also those of another host', async () => {
+    await using opened = await open();
+    const { page } = opened;
+    await page.getByText('8080').waitFor();
+    const row = (key: string) => page.getByRole('row').filter({ hasText: key }).first();
+    await row('/db/password').getByRole('button', { name: 'Diff' }).click();
+    await page.getByText('Not shown: the file is sensitive').waitFor({ timeout: 60_000 });
+    await row('/shared/token').getByRole('button', { name: 'Diff' }).click();
+    await page.getByRole('button', { name: 'Show diff' }).waitFor();
+    await row('/db/password').getByRole('button', { name: 'Undo…' }).click();
+    await page.getByText('goes back to').waitFor();
+    expect(await shown(opened)).not.toContain(MARKER);
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await page.getByRole('button', { name: 'Show the value of /db/password' }).first().click();
+    await page.getByText(`${MARKER}-new`).waitFor();
+    expect(await shown(opened)).not.toContain(`${MARKER}-token`);
+    await page.getByRole('button', { name: 'Show diff' }).click();
+    await page
+      .locator('ins')
+      .filter({ hasText: `${MARKER}-token-new` })
+      .waitFor();
+  });
+
+  test('are masked in the list of keys, the history and the editor, and are not searched', async () => {
+    await using opened = await open('#keys=/db/password');
+    const { page } = opened;
+    await page.getByRole('link', { name: 'password ••••••' }).waitFor();
+    await page.getByRole('button', { name: 'Use again…' }).waitFor();
+    expect(await shown(opened)).not.toContain(MARKER);
+    for (const name of ['Use again…', 'Edit', 'Delete…']) {
+      await page.getByRole('button', { name }).click();
+      await page.getByRole('button', { name: 'Cancel' }).waitFor();
+      expect(await shown(opened)).not.toContain(MARKER);
+      await page.getByRole('button', { name: 'Cancel' }).click();
+    }
+    await page.getByRole('searchbox').fill('hunter');
+    await page.getByText(/^0 of \d+ keys/).waitFor();
+    await page.getByRole('button', { name: 'Show value' }).click();
+    await page
+      .locator('pre.value')
+      .filter({ hasText: `${MARKER}-new` })
+      .waitFor();
+    await page.getByRole('button', { name: 'Hide value' }).click();
+    await page.getByRole('button', { name: 'Show value' }).waitFor();
+    expect(await shown(opened)).not.toContain(MARKER);
+  });
+});

@@ -1,0 +1,113 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ROLLOUTS, type RolloutRecord, turnKey } from '../../../src/fleet/rollout-record.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { CHROMIUM, PATIENCE, useBrowser } from './browser.js';
+import { put, report } from './fleet.js';
+import { PATIENT, signedIn } from './signed-in.js';
+
+useBrowser();
+
+describe.skipIf(CHROMIUM === undefined)('whoever may write', () => {
+  let daemon: Daemon;
+  let web: string;
+  const asRoot = async (...words: readonly string[]) => {
+    const result = await daemon.confetctl(...PATIENT, '--user', 'root:secret', ...words);
+    expect(result).toMatchObject({ code: 0 });
+  };
+  const open = (at = '') => signedIn(daemon, 'root', 'secret', at);
+  beforeAll(async () => {
+    const directory = scratch();
+    web = `${directory}/web.conf`;
+    writeFiles(directory, {
+      'templates/web.tmpl': 'listen {{getv "/web/port"}}\nname {{getv "/web/name" ""}}\n',
+      'conf.d/web.toml': `[template]
+src = "web.tmpl"
+dest = "${web}"
+keys = ["/web"]
+check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
+`,
+    });
+    // The only reports are those of the test.
+    daemon = await Daemon.start({ args: ['--confdir', directory, '--report=false'] });
+    await put(daemon, '/web/port', '80');
+    await report(daemon, [
+      { name: 'default', files: [web] },
+      { name: 'fra-1', files: [web], revision: 1 },
+      { name: 'fra-2', files: ['/etc/other.conf'], revision: 1 },
+    ]);
+    for (const words of [
+      ['user', 'add', 'root:secret'],
+      ['user', 'grant-role', 'root', 'root'],
+      ['auth', 'enable'],
+    ])
+      expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
+  });
+  afterAll(() => daemon.stop());
+
+  test('sees which files a new value changes on which hosts, before it is saved', async () => {
+    await using opened = await open('#keys=/web/port');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('Value', { exact: true }).fill('<i>81</i>');
+    // The first preview starts a thread, which takes long on a busy machine.
+    await page.getByRole('heading', { name: 'This changes 1 file on 2 hosts' }).waitFor({ timeout: 60_000 });
+    const diff = page.getByLabel(`Change of ${web}`);
+    expect(await diff.locator('del, ins').allTextContents()).toEqual(['listen 80', 'listen <i>81</i>']);
+    await page.getByText('fra-2 may use this key in other files').waitFor();
+    await page.getByRole('button', { name: 'Save and change 2 hosts' }).click();
+    await page.locator('pre.value').filter({ hasText: '<i>81</i>' }).waitFor();
+    // The template requires the key.
+    await page.getByRole('button', { name: 'Delete…' }).click();
+    await page.getByRole('heading', { name: 'No file can take this' }).waitFor();
+    await page.getByText('can’t be rendered: ').waitFor();
+    await page.getByRole('button', { name: 'Cancel' }).click();
+  });
+
+  test('undoes a change from the list of changes, with all keys that it has changed', async () => {
+    await asRoot('put', '/web/name', 'shop');
+    await using opened = await open();
+    const { page } = opened;
+    const row = page.getByRole('row').filter({ hasText: '/web/name' }).first();
+    await row.getByRole('button', { name: 'Undo…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('/web/name is removed again').waitFor();
+    await dialog.getByRole('heading', { name: 'This changes 1 file on 2 hosts' }).waitFor();
+    // Somebody else is faster.
+    await asRoot('put', '/web/name', 'new shop');
+    await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
+    await dialog.getByRole('alert').filter({ hasText: '/web/name is now new shop' }).waitFor();
+    await dialog.getByText('although it was changed again since').waitFor();
+    await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
+    await dialog.waitFor({ state: 'detached' });
+    await page.getByRole('row').filter({ hasText: 'deleted, was new shop' }).waitFor();
+  });
+
+  test('controls a rollout', async () => {
+    const record: RolloutRecord = {
+      revision: 1_000,
+      state: 'running',
+      reason: '',
+      failed: '',
+      holders: ['fra-1'],
+      turns: 1,
+    };
+    await asRoot('put', turnKey('nginx', 'fra-1'), '1000');
+    await asRoot('put', `${ROLLOUTS}nginx`, JSON.stringify(record));
+    await using opened = await open();
+    const rollout = opened.page.getByRole('region', { name: 'Rollout of nginx' });
+    await rollout.getByText('0 of 3 hosts, now fra-1').waitFor();
+    await rollout.getByRole('button', { name: 'Pause' }).click();
+    await rollout.getByText('Rollout paused: nginx').waitFor();
+    await rollout.getByRole('button', { name: 'Resume' }).click();
+    await rollout.getByText('Rolling out nginx').waitFor();
+    await rollout.getByRole('button', { name: 'Abort' }).click();
+    await rollout.getByText('Rollout of nginx halted', { exact: true }).click();
+    await rollout.getByText('an operator has aborted it').waitFor();
+    await opened.page.setViewportSize({ width: 380, height: 800 });
+    expect(await opened.page.evaluate('document.documentElement.scrollWidth')).toBe(380);
+    await expect.poll(() => rollout.getByRole('button').allTextContents(), PATIENCE).toEqual(['Resume']);
+    expect(
+      (await daemon.confetctl(...PATIENT, '--user', 'root:secret', 'rollout', 'status')).stdout,
+    ).toContain('HALTED');
+  });
+});

@@ -1,0 +1,280 @@
+// Debian hosts with a real systemd as process 1, in systemd-nspawn containers:
+//
+//   describe.skipIf(!canBootHosts())('…', () => {
+//     it('…', async () => {
+//       const host = await BootedHost.boot();
+//       onTestFinished(() => host.stop());
+//       await host.install();
+//       expect(await host.sh('systemctl is-active confetd')).toBe('active\n');
+//
+// The first run needs a network: it downloads Debian and the package's Node.js.
+import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
+import { createHash, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Result, run } from './child.js';
+import { NIGHTLY } from './nightly.js';
+import { missing, peers, peersDirectory } from './peers.js';
+
+export type Suite = 'bookworm' | 'trixie';
+
+/** The releases to test: Debian 13, and at night Debian 12 too. */
+export const SUITES: readonly Suite[] = NIGHTLY ? ['trixie', 'bookworm'] : ['trixie'];
+
+/** Installed on every host, besides Debian's minimal system. nginx and HAProxy run with Debian's own configuration. */
+const PACKAGES = 'systemd,systemd-sysv,dbus,adduser,procps,iproute2,curl,nginx,haproxy,etcd-client';
+
+/** For a test or hook that may be the first to boot a host, and so has to make the base tree and build the package. */
+export const FIRST_BOOT_TIMEOUT_MS = 900_000;
+
+const COMMAND_TIMEOUT_MS = 120_000;
+
+/** False, with a printed reason, if hosts can't be booted here. With TEST_REQUIRE_PEERS=1 it throws instead. */
+export function canBootHosts(): boolean {
+  if (process.getuid?.() !== 0) return missing('only root can boot hosts') ?? false;
+  return peers('debootstrap', 'systemd-nspawn', 'dh');
+}
+
+async function succeed(program: string, args: readonly string[], timeoutMs?: number): Promise<string> {
+  const { code, stdout, stderr } = await run(program, args, { timeoutMs: timeoutMs ?? COMMAND_TIMEOUT_MS });
+  if (code !== 0) throw new Error(`${program} ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** Creates `directory` unless it exists, with a script that fills the directory "$1". Safe with parallel test workers. */
+async function cached(directory: string, script: string): Promise<string> {
+  if (existsSync(directory)) return directory;
+  mkdirSync(dirname(directory), { recursive: true });
+  const create = `[ ! -e "$0" ] || exit 0; rm -rf "$1"; mkdir -m 755 "$1"; ${script}; mv "$1" "$0"`;
+  // debootstrap mounts /proc. The mount namespace keeps that from outliving an interrupted run.
+  const isolated = ['unshare', '--mount', 'sh', '-ec', create, directory, `${directory}.new`];
+  await succeed('flock', [`${dirname(directory)}/lock`, ...isolated], FIRST_BOOT_TIMEOUT_MS);
+  return directory;
+}
+
+function digest(parts: readonly (string | Buffer)[]): string {
+  const hash = createHash('sha256');
+  for (const part of parts) hash.update(part);
+  return hash.digest('hex').slice(0, 12);
+}
+
+/** The read-only lower layer of all hosts of a release. With an empty machine ID, each host generates its own. */
+function baseTree(suite: Suite): Promise<string> {
+  const script = `debootstrap --variant=minbase --include=${PACKAGES} ${suite} "$1"; : >"$1/etc/machine-id"`;
+  return cached(join(peersDirectory(), 'hosts', `${suite}-${digest([script])}`), script);
+}
+
+/** The package of this checkout and its dist/, which is built again only after a change. */
+async function debianPackage(): Promise<string> {
+  const inputs = 'bin conf.d packaging services templates package.json package-lock.json'.split(' ');
+  const sources = await succeed('git', ['ls-files', '-co', '--exclude-standard', ...inputs]);
+  const built = ['dist/main', 'dist/ui'].flatMap((path) => readdirSync(path).map((name) => join(path, name)));
+  const files = [...sources.split('\n'), ...built].filter((path) => existsSync(path));
+  const directory = await cached(
+    resolve('out/test-deb', digest(files.flatMap((path) => [path, readFileSync(path)]))),
+    // Each package takes 150 MB, so those of earlier runs are removed.
+    'find out/test-deb -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +; packaging/deb --quick "$1"',
+  );
+  return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
+}
+
+/** A process that keeps namespaces alive until its standard input is closed, which the death of this process does too. */
+class Namespaces {
+  readonly #process: ChildProcessWithoutNullStreams;
+  readonly #exited: Promise<unknown>;
+  output = '';
+
+  private constructor(args: readonly string[]) {
+    // Detached, so that a signal to the tests' process group doesn't interrupt the cleanup.
+    this.#process = spawn('unshare', args, { detached: true });
+    this.#exited = once(this.#process, 'exit');
+    this.#process.stdin.on('error', () => {});
+    for (const stream of [this.#process.stdout, this.#process.stderr]) {
+      stream.setEncoding('utf8').on('data', (text: string) => {
+        this.output = (this.output + text).slice(-8192);
+      });
+    }
+  }
+
+  /** `args` are those of unshare(1). The command prints a line when it is ready. */
+  static async create(args: readonly string[]): Promise<Namespaces> {
+    const created = new Namespaces(args);
+    const ready = once(created.#process.stdout, 'data').then(() => true);
+    if (await Promise.race([ready, created.#exited.then(() => false)])) return created;
+    throw new Error(`unshare ${args.join(' ')}: ${created.output}`);
+  }
+
+  get pid(): number {
+    return this.#process.pid ?? 0;
+  }
+
+  /** Runs commands of ip(8) in the network namespace. */
+  async ip(...commands: readonly string[]): Promise<void> {
+    for (const command of commands) {
+      await succeed('nsenter', ['--target', String(this.pid), '--net', 'ip', ...command.split(' ')]);
+    }
+  }
+
+  resume(): void {
+    this.#process.stdin.write('\n');
+  }
+
+  async close(): Promise<void> {
+    this.#process.stdin.end();
+    await this.#exited;
+  }
+}
+
+/** A bridge in a network namespace of its own, so its addresses collide with nothing. */
+export class Network {
+  readonly #namespaces: Namespaces;
+  #ports = 0;
+
+  private constructor(namespaces: Namespaces) {
+    this.#namespaces = namespaces;
+  }
+
+  static async create(): Promise<Network> {
+    const script = 'ip link add br0 up type bridge; echo ready; read -r _';
+    return new Network(await Namespaces.create(['--net', 'sh', '-ec', script]));
+  }
+
+  /** Gives the network namespace of a process the interface eth0. */
+  async connect(pid: number): Promise<void> {
+    const port = `port${this.#ports++}`;
+    await this.#namespaces.ip(`link add ${port} up master br0 type veth peer name eth0 netns ${pid}`);
+  }
+
+  close(): Promise<void> {
+    return this.#namespaces.close();
+  }
+}
+
+export interface HostOptions {
+  /** The host name; by default `host`. */
+  readonly name?: string;
+  readonly suite?: Suite;
+  /** Gives the host eth0, with `address` in a /24 if there is one. Otherwise the host has only a loopback interface. */
+  readonly link?: { readonly network: Network; readonly address?: string };
+}
+
+/** A booted host. Its files are in memory, and survive {@link reboot} but not {@link stop}. */
+export class BootedHost {
+  readonly #namespaces: Namespaces;
+  readonly #cgroup: string;
+
+  private constructor(namespaces: Namespaces, cgroup: string) {
+    this.#namespaces = namespaces;
+    this.#cgroup = cgroup;
+  }
+
+  /** Resolves when the boot has finished. confetd isn't installed yet: see {@link install}. */
+  static async boot({ name = 'host', suite = 'trixie', link }: HostOptions = {}): Promise<BootedHost> {
+    const [tree, deb] = await Promise.all([baseTree(suite), debianPackage()]);
+    const [hierarchy = ''] = execFileSync('findmnt', ['-nlt', 'cgroup2', '-o', 'TARGET'])
+      .toString()
+      .split('\n');
+    if (hierarchy === '') throw new Error('booted hosts need cgroup v2, which is not mounted');
+    const cgroup = join(hierarchy, `confetd-test-${randomUUID()}`);
+    const script = ['test/support/booted-host.sh', tree, name, cgroup, `--bind-ro=${deb}:/opt/confetd.deb`];
+    const namespaces = await Namespaces.create(['--mount', '--net', ...script]);
+    const host = new BootedHost(namespaces, cgroup);
+    try {
+      if (link !== undefined) {
+        await link.network.connect(namespaces.pid);
+        await namespaces.ip('link set eth0 up');
+        if (link.address !== undefined) await namespaces.ip(`address add ${link.address}/24 dev eth0`);
+      }
+      namespaces.resume();
+      await host.#waitForSystemd();
+      await host.run('systemctl is-system-running --wait');
+      return host;
+    } catch (error) {
+      await host.stop();
+      throw error;
+    }
+  }
+
+  /** Installs the package of this checkout, and returns what apt has printed. */
+  install(): Promise<string> {
+    return this.sh('apt-get install -y /opt/confetd.deb 2>&1');
+  }
+
+  /** Runs a script with `bash -e` as root in /root. Rejects only if it takes longer than two minutes. */
+  run(script: string, input?: string): Promise<Result> {
+    // systemd and journald regard a process as one of the host only if it is in the host's cgroup.
+    const enter = 'mkdir -p "$0" && echo $$ >"$0/cgroup.procs" && exec "$@"';
+    const command = [
+      ...[
+        'nsenter',
+        '--target',
+        String(this.#systemdPid()),
+        '--all',
+        '--root',
+        '--wd',
+        'env',
+        '-i',
+        '-C',
+        '/root',
+      ],
+      ...['PATH=/usr/sbin:/usr/bin', 'HOME=/root', 'LANG=C.UTF-8', 'DEBIAN_FRONTEND=noninteractive'],
+      ...['bash', '-ec', script],
+    ];
+    return run('sh', ['-c', enter, join(this.#cgroup, 'payload/test.scope'), ...command], {
+      timeoutMs: COMMAND_TIMEOUT_MS,
+      ...(input !== undefined && { input }),
+    });
+  }
+
+  /** Like {@link run}, but returns standard output. If the script fails, rejects with its output and the journal's end. */
+  async sh(script: string, input?: string): Promise<string> {
+    const { code, stdout, stderr } = await this.run(script, input);
+    if (code === 0) return stdout;
+    const journal = await this.run('journalctl --lines 30 --output cat');
+    throw new Error(`${script}\nexit ${code}:\n${stdout}${stderr}\njournal:\n${journal.stdout}`);
+  }
+
+  /** Writes a file as root, and creates its directory. */
+  async write(path: string, text: string): Promise<void> {
+    await this.sh(`mkdir -p '${dirname(path)}'; cat >'${path}'`, text);
+  }
+
+  /** Resolves when the new systemd answers. `systemctl is-system-running --wait` waits for the end of the boot. */
+  async reboot(): Promise<void> {
+    const previous = this.#systemdPid() ?? 0;
+    // For systemd, SIGRTMIN+5 means "reboot".
+    await succeed('bash', ['-c', `kill -s RTMIN+5 ${previous}`]);
+    await this.#waitForSystemd(previous);
+  }
+
+  /** Kills the host, like a power cut, and discards its files. */
+  stop(): Promise<void> {
+    return this.#namespaces.close();
+  }
+
+  /** The ID that the host's process 1 has outside of the host. */
+  #systemdPid(): number | undefined {
+    try {
+      return readFileSync(join(this.#cgroup, 'payload/init.scope/cgroup.procs'), 'utf8')
+        .split('\n')
+        .map(Number)
+        .find((pid) => pid > 0 && /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')));
+    } catch {
+      // The cgroup doesn't exist yet, or one of its processes has just exited.
+      return undefined;
+    }
+  }
+
+  async #waitForSystemd(previous?: number): Promise<void> {
+    const deadline = Date.now() + COMMAND_TIMEOUT_MS;
+    while (Date.now() < deadline && !this.#namespaces.output.includes('systemd-nspawn has exited')) {
+      const pid = this.#systemdPid();
+      const isNew = pid !== undefined && pid !== previous;
+      if (isNew && (await this.run('systemctl show --property Version')).code === 0) return;
+      await sleep(100);
+    }
+    throw new Error(`the host has not booted:\n${this.#namespaces.output}`);
+  }
+}

@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { ProcessLeases, thisProcess } from '../../../../src/fleet/registration/process-leases.js';
+
+const MAX_INT64 = 2n ** 63n - 1n;
+
+it('makes different positive IDs that tell which process holds them', () => {
+  const running = new Set([4_194_303, 12]);
+  const isRunning = (pid: number): boolean => running.has(pid);
+  const own = new ProcessLeases({ pid: 4_194_303, host: 0xffffff, isRunning }, 2 ** 32 - 1);
+  const ids = Array.from({ length: 1_000 }, () => own.next());
+  expect(new Set(ids).size).toBe(1_000);
+  expect(ids.every((id) => id > 0n && id <= MAX_INT64)).toBe(true);
+  const neighbour = new ProcessLeases({ pid: 12, host: 0xffffff, isRunning }, 0);
+  expect(neighbour.holder(ids[0] as bigint)).toBe('process 4194303 on this host');
+  expect(own.holder(ids[0] as bigint)).toBeUndefined();
+  running.clear();
+  expect(neighbour.holder(ids[0] as bigint)).toBeUndefined();
+  const elsewhere = new ProcessLeases({ pid: 12, host: 1, isRunning }, 0);
+  expect(elsewhere.holder(ids[0] as bigint)).toBe('another host or program');
+});
+
+it('knows which processes run here', () => {
+  const { pid, host, isRunning } = thisProcess();
+  expect([pid, isRunning(pid), isRunning(4_194_304)]).toEqual([process.pid, true, false]);
+  expect(host).toBe(thisProcess().host);
+});

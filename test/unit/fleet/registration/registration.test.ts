@@ -1,0 +1,361 @@
+import fc from 'fast-check';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import {
+  Registration,
+  type RegistrationOptions,
+  type RegistrationPorts,
+} from '../../../../src/fleet/registration/registration.js';
+import { remainsText, stateText } from '../../../../src/fleet/registration/state-text.js';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { Prng } from '../../../../src/lib/prng.js';
+import { VirtualClock } from '../../../sim/clock.js';
+import { SimulatedStore } from './store.js';
+
+const KEY = '/services/web/a';
+const VALUE = '10.0.0.5:8001';
+const TTL = 10;
+
+let clock: VirtualClock;
+let store: SimulatedStore;
+/** The running processes of two hosts. */
+let running: Set<number>;
+beforeEach(() => {
+  clock = new VirtualClock();
+  store = new SimulatedStore(clock);
+  running = new Set([100, 200]);
+});
+
+let starts = 0;
+function leasesOf(pid: number, host = 7): ProcessLeases {
+  starts++;
+  return new ProcessLeases({ pid, host, isRunning: (other) => running.has(other) }, starts * 1_000);
+}
+
+function register(
+  options: Partial<RegistrationOptions> = {},
+  {
+    leases = leasesOf(100),
+    prng = new Prng(1),
+    onChange = () => undefined,
+  }: { leases?: ProcessLeases; prng?: Prng; onChange?: RegistrationPorts['onChange'] } = {},
+): Registration {
+  return new Registration(
+    { key: KEY, value: VALUE, ttl: TTL, check: undefined, checkIntervalMs: 2_000, ...options },
+    { store, leases, clock, random: prng, onChange },
+  );
+}
+
+const value = (): string | undefined => store.get(KEY)?.value.toString();
+
+/** A service whose check succeeds or fails as told. */
+function service(fault?: string) {
+  const self = { fault, check: async (): Promise<string | undefined> => self.fault };
+  return self;
+}
+
+describe('a registration', () => {
+  it('puts the key with a lease, keeps it for longer than the TTL, and removes it at the end', async () => {
+    const registration = register();
+    await clock.advance(50);
+    expect(store.get(KEY)).toEqual({ value: Buffer.from(VALUE), lease: expect.any(BigInt), modRevision: 2 });
+    expect(store.get(KEY)?.lease).toBeGreaterThan(0n);
+    expect(registration.state).toEqual({ status: 'registered', reason: '' });
+    await clock.advance(100_000);
+    expect(store.get(KEY)?.modRevision).toBe(2);
+    expect(store.requests.filter((name) => name === 'renew').length).toBeLessThan(40);
+    expect(await clock.until(registration.remove(5_000))).toBe(3);
+    expect(value()).toBeUndefined();
+  });
+
+  it('leaves nothing to do after its end', async () => {
+    const registration = register({ check: service().check });
+    await clock.advance(1_000);
+    await clock.until(registration.remove(5_000));
+    const { length } = store.requests;
+    await clock.advance(100_000);
+    expect(store.requests.length).toBe(length);
+  });
+
+  it('begins when the check succeeds, ends after 3 failures, and returns with the next success', async () => {
+    const web = service('connection refused');
+    const registration = register({ check: web.check });
+    await clock.advance(5_000);
+    expect(value()).toBeUndefined();
+    expect(registration.state).toEqual({ status: 'starting', reason: 'connection refused' });
+    web.fault = undefined;
+    await clock.advance(1_100);
+    expect(value()).toBe(VALUE);
+    web.fault = 'HTTP 500';
+    await clock.advance(3_000);
+    expect(value()).toBe(VALUE);
+    await clock.advance(1_100);
+    expect(value()).toBeUndefined();
+    expect(registration.state).toEqual({ status: 'unhealthy', reason: 'HTTP 500' });
+    web.fault = undefined;
+    await clock.advance(1_100);
+    expect(value()).toBe(VALUE);
+  });
+
+  it('is called removed only when it is, and until then its state says that the key remains', async () => {
+    const web = service();
+    const registration = register({ check: web.check });
+    await clock.advance(100);
+    store.condition = 'no quorum';
+    web.fault = 'HTTP 500';
+    await clock.advance(20_000);
+    const kept =
+      /^its probe fails, but the key remains .*: HTTP 500; 10\.0\.0\.1:2379 did not answer within 2s$/;
+    expect([value(), stateText(registration.state)]).toEqual([VALUE, expect.stringMatching(kept)]);
+    store.condition = 'up';
+    await clock.advance(3_100);
+    expect([value(), registration.state.status]).toEqual([undefined, 'unhealthy']);
+  });
+
+  it('reports a fault once, however it is worded, and its state has the newest wording', async () => {
+    const told: string[] = [];
+    const web = service('port 1001');
+    const registration = register({ check: web.check }, { onChange: ({ status }) => told.push(status) });
+    const fail = async (): Promise<void> => {
+      for (let port = 1002; port < 1010; port++) {
+        web.fault = `port ${port}`;
+        await clock.advance(1_000);
+      }
+      expect(registration.state.reason).toBe('port 1009');
+    };
+    await fail();
+    web.fault = undefined;
+    await clock.advance(3_000);
+    await fail();
+    expect(told).toEqual(['starting', 'registered', 'unhealthy']);
+  });
+
+  it('survives a single failed check', async () => {
+    const web = service();
+    register({ check: web.check });
+    await clock.advance(100);
+    web.fault = 'busy';
+    await clock.advance(2_500);
+    web.fault = undefined;
+    await clock.advance(20_000);
+    expect(store.get(KEY)?.modRevision).toBe(2);
+  });
+
+  it('returns soon after minutes without a quorum, with the same lease or a new one', async () => {
+    const registration = register();
+    await clock.advance(100);
+    store.condition = 'no quorum';
+    await clock.advance(300_000);
+    expect(registration.state).toEqual({
+      status: 'unreachable',
+      reason: expect.stringContaining('10.0.0.1'),
+    });
+    store.condition = 'up';
+    await clock.advance(3_100);
+    expect([value(), registration.state.status]).toEqual([VALUE, 'registered']);
+    store.condition = 'cut off';
+    await clock.advance(300_000);
+    expect(value()).toBeUndefined();
+    store.condition = 'up';
+    await clock.advance(3_100);
+    expect(value()).toBe(VALUE);
+  });
+
+  it('asks a store that does not answer no more than once a second, and no less', async () => {
+    store.condition = 'no quorum';
+    register();
+    await clock.advance(300_000);
+    expect(store.requests.length).toBeGreaterThan(300 / 3.1);
+    expect(store.requests.length).toBeLessThan(300);
+  });
+
+  it('puts the key again if it is deleted, its lease revoked or the cluster restored from a backup', async () => {
+    store.backUp();
+    register();
+    const repairs = async (harm: () => void): Promise<void> => {
+      await clock.advance(5_000);
+      harm();
+      await clock.advance((TTL * 1_000) / 3 + 100);
+      expect(value()).toBe(VALUE);
+    };
+    await repairs(() => store.delete(KEY));
+    await repairs(() => store.endLeases());
+    await repairs(() => store.restore());
+    store.backUp();
+    await repairs(() => store.endLeases());
+    await repairs(() => store.restore());
+    // The restored key had an earlier lease, which ends now.
+    for (let ms = 0; ms < 2 * TTL * 1_000; ms += 100) {
+      await clock.advance(100);
+      expect(value()).toBe(VALUE);
+    }
+  });
+
+  it('has removed nothing if the store has never let it put the key', async () => {
+    store.put = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+    const registration = register();
+    await clock.advance(1_000);
+    expect(registration.state.status).toBe('refused');
+    expect(await clock.until(registration.remove(5_000))).toBe(0);
+  });
+
+  it('may have put the key if the store has not answered', async () => {
+    store.put = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no answer'));
+    const registration = register();
+    await clock.advance(1_000);
+    expect(await clock.until(registration.remove(5_000))).toBeGreaterThan(0);
+  });
+
+  it('says at its end why the key remains', async () => {
+    const registration = register();
+    await clock.advance(100);
+    store.revoke = () =>
+      Promise.reject(new ConfetdError('invalid_argument', 'etcdserver: user name is empty'));
+    expect(await clock.until(registration.remove(5_000))).toBeUndefined();
+    expect(remainsText(registration.state)).toBe(
+      'the store refuses to remove the key, which remains until its lease expires: etcdserver: user name is empty',
+    );
+  });
+
+  it('gives up the removal in time if the store does not answer; the key then expires', async () => {
+    const registration = register();
+    await clock.advance(100);
+    store.condition = 'cut off';
+    expect(await clock.until(registration.remove(5_000))).toBeUndefined();
+    await clock.advance(2_000);
+    const { length } = store.requests;
+    await clock.advance(100_000);
+    expect([value(), store.requests.length]).toEqual([undefined, length]);
+  });
+});
+
+describe('a key that exists already', () => {
+  it("belongs to another host: it is left alone, the state says whose it is, and it follows when it's free", async () => {
+    store.addLease(5n, 3);
+    store.set(KEY, '10.0.0.6:8001', 5n);
+    const registration = register();
+    await clock.advance(2_000);
+    expect(value()).toBe('10.0.0.6:8001');
+    expect(registration.state).toEqual({
+      status: 'taken',
+      reason: 'the key is registered by another host or program, with the value "10.0.0.6:8001"',
+    });
+    await clock.advance(2_100);
+    expect(value()).toBe(VALUE);
+  });
+
+  it('belongs to a process of this host: taken over at once if that has ended, even with another value', async () => {
+    const former = register({ value: '10.0.0.5:8000' }, { leases: leasesOf(200) });
+    await clock.advance(100);
+    const next = register();
+    await clock.advance(20_000);
+    expect(value()).toBe('10.0.0.5:8000');
+    expect(next.state.reason).toContain('process 200 on this host');
+    await clock.until(former.leave(1_000));
+    running.delete(200);
+    await clock.advance(1_100);
+    expect(value()).toBe(VALUE);
+  });
+
+  it('has the same value, as after a crash of another container: taken over at once', async () => {
+    const former = register({}, { leases: leasesOf(200, 8) });
+    await clock.advance(100);
+    const next = register();
+    await clock.advance(100);
+    expect(next.state.status).toBe('registered');
+    // The former is still there after all. Only one of them keeps the key.
+    await clock.advance(60_000);
+    expect([former.state.status, next.state.status, store.get(KEY)?.modRevision]).toEqual([
+      'taken',
+      'registered',
+      3,
+    ]);
+    await clock.until(next.remove(1_000));
+    await clock.advance(1_100);
+    expect([value(), former.state.status]).toEqual([VALUE, 'registered']);
+  });
+
+  it('was put by hand: the same value gets a lease, any other one stays', async () => {
+    store.set(KEY, 'maintenance');
+    const registration = register();
+    await clock.advance(60_000);
+    expect(value()).toBe('maintenance');
+    expect(registration.state.reason).toContain('"maintenance" without a lease');
+    store.set(KEY, VALUE);
+    await clock.advance(1_100);
+    expect(store.get(KEY)?.lease).toBeGreaterThan(0n);
+  });
+
+  it('stays when its registration is left to a successor, which takes it over without a gap', async () => {
+    const former = register();
+    await clock.advance(3_000);
+    await clock.until(former.leave(1_000));
+    await clock.advance(9_000);
+    expect(value()).toBe(VALUE);
+    register({ value: '10.0.0.5:8002' });
+    await clock.advance(100);
+    expect(value()).toBe('10.0.0.5:8002');
+    await clock.advance(60_000);
+    expect(value()).toBe('10.0.0.5:8002');
+  });
+
+  it('is removed when the registration of an unhealthy service is left', async () => {
+    const web = service();
+    const registration = register({ check: web.check });
+    await clock.advance(100);
+    web.fault = 'down';
+    store.condition = 'no quorum';
+    await clock.advance(10_000);
+    store.condition = 'up';
+    await clock.until(registration.leave(5_000));
+    expect(value()).toBeUndefined();
+  });
+});
+
+const EVENTS = [
+  ...['well', 'sick', 'up', 'up', 'up', 'cut off', 'no quorum', 'mute'],
+  ...['delete', 'revoke', 'back up', 'restore'],
+] as const;
+type Event = (typeof EVENTS)[number];
+
+describe('in any history', () => {
+  it('the key is there exactly if the service is well and the store reachable, at latest TTL + 1 s after', async () => {
+    const step = fc.tuple(fc.constantFrom(...EVENTS), fc.integer({ min: 0, max: 30_000 }));
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), fc.integer(), async (steps, seed) => {
+        const prng = new Prng(seed);
+        clock = new VirtualClock();
+        store = new SimulatedStore(clock, () => prng.chance(0.5));
+        const web = service();
+        const registration = register({ check: web.check }, { prng });
+        for (const [event, ms] of steps) {
+          apply(event, web);
+          const sinceMs = clock.monotonicMs();
+          for (let left = ms; left > 0; left -= 250) {
+            await clock.advance(Math.min(left, 250));
+            if (store.get(KEY)?.lease === 0n) throw new Error('a key without a lease');
+            if (clock.monotonicMs() - sinceMs <= TTL * 1_000 + 1_000) continue;
+            // Without a quorum nothing changes, and without answers nobody knows.
+            if (store.condition === 'no quorum' || store.condition === 'mute') continue;
+            expect(value()).toBe(web.fault === undefined && store.condition === 'up' ? VALUE : undefined);
+          }
+        }
+        store.condition = 'up';
+        await clock.until(registration.remove(10_000));
+        // A restored backup may contain the key with an earlier lease.
+        await clock.advance(TTL * 1_000);
+        expect(value()).toBeUndefined();
+      }),
+      { numRuns: 150 },
+    );
+  });
+
+  function apply(event: Event, web: { fault: string | undefined }): void {
+    if (event === 'well' || event === 'sick') web.fault = event === 'well' ? undefined : 'down';
+    else if (event === 'delete') store.delete(KEY);
+    else if (event === 'revoke') store.endLeases();
+    else if (event === 'back up') store.backUp();
+    else if (event === 'restore') store.restore();
+    else store.condition = event;
+  }
+});

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { type Log, silentLog } from '../../../../src/lib/io/log.js';
+import { sparingLog } from '../../../../src/lib/io/sparing-log.js';
+import { VirtualClock } from '../../../sim/clock.js';
+
+test('equal lines keep their level five times a minute, and others aren’t touched by that', async () => {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const inner: Log = {
+    ...silentLog,
+    debug: () => lines.push('debug'),
+    warn: (fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`),
+  };
+  const log = sparingLog(inner, clock);
+  for (let times = 0; times < 100; times++) log.warn({ peer: 'a' }, 'lost');
+  log.warn({ peer: 'b' }, 'lost');
+  expect(lines.slice(0, 4)).toEqual(Array.from({ length: 4 }, () => 'lost {"peer":"a"}'));
+  expect(lines[4]).toBe('lost (repeated; suppressed for up to a minute) {"peer":"a"}');
+  expect(lines.slice(5)).toEqual([...Array.from({ length: 95 }, () => 'debug'), 'lost {"peer":"b"}']);
+  await clock.advance(60_000);
+  log.warn({ peer: 'a' }, 'lost');
+  expect(lines.at(-1)).toBe('lost {"peer":"a"}');
+});
+
+test('the number of different lines is bounded too', () => {
+  const lines: string[] = [];
+  const log = sparingLog({ ...silentLog, info: (_, message) => lines.push(message) }, new VirtualClock());
+  for (let line = 0; line < 5_000; line++) log.info({}, `line ${line}`);
+  expect(lines).toHaveLength(1_000);
+});

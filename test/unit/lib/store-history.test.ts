@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { clusterOf, firstTermAfter, isSameHistory, storeOrigin } from '../../../src/lib/store-history.js';
+
+test('a restored cluster is told from the lost one, and from one that was restored from another snapshot', () => {
+  const first = firstTermAfter({ index: 40n, term: 2n });
+  const second = firstTermAfter({ index: 41n, term: 2n });
+  expect(Number.isSafeInteger(first)).toBe(true);
+  expect(firstTermAfter({ index: 40n, term: 2n })).toBe(first);
+  expect([isSameHistory(2, first), isSameHistory(first, second), isSameHistory(first, first + 9)]).toEqual([
+    false,
+    false,
+    true,
+  ]);
+  const [lost, restored] = [storeOrigin(0xabcn, 7), storeOrigin(0xabcn, first)];
+  expect(lost).toBe('abc');
+  expect(restored).toMatch(/^abc-\d+$/);
+  expect([clusterOf(lost), clusterOf(restored)]).toEqual(['abc', 'abc']);
+});

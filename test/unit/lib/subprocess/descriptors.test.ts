@@ -1,0 +1,42 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, openSync, readdirSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { commandRunner } from '../../../../src/lib/subprocess/run.js';
+
+const run = commandRunner(new NodeClock());
+
+function prlimit(...args: readonly string[]): string {
+  return execFileSync('prlimit', ['--pid', String(process.pid), ...args], { encoding: 'utf8' }).trim();
+}
+
+/** Opens /dev/null until only `free` descriptors are left. */
+function exhaust(free: number): readonly number[] {
+  const held: number[] = [];
+  try {
+    for (;;) held.push(openSync('/dev/null', 'r'));
+  } catch {
+    for (const descriptor of held.splice(0, free)) closeSync(descriptor);
+    return held;
+  }
+}
+
+it('a command fails without free descriptors, leaks none, and works again when there are some', async () => {
+  const limit = prlimit('--nofile', '--output=SOFT', '--noheadings');
+  prlimit('--nofile=256:');
+  onTestFinished(() => void prlimit(`--nofile=${limit}:`));
+  const echo = () => run('echo out > /dev/stdout', { timeoutMs: 5000 });
+  await echo();
+  const open = readdirSync('/proc/self/fd').length;
+  const outcomes: string[] = [];
+  for (const free of [0, 1, 2, 3, 16]) {
+    const held = exhaust(free);
+    try {
+      outcomes.push((await echo()).outcome);
+    } finally {
+      for (const descriptor of held) closeSync(descriptor);
+    }
+  }
+  expect(outcomes).toEqual([...Array(4).fill(expect.stringMatching(/^can't run .*EMFILE/)), 'exit 0']);
+  expect(readdirSync('/proc/self/fd')).toHaveLength(open);
+});

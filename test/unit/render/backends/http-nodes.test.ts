@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { HttpNodes } from '../../../../src/render/backends/remote/http.js';
+
+/** Nodes with one idle connection, and the server's end of it. */
+async function idle(keepsIdle: boolean): Promise<{ readonly nodes: HttpNodes; readonly socket: Socket }> {
+  const server = createServer({ keepAliveTimeout: 0 }, (_request, response) => response.end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const node = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const options = { scheme: 'http', clock: new NodeClock(), tls: undefined, dialTimeoutMs: 1_000, keepsIdle };
+  const nodes = new HttpNodes([node], options);
+  onTestFinished(() => {
+    nodes.close();
+    server.close();
+  });
+  const [[socket]] = await Promise.all([
+    once(server, 'connection'),
+    nodes.send({ path: '/' }, new AbortController().signal),
+  ]);
+  return { nodes, socket };
+}
+
+test('an idle connection that the server closes is a disconnect', async () => {
+  const { nodes, socket } = await idle(true);
+  socket.destroy();
+  await expect.poll(() => nodes.disconnects).toBeGreaterThan(0);
+});
+
+test('an idle connection that times out is none', async () => {
+  const { nodes, socket } = await idle(false);
+  await once(socket, 'close');
+  expect(nodes.disconnects).toBe(0);
+});

@@ -1,0 +1,60 @@
+import { mkdir, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { load } from '../../../../src/render/confdir/load.js';
+import { root, template, useDirectory, write } from './support.js';
+
+useDirectory();
+
+describe('ownership', () => {
+  const at = (dest: string) => template().replace('/tmp/a.conf', dest);
+
+  it('refuses both of two claimants, by the real parent', async () => {
+    await mkdir(join(root, 'out'));
+    await symlink('out', join(root, 'link'));
+    await write('a.toml', at(`${root}/out/x.conf`));
+    await write('b.toml', at(`${root}/link/x.conf`));
+    await write('c.toml', at(`${root}/out/y.conf`));
+    const { resources, problems, refused } = await load(root);
+    expect(resources.map(({ name }) => name)).toEqual(['c']);
+    expect(refused?.map(({ name }) => name)).toEqual(['a', 'b']);
+    expect(problems.map(({ message }) => message)).toEqual([
+      `dest ${root}/out/x.conf is claimed by ${root}/conf.d/b.toml:1 too: neither is rendered until one is changed`,
+      `dest ${root}/link/x.conf is claimed by ${root}/conf.d/a.toml:1 too: neither is rendered until one is changed`,
+    ]);
+  });
+
+  it('refuses a destination inside conf.d, templates or the data directory, through links and missing directories', async () => {
+    await symlink('conf.d', join(root, 'link'));
+    await write('a.toml', at(`${root}/link/x.toml`));
+    await write('b.toml', at(`${root}/templates/deep/b.hbs`));
+    await write('c.toml', at(`${root}/data/render/x`));
+    await write('d.toml', at(`${root}/data-other`));
+    const { resources, problems } = await load(root, { dataDirectory: join(root, 'data') });
+    expect(resources.map(({ name }) => name)).toEqual(['d']);
+    expect(problems.map(({ message }) => message.replace(/^.* lies inside (.*?) \/.*$/, '$1'))).toEqual([
+      'the conf.d directory',
+      'the templates directory',
+      'the data directory',
+    ]);
+  });
+
+  it('refuses two destinations that are one file by a link, whether or not that is there yet', async () => {
+    await mkdir(join(root, 'out'));
+    await symlink('out/x', join(root, 'one'));
+    await symlink('../one', join(root, 'out/two'));
+    await write('a.toml', at(`${root}/one`));
+    await write('b.toml', at(`${root}/out/two`));
+    await symlink('conf.d/new.toml', join(root, 'three'));
+    await write('c.toml', at(`${root}/three`));
+    await symlink('four', join(root, 'four'));
+    await write('d.toml', at(`${root}/four`));
+    const { resources, problems } = await load(root);
+    expect(resources.map(({ name }) => name)).toEqual(['d']);
+    expect(problems.map(({ message }) => message.replaceAll(root, ''))).toEqual([
+      'dest /one is claimed by /conf.d/b.toml:1 too: neither is rendered until one is changed',
+      'dest /out/two is claimed by /conf.d/a.toml:1 too: neither is rendered until one is changed',
+      'dest /three lies inside the conf.d directory /conf.d: choose another place',
+    ]);
+  });
+});

@@ -1,0 +1,52 @@
+import { describe, expect, it } from 'vitest';
+import {
+  fillCommand,
+  fillPattern,
+  fillText,
+} from '../../../../../src/render/confdir/recipes/placeholders.js';
+
+const values = new Map([
+  ['config', '/srv/my site/$a.conf'],
+  ['options', "-p '/srv/x y' -q"],
+  ['port', '80'],
+]);
+
+describe('the settings in a command', () => {
+  it('are one word each, or inserted as written; the file of a pass is filled in later', () => {
+    expect(fillCommand('web {{{options}}} -t {{ config }} {{src}} x={{.config}} {{ .dest }}', values)).toBe(
+      `web -p '/srv/x y' -q -t '/srv/my site/$a.conf' {{src|quoted}} x='/srv/my site/$a.conf' {{dest|quoted}}`,
+    );
+  });
+
+  it('leave no space behind if they are empty', () => {
+    expect(
+      fillCommand(
+        'web {{{options}}} -t {{port}}',
+        new Map([
+          ['options', ''],
+          ['port', ''],
+        ]),
+      ),
+    ).toBe("web -t ''");
+  });
+
+  it('need no quotes in a list of words', () => {
+    expect(fillCommand(['web', '-c={{config}}', '{{port}}', '{{dest}}'], values)).toEqual([
+      'web',
+      '-c=/srv/my site/$a.conf',
+      '80',
+      '{{dest}}',
+    ]);
+  });
+});
+
+describe('the settings in other texts', () => {
+  it('are inserted as they are, and match only themselves in a regular expression', () => {
+    expect(fillText('http://a:{{port}}{{config}}', values)).toBe('http://a:80/srv/my site/$a.conf');
+    const pattern = new RegExp(fillPattern('^{{config}}{{{port}}}?$', values));
+    expect(['/srv/my site/$a.conf8', '/srv/my site/$aXconf8'].map((text) => pattern.test(text))).toEqual([
+      true,
+      false,
+    ]);
+  });
+});

@@ -1,0 +1,169 @@
+import { describe, expect, it } from 'vitest';
+import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
+import type { Recipe } from '../../../../../src/render/confdir/recipes/types.js';
+
+function read(lines: readonly string[], base?: Recipe) {
+  return readRecipe(Buffer.from(lines.join('\n')), 'web.toml', 'web', base);
+}
+
+function valid(lines: readonly string[], base?: Recipe): Recipe {
+  const { recipe, problems } = read(lines, base);
+  expect(problems).toEqual([]);
+  if (recipe === undefined) throw new Error('no recipe');
+  return recipe;
+}
+
+const EXIT = 'proof = { exit = true }';
+
+describe('a recipe', () => {
+  it('needs only a proof', () => {
+    expect(valid([EXIT])).toEqual({
+      name: 'web',
+      files: ['web.toml'],
+      title: 'web',
+      tested: [],
+      limits: '',
+      programs: [],
+      versionCmd: undefined,
+      checkCmd: undefined,
+      verifyCmd: undefined,
+      reload: undefined,
+      restartFor: [],
+      startCmd: undefined,
+      listen: [],
+      proof: { type: 'exit' },
+      proofTimeoutMs: 5_000,
+      probe: undefined,
+      settings: new Map(),
+    });
+  });
+
+  it.each([
+    ['{ workers = "^web: worker$", timeout = "3s" }', { type: 'workers', title: '^web: worker$' }],
+    ['{ sockets = true }', { type: 'sockets' }],
+    ['{ log = "ready", refused = "error" }', { type: 'log', taken: 'ready', refused: 'error' }],
+    ['{ haproxy = "/run/master.sock" }', { type: 'haproxy', socket: '/run/master.sock' }],
+    [
+      '{ command = ["webctl", "status"], changes = "since (.*)" }',
+      { type: 'answer', ask: { command: ['webctl', 'status'] }, changes: 'since (.*)', refused: undefined },
+    ],
+    [
+      '{ http = "http://a/metrics", changes = "time (.*)", refused = "ok 0" }',
+      { type: 'answer', ask: { http: 'http://a/metrics' }, changes: 'time (.*)', refused: 'ok 0' },
+    ],
+    [
+      '{ socket = "/run/web", send = "uptime", changes = ".*" }',
+      { type: 'answer', ask: { socket: '/run/web', send: 'uptime' }, changes: '.*', refused: undefined },
+    ],
+  ])('has one of the proofs: %s', (proof, expected) => {
+    expect(valid([`proof = ${proof}`]).proof).toEqual(expected);
+  });
+
+  it('reloads by a signal, a command, a restart or not at all, and has settings with a default, an explanation or neither', () => {
+    const recipe = valid([
+      'reload_signal = "hup"',
+      'check_cmd = "web -t {{src}} {{{options}}}"',
+      "listen = ['^listen (\\S+)']",
+      'probe = { http = "http://{{address}}/", timeout = "2s" }',
+      'proof = { sockets = true }',
+      '[settings]',
+      'options = ""',
+      'address = { default = "a:80", help = "Where it listens." }',
+      'unit = { help = "Its unit." }',
+    ]);
+    expect(recipe).toMatchObject({
+      reload: { signal: 'SIGHUP' },
+      probe: { http: 'http://{{address}}/', tcp: undefined, timeoutMs: 2_000 },
+    });
+    expect(Object.fromEntries(recipe.settings)).toEqual({
+      options: { fallback: '', help: '' },
+      address: { fallback: 'a:80', help: 'Where it listens.' },
+      unit: { fallback: undefined, help: 'Its unit.' },
+    });
+    expect(valid(['reload_cmd = "webctl reload"', EXIT]).reload).toEqual({ command: 'webctl reload' });
+    expect(valid(['restart = true', EXIT]).reload).toBe('restart');
+  });
+
+  it('extends another one: only the keys that it sets are different', () => {
+    const base = valid([
+      'title = "Web"',
+      'check_cmd = "web -t {{src}} -p {{port}}"',
+      'reload_signal = "SIGHUP"',
+      'proof = { workers = "w", timeout = "3s" }',
+      '[settings]',
+      'config = "/etc/web.conf"',
+      'port = { default = "80", help = "Its port." }',
+    ]);
+    const own = valid(
+      [
+        'reload_cmd = "webctl reload {{port}} {{host}}"',
+        'proof = { timeout = "9s" }',
+        '[settings]',
+        'port = "81"',
+        'host = "a"',
+      ],
+      base,
+    );
+    expect(own).toEqual({
+      ...base,
+      files: ['web.toml', 'web.toml'],
+      reload: { command: 'webctl reload {{port}} {{host}}' },
+      proofTimeoutMs: 9_000,
+      settings: new Map([
+        ['config', { fallback: '/etc/web.conf', help: '' }],
+        ['port', { fallback: '81', help: 'Its port.' }],
+        ['host', { fallback: 'a', help: '' }],
+      ]),
+    });
+    expect(valid(['# nothing'], base)).toEqual({ ...base, files: own.files });
+  });
+});
+
+describe('an error in a recipe', () => {
+  it.each([
+    [['title = "a"'], /^0:0 proof is missing: write proof = \{ exit = true \}/],
+    [['', 'proof = {}'], /^2:9 proof needs exactly one of exit, workers/],
+    [['proof = { exit = true, sockets = true }'], /^1:9 proof needs exactly one of exit, workers/],
+    [['proof = { exit = false }'], /^1:18 exit = false proves nothing: write exit = true/],
+    [['proof = { workers = "(" }'], /^1:21 "\(" is not a valid regular expression: /],
+    [['proof = { http = "http://a" }'], /^1:1 changes is missing: write a regular expression/],
+    [['proof = { socket = "/s", changes = "a" }'], /^1:1 send is missing: write send = "…"/],
+    [['proof = { sockets = true, tiemout = 1 }'], /^1:27 unknown key tiemout: did you mean timeout\?/],
+    [[EXIT, 'reload_signal = "HUP"'], /^1:9 a signal has no exit code: use reload_cmd, or another proof/],
+    [[EXIT, 'check = "a"'], /^2:1 unknown key check: /],
+    [
+      ['proof = { sockets = true }', 'reload_cmd = "a"', 'reload_signal = "HUP"'],
+      /^3:17 reload_cmd and reload_signal both reload/,
+    ],
+    [
+      ['proof = { sockets = true }', 'reload_signal = "SIGFOO"'],
+      /^2:17 reload_signal = "SIGFOO" is not a signal/,
+    ],
+    [[EXIT, 'reload_cmd = "a {{src}}"'], /^2:14 reload_cmd applies to the whole service, not to one file/],
+    [[EXIT, 'restart = true', 'reload_cmd = "a"'], /^2:11 reload_cmd and restart both reload the service/],
+    [[EXIT, 'listen = ["^listen"]'], /^2:10 "\^listen" has no group: put the part/],
+    [
+      [EXIT, 'check_cmd = "web {{{optons}}}"', '[settings]', 'options = ""'],
+      /^2:13 check_cmd: \{\{optons\}\} is not a setting of this recipe: did you mean \{\{options\}\}\?/,
+    ],
+    [
+      [EXIT, 'start_cmd = "web {{x}}"'],
+      /^2:13 start_cmd: \{\{x\}\} is not a setting .* write x = "…" under \[set/,
+    ],
+    [[EXIT, '[settings]', 'src = "a"'], /^3:7 "src" can't be the name of a setting/],
+    [
+      [EXIT, '[settings]', 'config = "/etc/{{version}}"'],
+      /^3:10 the default of config contains \{\{version\}\}, which is not a setting above it/,
+    ],
+    [[EXIT, '[settings]', 'port = 80'], /^3:8 port is 80: expected text in quotes/],
+    [[EXIT, '[settings]', 'port = { defalt = "80" }'], /^3:10 unknown key defalt: did you mean default\?/],
+    [['a = '], /^1:5 not valid TOML/],
+    [[''], /^1:1 the file is empty/],
+  ])('names its place and what to write: %j', (lines, expected) => {
+    const { recipe, problems } = read(lines);
+    expect(recipe).toBeUndefined();
+    expect(problems.map(({ line, column, message }) => `${line}:${column} ${message}`)).toEqual([
+      expect.stringMatching(expected),
+    ]);
+  });
+});

@@ -1,0 +1,17 @@
+import { describe, expect, it } from 'vitest';
+import { shippedRecipes } from '../../../../../src/render/confdir/shipped-recipes.js';
+
+/** Settings that every recipe may have, explained in docs/services.md once for all. */
+const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];
+
+describe('the recipes of the package', () => {
+  it.each(shippedRecipes.names)('%s is valid, and its own settings are explained', (name) => {
+    const recipe = shippedRecipes.read(name);
+    if ('wrong' in recipe) throw new Error(recipe.wrong);
+    const unexplained = [...recipe.settings]
+      .filter(([setting, { help }]) => help === '' && !COMMON.includes(setting))
+      .map(([setting]) => setting);
+    expect(unexplained).toEqual([]);
+    expect(recipe.title).not.toBe('');
+  });
+});

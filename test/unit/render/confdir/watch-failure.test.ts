@@ -1,0 +1,59 @@
+import fs, { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { watchConfdir } from '../../../../src/render/confdir/watch.js';
+
+/** Makes the system refuse all watches, until the returned spy gets its real implementation back. */
+function refuseWatches() {
+  const watch = vi.spyOn(fs, 'watch').mockImplementation(() => {
+    throw Object.assign(new Error('ENOSPC: System limit for number of file watchers reached'), {
+      code: 'ENOSPC',
+    });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    watch.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return watch;
+}
+
+/** Minutes pass in milliseconds. */
+class QuickClock extends NodeClock {
+  override schedule(delayMs: number, task: () => void) {
+    return super.schedule(delayMs / 10_000, task);
+  }
+}
+
+test('where the system refuses watches, configuration is read from time to time, and watches are asked for again', async () => {
+  const watch = refuseWatches();
+  const root = mkdtempSync(join(tmpdir(), 'watch-failure-'));
+  for (const name of ['conf.d', 'templates']) mkdirSync(join(root, name));
+  const errors: string[] = [];
+  let changes = 0;
+  let wake = (): void => {};
+  const watching = await watchConfdir(root, {
+    clock: new QuickClock(),
+    onChange: () => {
+      changes++;
+      wake();
+    },
+    onError: (message) => errors.push(message),
+  });
+  const changesReach = async (count: number): Promise<void> => {
+    while (changes < count) {
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+    }
+  };
+  await changesReach(3);
+  expect(errors).toEqual([expect.stringContaining('ENOSPC')]);
+  watch.mockReset();
+  await vi.waitFor(() => expect(watch).toHaveReturned(), { timeout: 30_000 });
+  await watching.close();
+  rmSync(root, { recursive: true });
+});

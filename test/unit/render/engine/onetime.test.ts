@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { renderOnce } from '../../../../src/render/engine/onetime.js';
+import type { PassOptions } from '../../../../src/render/engine/pass/context.js';
+import { Rig, resource, sourceOf } from './rig.js';
+
+function once(
+  rig: Rig,
+  resources: Parameters<typeof renderOnce>[0],
+  pass: Partial<PassOptions> = {},
+  stateDirectory?: string,
+) {
+  return renderOnce(resources, rig.source, rig.ports, {
+    templates: '/c/templates',
+    stateDirectory,
+    pass,
+    signal: new AbortController().signal,
+  });
+}
+
+const saved = ({ files }: Rig): unknown => files.paths('/state').map((path) => [path, files.text(path)]);
+
+describe('one pass', () => {
+  it('goes on after errors, and says what failed', async () => {
+    const rig = new Rig().template('x', '$/a').template('y', '$/gone').template('z', 'BROKEN');
+    rig.source.keys.set('/a', '1');
+    rig.source.revision = 4;
+    rig.onRun = (command) => (command === 'bad reload' ? 2 : 0);
+    rig.template('w', '$/a');
+    const result = await once(rig, [
+      resource('y'),
+      resource('z'),
+      resource('w', { reloadCmd: 'bad reload' }),
+      resource('x', { reloadCmd: 'reload' }),
+    ]);
+    expect(result).toMatchObject({ ok: false, revision: 4 });
+    expect(result.files.map(({ dest, status, error }) => [dest, status, error])).toEqual([
+      ['/out/y', 'failed', '/c/templates/y.hbs:1:1: key does not exist: /gone'],
+      ['/out/z', 'failed', '/c/templates/z.hbs:1:1: broken'],
+      ['/out/w', 'failed', 'reload failed: exit 2'],
+      ['/out/x', 'written', ''],
+    ]);
+    expect(rig.out('x')).toBe('1');
+  });
+
+  it('does nothing the second time', async () => {
+    const rig = new Rig().template('x', '$/a');
+    rig.source.keys.set('/a', '1');
+    const resources = [resource('x', { checkCmd: 'check', reloadCmd: 'reload' })];
+    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ status: 'written' }] });
+    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ status: 'in sync' }] });
+    expect(rig.commands).toHaveLength(2);
+  });
+
+  it('forgets a file that is gone with its item', async () => {
+    const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+    const site = resource('s', { dest: '/out/{{name}}', forEach, minEntries: 0 });
+    const rig = await new Rig({ source: sourceOf({ '/s/x': '1' }) }).template('s', '#NAME').start(site);
+    await rig.renderer.shutdown();
+    rig.source.keys.delete('/s/x');
+    await rig.files.remove('/out/x');
+    expect(saved(rig)).toHaveLength(1);
+    await once(rig, [site], {}, '/state');
+    expect(saved(rig)).toEqual([]);
+  });
+
+  it('runs no command with sync-only, and keeps a refused stage where asked to', async () => {
+    const rig = new Rig().template('x', '$/a');
+    rig.source.keys.set('/a', '1');
+    rig.onRun = () => 1;
+    const resources = [resource('x', { checkCmd: 'check', verifyCmd: 'verify', reloadCmd: 'reload' })];
+    await once(rig, resources, { keepStage: true });
+    expect(rig.commands).toEqual(['check']);
+    const [stage, ...others] = rig.files.paths('/out');
+    expect([rig.files.text(stage ?? ''), others]).toEqual(['1', []]);
+    expect(rig.log).toContain(`Keeping staged file: ${stage}`);
+    await once(rig, resources, { syncOnly: true });
+    expect(rig.commands).toEqual(['check']);
+    expect(rig.files.paths('/out')).toEqual(['/out/x']);
+  });
+});

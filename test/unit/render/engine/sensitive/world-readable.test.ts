@@ -1,0 +1,32 @@
+import { chmodSync, symlinkSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { isWorldReadable } from '../../../../../src/render/engine/sensitive/world-readable.js';
+import { scratch, writeFiles } from '../../../../support/daemon.js';
+
+test('every directory on the real path counts, except the workspace and those above it', () => {
+  const top = scratch();
+  writeFiles(top, { 'templates/a': '', 'open/file': '', 'open/secret': '', 'closed/below/file': '' });
+  const modes = {
+    open: 0o711,
+    'open/file': 0o644,
+    'open/secret': 0o640,
+    closed: 0o754,
+    'closed/below/file': 0o644,
+  };
+  for (const [name, mode] of Object.entries(modes)) chmodSync(`${top}/${name}`, mode);
+  symlinkSync(`${top}/closed/below/file`, `${top}/open/link`);
+  symlinkSync(`${top}/closed/below/new`, `${top}/open/dangling`);
+  symlinkSync('loop', `${top}/open/loop`);
+  const isReadable = (name: string) => isWorldReadable(`${top}/${name}`, `${top}/templates`);
+  const readable = ['new', 'open/file', 'open/new', 'open/new/below'];
+  const others = [
+    'open/secret',
+    'open/link',
+    'open/dangling',
+    'open/loop',
+    'closed/below/file',
+    'closed/new/below',
+  ];
+  expect([...readable, ...others].filter(isReadable)).toEqual(readable);
+  expect(isWorldReadable(`${top}/open/file`, scratch())).toBe(false);
+});

@@ -1,0 +1,110 @@
+import { basename } from 'node:path';
+import type {
+  FileChange,
+  Service,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+  ServiceStep,
+} from '../../../../src/render/service/types.js';
+import type { MemoryFiles } from './memory-files.js';
+
+export const SPEC: ServiceSpec = {
+  name: 'web',
+  id: 'web /out',
+  programs: ['web'],
+  pidFile: undefined,
+  unit: undefined,
+  logFile: undefined,
+  reload: { signal: 'SIGHUP' },
+  restartFor: [],
+  startCmd: undefined,
+  listen: [],
+  proof: { type: 'exit' },
+  probe: undefined,
+  reloadTimeoutMs: 1000,
+  proofTimeoutMs: 1000,
+};
+
+type Contents = Readonly<Record<string, string>>;
+
+/**
+ * A service that reads all files in /out. It goes on running when confetd ends, and refuses files that contain `bad`,
+ * or ends because of them.
+ */
+export class SimulatedService implements Service {
+  /** The contents that it runs with; undefined if it has ended. */
+  running: Contents | undefined = {};
+  /** Each attempt, such as `change x=1 y=2`. */
+  readonly applied: string[] = [];
+  /** What it was told last. */
+  isResumed: boolean | undefined;
+  /** As it was last configured. */
+  spec = SPEC;
+  /** Number of reloads and starts. */
+  reloads = 0;
+  status: 'runs' | 'is stopped' | 'shows nothing' = 'runs';
+  endsWhenBad = false;
+  refuses = (contents: Contents): boolean =>
+    Object.values(contents).some((content) => content.includes('bad'));
+  obstacleIn: (content: string) => string | undefined = () => undefined;
+  /** Called while it reloads. */
+  during: (signal: AbortSignal) => void | Promise<void> = () => {};
+  /** Called with the files that it has taken. */
+  onTaken: (dests: readonly string[]) => void = () => {};
+  needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
+  calls = 0;
+  #files: MemoryFiles | undefined;
+
+  /** The file system of the next start of confetd. */
+  on(files: MemoryFiles): this {
+    this.#files = files;
+    this.calls = 0;
+    return this;
+  }
+
+  async obstacle(files: readonly FileChange[]): Promise<string | undefined> {
+    for (const { after } of files) {
+      const found = this.obstacleIn(after?.toString() ?? '');
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  async apply({ files, purpose, isResumed }: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+    if (++this.calls > 1) throw new Error('two calls at a time');
+    await this.#files?.step('apply', purpose);
+    const contents = this.#read();
+    this.isResumed = isResumed;
+    this.applied.push([purpose, ...Object.entries(contents).map((entry) => entry.join('='))].join(' '));
+    await this.during(signal);
+    const isUpdate =
+      purpose === 'change' && this.needsReload !== undefined && !(await this.needsReload(files));
+    const result = this.#take(contents, isUpdate ? 'update' : 'reload', signal);
+    if (result.status === 'taken') this.onTaken(files.map(({ dest }) => dest));
+    await this.#files?.step('applied', purpose);
+    this.calls--;
+    return result;
+  }
+
+  #take(contents: Contents, type: ServiceStep['type'], signal: AbortSignal): ServiceResult {
+    const answer = (status: ServiceResult['status'], reason: string, output = ''): ServiceResult => {
+      const step = { type, ok: status !== 'refused', text: reason, durationMs: 1 };
+      return { status, reason, output, disturbed: true, steps: status === 'stopped' ? [] : [step] };
+    };
+    if (this.status === 'is stopped') return answer('stopped', 'it was stopped');
+    if (signal.aborted) return answer('unproven', 'confetd stops');
+    if (type === 'reload') this.reloads++;
+    if (this.refuses(contents)) {
+      if (this.endsWhenBad) this.running = undefined;
+      return answer('refused', 'no new workers', 'web: [emerg] bad line');
+    }
+    this.running = contents;
+    return this.status === 'runs' ? answer('taken', 'new workers') : answer('unproven', 'nothing to see');
+  }
+
+  #read(): Contents {
+    const paths = this.#files?.paths('/out').filter((path) => !basename(path).startsWith('.')) ?? [];
+    return Object.fromEntries(paths.map((path) => [basename(path), this.#files?.text(path) ?? '']));
+  }
+}

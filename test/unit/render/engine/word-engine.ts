@@ -1,0 +1,64 @@
+import { MissingLookups } from '../../../../src/render/template/lookups.js';
+import type { Engine, RenderContext, Template } from '../../../../src/render/template/types.js';
+import type { MemoryFiles } from './memory-files.js';
+
+/**
+ * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`
+ * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`.
+ */
+export class WordEngine implements Engine {
+  readonly extension = '.hbs';
+  readonly #files: MemoryFiles;
+  compiled = 0;
+
+  constructor(files: MemoryFiles) {
+    this.#files = files;
+  }
+
+  compile(path: string): Promise<Template> {
+    const source = this.#files.text(path);
+    this.compiled++;
+    if (source === undefined) return Promise.reject(new Error(`Missing template: ${path}`));
+    if (source.includes('BROKEN')) return Promise.reject(new Error(`${path}:1:1: broken`));
+    return Promise.resolve({
+      files: [path],
+      render: (context: RenderContext) => ({
+        text: source
+          .split(' ')
+          .map((word) => wordOf(word, context, path))
+          .join(' '),
+        warnings: [],
+      }),
+    });
+  }
+}
+
+function wordOf(
+  word: string,
+  { keys, nowMs, readTime, answers, asked, env }: RenderContext,
+  path: string,
+): string {
+  const rest = word.slice(1);
+  if (word === '@rev') return String(keys.revision);
+  if (word.startsWith('#')) return env[`CONFETD_${rest}`] ?? '';
+  if (word === '@now') {
+    readTime?.('datetime');
+    return String(nowMs);
+  }
+  if (word.startsWith('*'))
+    return keys
+      .glob(rest)
+      .map(({ value }) => value)
+      .join(',');
+  if (word.startsWith('!')) {
+    const lookup = { type: 'address', host: rest } as const;
+    asked?.(lookup);
+    const answer = answers?.get(lookup);
+    if (answer === undefined) throw new MissingLookups([lookup]);
+    return 'value' in answer ? JSON.stringify(answer.value) : answer.failure;
+  }
+  if (!word.startsWith('$')) return word;
+  const pair = keys.get(rest);
+  if (pair === undefined) throw new Error(`${path}:1:1: key does not exist: ${rest}`);
+  return pair.value;
+}

@@ -1,0 +1,71 @@
+import { expect, test } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
+import { Previewer } from '../../../../src/render/preview/previewer.js';
+import { type ProposedKey, propose } from '../../../../src/render/preview/proposal.js';
+import { Rig, resource, sourceOf } from '../engine/rig.js';
+
+const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
+
+function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
+  const { signal } = new AbortController();
+  const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
+  return propose(previewer, resources, () => rig.source.load(), keys);
+}
+
+test('shows which files a value would change, and how', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS, 7) })
+    .template('a', 'a $/web/a')
+    .template('b', 'b $/web/b')
+    .template('db', 'db $/db');
+  const web = { subtrees: ['/web'] };
+  const resources = [resource('a', web), resource('b', web), resource('db', { subtrees: ['/db'] })];
+  const found = await proposal(rig, resources, { key: '/web/a', value: '8' });
+  expect(found).toMatchObject({ revision: 7, more: 0, errors: [] });
+  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'changed', reason: '', subtrees: ['/web'] }]);
+  expect(found.files[0]?.diff).toContain('-a 1\n');
+  expect(found.files[0]?.diff).toContain('+a 8\n');
+  expect((await proposal(rig, resources, { key: '/web/a', value: '1' })).files).toEqual([]);
+});
+
+test('shows what an earlier revision has changed', async () => {
+  const rig = new Rig().template('a', 'a $/web/a').template('secret', '$/web/a $PATH');
+  const { signal } = new AbortController();
+  const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
+  const load = (_: unknown, revision: number) => sourceOf({ '/web/a': `at ${revision}` }, revision).load();
+  const resources = [resource('a', { subtrees: ['/web'] })];
+  const { files } = await propose(previewer, resources, load, [{ key: '/web/a', value: undefined }], 5);
+  expect(files).toMatchObject([{ dest: '/out/a', status: 'changed', diffIsPrivate: false }]);
+  expect(files[0]?.diff?.split('\n')).toEqual(expect.arrayContaining(['-a at 4', '+a at 5']));
+});
+
+test('says why a file could not be rendered', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a');
+  const found = await proposal(rig, [resource('a', { missingKey: 'error' })], {
+    key: '/web/a',
+    value: undefined,
+  });
+  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'failed' }]);
+  expect(found.files[0]?.reason).toContain('/web/a');
+});
+
+test('shows the files that an item would add or remove', async () => {
+  const each = { forEach: { glob: '/web/*', root: '/web', subtrees: ['/web'], prune: true } };
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
+  const site = resource('site', { dest: '/out/{{name}}', ...each });
+  const found = await proposal(
+    rig,
+    [site],
+    { key: '/web/a', value: undefined },
+    { key: '/web/c', value: '3' },
+  );
+  expect(found.files.map(({ dest, status }) => [dest, status])).toEqual([
+    ['/out/c', 'new'],
+    ['/out/a', 'removed'],
+  ]);
+});
+
+test('finds the files whose keys are selected by text, as with the file, env and consul backends', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a');
+  const found = await proposal(rig, [resource('a', { subtrees: ['/we//'] })], { key: '/web/a', value: '8' });
+  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'changed' }]);
+});

@@ -1,0 +1,190 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { serverChanges } from '../../../../../src/render/service/haproxy/changes.js';
+import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
+import { LeavingServers } from '../../../../../src/render/service/haproxy/leaving-servers.js';
+import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
+import type { Update } from '../../../../../src/render/service/proof/evidence.js';
+import { VirtualClock } from '../../../../sim/clock.js';
+import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
+
+type State = Readonly<Record<string, Omit<FakeServer, 'connections'>>>;
+
+interface Line {
+  readonly port: number;
+  readonly weight: number | undefined;
+  readonly disabled: boolean;
+  readonly options: string;
+}
+type Lines = Readonly<Record<string, Line>>;
+
+const signal = new AbortController().signal;
+
+function fileOf(lines: Lines): Buffer {
+  const servers = Object.entries(lines).map(([name, { port, weight, disabled, options }]) =>
+    ['server', name, `10.0.0.1:${port}`, options, weight && `weight ${weight}`, disabled && 'disabled']
+      .filter(Boolean)
+      .join(' '),
+  );
+  return Buffer.from(['defaults', 'mode http', 'backend web', 'balance leastconn', ...servers].join('\n  '));
+}
+
+/** What HAProxy has after it was started with a file. */
+function stateOf(lines: Lines): State {
+  return Object.fromEntries(
+    Object.entries(lines).map(([name, { port, weight, disabled, options }]) => [
+      name,
+      { address: `10.0.0.1:${port}`, weight: weight ?? 1, maintenance: disabled, options },
+    ]),
+  );
+}
+
+/** A running HAProxy with a file, and the same parts as in the real proof. */
+class Rig {
+  readonly haproxy = new FakeHaproxy();
+  readonly clock = new VirtualClock();
+  readonly leaving = new LeavingServers(this.clock);
+  readonly socket = new CommandSocket('/run/haproxy.sock', 'master', this.haproxy);
+  #lines: Lines;
+
+  constructor(lines: Lines) {
+    this.#lines = lines;
+    this.#start(lines);
+  }
+
+  /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
+  async change(lines: Lines): Promise<Update | undefined> {
+    const changes = serverChanges([
+      { dest: 'haproxy.cfg', before: fileOf(this.#lines), after: fileOf(lines) },
+    ]);
+    this.#lines = lines;
+    await this.leaving.pause();
+    const update = changes && (await new ServerUpdate(this.socket, this.leaving, signal).run(changes));
+    if (update?.complete !== true) {
+      this.leaving.clear();
+      this.#start(lines);
+    }
+    this.leaving.deleteLater(this.socket);
+    return update;
+  }
+
+  /** The servers that are not about to be deleted. */
+  state(): State {
+    const servers = [...this.haproxy.servers].filter(([name]) => !this.leaving.has(`web/${name}`));
+    return Object.fromEntries(
+      servers.map(([name, { address, weight, maintenance, options }]) => [
+        name,
+        { address, weight, maintenance, options },
+      ]),
+    );
+  }
+
+  #start(lines: Lines): void {
+    this.haproxy.servers.clear();
+    for (const [name, server] of Object.entries(stateOf(lines)))
+      this.haproxy.servers.set(name, { ...server, connections: 0 });
+  }
+}
+
+const a: Line = { port: 1, weight: undefined, disabled: false, options: 'check inter 1s' };
+
+test('random changes of servers lead to the state of the new file', async () => {
+  const line = fc.record({
+    port: fc.integer({ min: 1, max: 3 }),
+    weight: fc.option(fc.integer({ min: 1, max: 256 }), { nil: undefined }),
+    disabled: fc.boolean(),
+    options: fc.oneof(
+      { weight: 19, arbitrary: fc.constant('check inter 1s') },
+      { weight: 1, arbitrary: fc.constant('backup') },
+    ),
+  });
+  const lines = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), line);
+  const busy = fc.subarray(['a', 'b', 'c', 'd']);
+  let updates = 0;
+  let reloads = 0;
+  await fc.assert(
+    fc.asyncProperty(lines, fc.array(fc.tuple(lines, busy), { maxLength: 6 }), async (first, next) => {
+      const rig = new Rig(first);
+      for (const [file, connected] of next) {
+        for (const [name, server] of rig.haproxy.servers)
+          server.connections = connected.includes(name) ? 1 : 0;
+        const update = await rig.change(file);
+        if (update?.complete) updates++;
+        else reloads++;
+        expect(rig.state()).toEqual(stateOf(file));
+      }
+    }),
+  );
+  expect(updates).toBeGreaterThan(reloads);
+  expect(reloads).toBeGreaterThan(0);
+});
+
+test('a server without connections is deleted, and one with connections when they have ended', async () => {
+  const rig = new Rig({ a, b: a, c: a });
+  const busy = rig.haproxy.servers.get('b');
+  if (busy !== undefined) busy.connections = 1;
+  expect(await rig.change({ a })).toEqual({
+    complete: true,
+    text: 'servers without a reload: 2 removed; 1 removed before their last connection has ended',
+  });
+  expect([...rig.haproxy.servers.keys()]).toEqual(['a', 'b']);
+  expect(busy?.maintenance).toBe(true);
+  await rig.clock.advance(60_000);
+  expect([...rig.haproxy.servers.keys()]).toEqual(['a', 'b']);
+  if (busy !== undefined) busy.connections = 0;
+  await rig.clock.advance(20_000);
+  expect([...rig.haproxy.servers.keys()]).toEqual(['a']);
+});
+
+test('a server that returns while it still has connections is used again', async () => {
+  const rig = new Rig({ a, b: a });
+  for (const server of rig.haproxy.servers.values()) server.connections = 1;
+  await rig.change({ a });
+  expect(await rig.change({ a, b: { ...a, port: 7 } })).toMatchObject({ complete: true });
+  expect(rig.haproxy.servers.get('b')).toMatchObject({ address: '10.0.0.1:7', maintenance: false });
+  await rig.clock.advance(60_000);
+  expect(rig.haproxy.servers.size).toBe(2);
+});
+
+test('servers are added before others are removed', async () => {
+  const rig = new Rig({ a });
+  await rig.change({ b: a });
+  const added = rig.haproxy.commands.indexOf('set server web/b state ready');
+  expect(added).toBeGreaterThan(0);
+  expect(rig.haproxy.commands.indexOf('set server web/a state maint')).toBeGreaterThan(added);
+});
+
+test('what an operator has set for other servers stays', async () => {
+  const rig = new Rig({ a, b: a });
+  Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true, weight: 9 });
+  expect(await rig.change({ a, b: a, c: a })).toMatchObject({ complete: true });
+  expect(rig.haproxy.servers.get('a')).toMatchObject({ maintenance: true, weight: 9 });
+});
+
+test('a process with other servers than the old file is reloaded without touching it', async () => {
+  const rig = new Rig({ a });
+  rig.haproxy.servers.set('x', { ...stateOf({ x: a }).x, connections: 0 } as FakeServer);
+  expect(await rig.change({ a, b: a })).toEqual({
+    complete: false,
+    text: "can't change the running process: it has a server web/x, which isn't in the file",
+  });
+  expect(rig.haproxy.commands).toEqual(['show servers state web']);
+});
+
+test.each([
+  [/^add server/, 'Backend must use a dynamic load balancing to support dynamic servers.'],
+  [/^set server web\/a state/, 'Unknown command'],
+  [/^set server web\/b addr/, "can't change <port> to port map"],
+])('after a refused command, nothing more is done: %s', async (command, answer) => {
+  const rig = new Rig({ a, b: a });
+  rig.haproxy.fault = { command, answer };
+  const update = await rig.change({ b: { ...a, port: 2 }, c: a });
+  expect(update?.complete).toBe(false);
+  expect(update?.text).toMatch(/^can't change the running process: /);
+});
+
+test('a name from the file never becomes a command of its own', async () => {
+  const { haproxy, socket } = new Rig({});
+  await expect(socket.servers('web;help', signal)).rejects.toThrow("can't be sent to HAProxy");
+  expect(haproxy.commands).toEqual([]);
+});

@@ -1,0 +1,230 @@
+import { appendFileSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { hostFiles } from '../../../../src/render/service/linux/files.js';
+import { evidenceFor } from '../../../../src/render/service/proof/select.js';
+import type { Proof, Question } from '../../../../src/render/service/types.js';
+import { SimulatedHost, type SimulatedProcess } from './simulated-host.js';
+import { webSpec } from './web.js';
+
+const forever = new AbortController().signal;
+let host: SimulatedHost;
+let main: SimulatedProcess;
+beforeEach(() => {
+  host = new SimulatedHost();
+  main = host.start('web');
+});
+const mark = (proof: Proof, before: SimulatedProcess | undefined = main) =>
+  evidenceFor({ ...webSpec, proof }, host).mark(before, forever);
+
+describe('workers', () => {
+  const worker = (title = 'web: worker') => {
+    const one = host.start('web', { parent: main.pid, title });
+    host.listen(one, 80);
+    return one;
+  };
+  const proof: Proof = { type: 'workers', title: '^web: worker$' };
+
+  test('prove it when there are new ones, and the old ones no longer listen', async () => {
+    const old = [worker(), worker(), worker()];
+    const judge = await mark(proof);
+    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'no new workers' });
+    // One has crashed and was replaced.
+    host.end(old[0]?.pid ?? 0);
+    worker();
+    const reason = '1 new worker, but old ones still listen';
+    expect(await judge(main, forever)).toEqual({ state: 'pending', reason });
+    // One of them still has connections.
+    old[1]?.sockets.clear();
+    host.end(old[2]?.pid ?? 0);
+    worker('web: cache manager');
+    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: '1 new worker' });
+  });
+
+  test('with the PID of an old one are new', async () => {
+    const { pid } = worker();
+    const judge = await mark(proof);
+    host.end(pid);
+    host.start('web', { pid, parent: main.pid, title: 'web: worker' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+  });
+});
+
+describe('a log file', () => {
+  const proof: Proof = { type: 'log', taken: '^web is ready$', refused: '^error: (.*)' };
+  const path = webSpec.logFile ?? '';
+  const write = (line: string) => host.texts.set(path, `${host.texts.get(path) ?? ''}${line}\n`);
+
+  test('proves it by a line that the service has written since the reload', async () => {
+    main.files.add(path);
+    write('web is ready');
+    write('error: an old one');
+    const judge = await mark(proof);
+    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    write('web is ready');
+    expect(await judge(main, forever)).toEqual({
+      state: 'taken',
+      reason: 'it reports',
+      quote: '"web is ready"',
+    });
+    write('error: line 3');
+    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"line 3"' });
+  });
+
+  describe('that is busy', () => {
+    const noise = 'a client connected\n'.repeat(200_000);
+    let directory: string;
+    let log: string;
+    beforeEach(() => {
+      directory = mkdtempSync(join(tmpdir(), 'confetd-log-'));
+      log = join(directory, 'log');
+      writeFileSync(log, 'web is ready\n');
+      main.files.add(log);
+      Object.assign(host, { files: hostFiles });
+    });
+    afterEach(() => rmSync(directory, { recursive: true }));
+    const judgeOf = () => evidenceFor({ ...webSpec, proof, logFile: log }, host).mark(main, forever);
+
+    test('still shows what the service wrote first', async () => {
+      let judge = await judgeOf();
+      appendFileSync(log, `web is ready\n${noise}`);
+      expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+      judge = await judgeOf();
+      appendFileSync(log, `error: line 3\n${noise}web is ready\n`);
+      expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+    });
+
+    test('is read in whole lines, also after a rotation', async () => {
+      const judge = await judgeOf();
+      appendFileSync(log, `${noise}error: li`);
+      expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+      appendFileSync(log, 'ne 3\n');
+      expect(await judge(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 3"' });
+      const next = await judgeOf();
+      writeFileSync(log, 'error: line 4\n');
+      expect(await next(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 4"' });
+    });
+
+    test('proves nothing if it is a link, which the service’s user may have made', async () => {
+      renameSync(log, `${log}.1`);
+      symlinkSync(`${log}.1`, log);
+      await expect(judgeOf()).rejects.toThrow(`set log_file to the file itself`);
+    });
+  });
+
+  test('may be written by syslog, or opened for each line', async () => {
+    write('web is ready');
+    const judge = await mark(proof);
+    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    write('error: line 3');
+    expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+  });
+
+  test('may be the journal of systemd', async () => {
+    host.systemd = true;
+    const spec = { ...webSpec, proof, logFile: undefined, unit: 'web.service' };
+    const journal = (sinceMs: number) =>
+      `journalctl --unit=web.service --since=@${(sinceMs / 1000).toFixed(3)} --lines=1000 --output=cat --no-pager --quiet`;
+    host.commands.set(journal(0), () => ({ output: 'web is ready\n' }));
+    const judge = await evidenceFor(spec, host).mark(main, forever);
+    host.commands.set(journal(host.clock.wallMs()), () => ({ output: 'error: line 3\n' }));
+    expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+  });
+
+  test('proves nothing if the service doesn’t write to it', async () => {
+    await expect(mark(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
+    const spec = { ...webSpec, proof, logFile: undefined };
+    await expect(evidenceFor(spec, host).mark(main, forever)).rejects.toThrow('it has no log_file');
+  });
+});
+
+describe('sockets', () => {
+  test('prove it when all are new, also those of a child process', async () => {
+    const child = host.start('web', { parent: main.pid });
+    host.listen(main, 22);
+    host.listen(child, 23);
+    const judge = await mark({ type: 'sockets' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    main.sockets.clear();
+    host.listen(main, 22);
+    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    child.sockets.clear();
+    host.listen(child, 24);
+    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'listens anew on ports 22, 24' });
+  });
+
+  test('for UDP don’t count, because clients of a DNS server have them too', async () => {
+    host.listen(main, 22);
+    const judge = await mark({ type: 'sockets' });
+    main.sockets.clear();
+    host.listen(main, 40_000, { protocol: 'udp' });
+    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
+  });
+
+  test('are missing if the service can listen nowhere', async () => {
+    host.listen(main, 22);
+    const judge = await mark({ type: 'sockets' });
+    main.sockets.clear();
+    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
+  });
+});
+
+describe('an answer', () => {
+  const url = 'http://web/metrics';
+  const answer = (ask: Question): Proof => ({
+    type: 'answer',
+    ask,
+    changes: '^loaded_at (.*)$',
+    refused: '^failures [1-9].*',
+  });
+
+  test.each<[string, Question, (text: string) => void]>([
+    ['page', { http: url }, (text) => host.pages.set(url, () => ({ text }))],
+    [
+      'command',
+      { command: ['ask', 'web'] },
+      (text) => host.commands.set('ask web', () => ({ output: text })),
+    ],
+    [
+      'socket',
+      { socket: '/run/web', send: 'status' },
+      (text) => host.talkers.set('/run/web', (sent) => (sent === 'status\n' ? text : '?')),
+    ],
+  ])('of a %s tells what the service has taken, and what it has refused', async (_what, ask, says) => {
+    says('failures 1\nloaded_at 5\n');
+    const judge = await mark(answer(ask));
+    expect(await judge(main, forever)).toEqual({
+      state: 'pending',
+      reason: 'it still reports',
+      quote: '"5"',
+    });
+    says('failures 2\nloaded_at 5\n');
+    expect(await judge(main, forever)).toEqual({
+      state: 'refused',
+      reason: 'it reports',
+      quote: '"failures 2"',
+    });
+    says('failures 0\nloaded_at 6\n');
+    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"6"' });
+  });
+
+  test('that is missing before the reload can’t prove anything', async () => {
+    await expect(mark(answer({ http: url }))).rejects.toThrow('ECONNREFUSED');
+    host.pages.set(url, () => ({ text: 'nothing' }));
+    await expect(mark(answer({ http: url }))).rejects.toThrow('says nothing that matches ^loaded_at (.*)$');
+  });
+
+  test('may be missing while the service starts', async () => {
+    const judge = await evidenceFor({ ...webSpec, proof: answer({ http: url }) }, host).mark(
+      undefined,
+      forever,
+    );
+    expect(await judge(main, forever)).toMatchObject({
+      state: 'pending',
+      reason: expect.stringContaining(url),
+    });
+    host.pages.set(url, () => ({ text: 'loaded_at 5' }));
+    expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+  });
+});

@@ -1,0 +1,344 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './one-service.js';
+import { systemError } from './simulated-host.js';
+import { CONFIG, webSpec } from './web.js';
+
+beforeEach(newHost);
+
+describe('a change of a running service', () => {
+  test('is taken when there are new workers', async () => {
+    const result = await apply('second');
+    expect(result).toMatchObject({ status: 'taken', disturbed: true, output: '' });
+    expect(result.reason).toMatch(/^2 new workers after 0\.\d+ s$/);
+    expect(steps(result)).toEqual([
+      `+ reload: SIGHUP to web (process ${web.main?.pid})`,
+      `+ proof: ${result.reason}`,
+    ]);
+    expect(web.taken).toBe('second');
+  });
+
+  test('is refused when there are none in time, with what the service has written', async () => {
+    expect(await apply('broken')).toMatchObject({
+      status: 'refused',
+      reason: 'no new workers within 3 s',
+      output: 'web: broken',
+      disturbed: true,
+    });
+  });
+
+  test('is refused with what the service has written to the log that its process has open', async () => {
+    setSpec({ ...webSpec, logFile: '/srv/error.log' });
+    expect(await apply('broken')).toMatchObject({ status: 'refused', output: '' });
+    if (web.main !== undefined) web.main.errorFile = webSpec.logFile ?? '';
+    expect(await apply('broken again')).toMatchObject({ status: 'refused', output: 'web: broken again' });
+  });
+
+  test('gets more time if its check was slow', async () => {
+    const start = host.clock.monotonicMs();
+    await apply('broken', { checkMs: 2_000 });
+    expect(host.clock.monotonicMs() - start).toBeGreaterThanOrEqual(7_000);
+  });
+
+  test('is restored although the service reacts to nothing for a while', async () => {
+    await apply('broken', { checkMs: 0 });
+    setSpec({ ...webSpec, proofTimeoutMs: 1_000 });
+    await apply('broken again');
+    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+    expect(web.taken).toBe('first');
+  });
+
+  test('is refused if the service ends, and the previous file starts it again', async () => {
+    const old = web.main?.pid;
+    expect(await apply('deadly')).toMatchObject({
+      status: 'refused',
+      reason: expect.stringMatching(/^it ended 0(\.\d+)? s after the reload$/),
+    });
+    const restored = await apply('first', { purpose: 'restore' });
+    expect(restored).toMatchObject({
+      status: 'taken',
+      reason: expect.stringMatching(
+        new RegExp(
+          `^it had ended \\(the PID file /run/web.pid names process ${old}, which doesn't exist\\) and was started again: 2 new workers`,
+        ),
+      ),
+    });
+    expect(steps(restored)[0]).toBe(`+ start: web -c ${CONFIG}: process ${web.main?.pid}`);
+    expect(web.taken).toBe('first');
+  });
+
+  test('is refused if the service ends a moment after it has taken it', async () => {
+    expect(await apply('late')).toMatchObject({
+      status: 'refused',
+      reason: expect.stringContaining('it ended'),
+    });
+  });
+
+  test('is refused if the service doesn’t listen on a new port', async () => {
+    host.deafPorts.add(81);
+    expect(await apply('listen 80\nlisten 81')).toMatchObject({
+      status: 'refused',
+      reason: 'nothing listens on port 81 within 3 s',
+    });
+    expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'taken' });
+  });
+
+  test('has what the proof quotes redacted, in the reason and in the steps', async () => {
+    host.deafPorts.add(81);
+    const result = await apply('listen 80\nlisten 81', { redact: () => '[redacted]' });
+    expect(result.reason).toBe('nothing listens on port [redacted] within 3 s');
+    expect(steps(result)).toContain(`- proof: ${result.reason}`);
+  });
+
+  test('is refused if the probe fails', async () => {
+    setSpec({
+      ...webSpec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
+    });
+    host.pages.set('http://web/', () => ({ status: web.taken === 'empty' ? 503 : 302 }));
+    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(await apply('empty')).toMatchObject({
+      status: 'refused',
+      reason: 'the probe failed: http://web/: status 503',
+    });
+  });
+
+  test('is refused if a probe that needs several seconds fails only since then', async () => {
+    setSpec({
+      ...webSpec,
+      probe: { http: undefined, tcp: undefined, command: 'ask web', timeoutMs: 5_000 },
+    });
+    host.commands.set('ask web', async () => {
+      await sleep(host.clock, 2_000);
+      return { ok: web.taken !== 'empty', outcome: 'exit 1' };
+    });
+    expect(await apply('empty')).toMatchObject({
+      status: 'refused',
+      reason: 'the probe failed: ask web: exit 1',
+    });
+  });
+
+  test('isn’t blamed for a probe that failed before', async () => {
+    setSpec({
+      ...webSpec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
+    });
+    expect(await apply('second')).toMatchObject({
+      status: 'taken',
+      reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
+    });
+  });
+
+  test('is refused, with nothing disturbed, if confetd may not signal the service', async () => {
+    host.processes.signal = () => {
+      throw systemError('EPERM');
+    };
+    expect(await apply('second')).toMatchObject({
+      status: 'refused',
+      reason: `confetd has no permission to send SIGHUP to web (process ${web.main?.pid}): run it as the same user or as root, or set a reload_cmd for web`,
+      disturbed: false,
+    });
+  });
+
+  test('stays unproven on a host without /proc', async () => {
+    host.hasProc = false;
+    expect(await apply('second')).toMatchObject({
+      status: 'unproven',
+      reason: expect.stringContaining('no /proc'),
+    });
+  });
+
+  test('waits until the service is prepared for the signal, which would end it otherwise', async () => {
+    if (web.main === undefined) throw new Error('it must be running');
+    web.main.preparedMs = host.clock.monotonicMs() + 1_000;
+    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    web.main.preparedMs = Number.POSITIVE_INFINITY;
+    expect(await apply('third')).toMatchObject({
+      status: 'refused',
+      reason: `SIGHUP would end web (process ${web.main.pid}), because it isn't prepared for it`,
+      disturbed: false,
+    });
+    expect(web.taken).toBe('second');
+  });
+
+  test('is no longer observed when confetd stops', async () => {
+    const stop = new AbortController();
+    host.clock.schedule(1_000, () => stop.abort());
+    const start = host.clock.monotonicMs();
+    expect(await apply('broken', {}, stop.signal)).toMatchObject({ status: 'unproven' });
+    expect(host.clock.monotonicMs() - start).toBeLessThan(1_100);
+  });
+});
+
+describe('a reload command', () => {
+  beforeEach(() => {
+    setSpec({ ...webSpec, reload: { command: 'web reload' }, proof: { type: 'exit' } });
+  });
+
+  test('refuses a change by its exit code', async () => {
+    host.commands.set('web reload', () => ({ ok: false, outcome: 'exit 1', output: 'line 3: what?\n' }));
+    expect(await apply('second')).toMatchObject({
+      status: 'refused',
+      reason: 'web reload: exit 1',
+      output: 'line 3: what?',
+      disturbed: true,
+    });
+    host.commands.set('web reload', () => ({}));
+    expect(await apply('second')).toMatchObject({ status: 'taken' });
+  });
+
+  test('that hangs is ended and counts as refused', async () => {
+    host.commands.set('web reload', () => new Promise(() => {}));
+    expect(await apply('second')).toMatchObject({
+      status: 'refused',
+      reason: 'web reload: timed out after 10000ms',
+    });
+  });
+
+  test('is named by its first line if it is a script', async () => {
+    setSpec({ ...spec, reload: { command: '# web load and use\nweb load &&\nweb use' } });
+    expect(await apply('second')).toMatchObject({ reason: 'web load and use: not found: #' });
+  });
+
+  test('that isn’t installed disturbs nothing', async () => {
+    expect(await apply('second')).toMatchObject({
+      status: 'refused',
+      reason: 'web reload: not found: web',
+      disturbed: false,
+    });
+  });
+});
+
+describe('a service that doesn’t answer', () => {
+  beforeEach(() => {
+    const ask = { command: 'web status' };
+    setSpec({ ...webSpec, proof: { type: 'answer', ask, changes: '^loaded .*', refused: undefined } });
+    host.commands.set('web status', () => new Promise(() => {}));
+  });
+
+  test('isn’t reloaded, and refuses the change', async () => {
+    expect(await apply('second')).toMatchObject({
+      status: 'refused',
+      reason: "it didn't answer within 3 s, so it wasn't reloaded",
+      disturbed: false,
+      steps: [],
+    });
+    expect(web.taken).toBe('first');
+  });
+
+  test('has taken its previous files when it answers again', async () => {
+    host.clock.schedule(8_000, () => host.commands.set('web status', () => ({ output: 'loaded 5' })));
+    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+  });
+});
+
+describe('a unit without a process', () => {
+  const show =
+    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- rules.service';
+  let state: string;
+  beforeEach(() => {
+    host.systemd = true;
+    state = 'active';
+    setSpec({
+      ...webSpec,
+      programs: [],
+      pidFile: undefined,
+      unit: 'rules.service',
+      proof: { type: 'exit' },
+      startCmd: undefined,
+    });
+    setSpec({ ...spec, reload: { command: 'systemctl reload rules.service' } });
+    host.commands.set(show, () => ({
+      output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n`,
+    }));
+    host.commands.set('systemctl reset-failed -- rules.service', () => ({}));
+  });
+
+  test('is proven by its state', async () => {
+    host.commands.set('systemctl reload rules.service', () => ({}));
+    expect(await apply('second')).toMatchObject({ status: 'taken', reason: 'rules.service is active' });
+    host.commands.set('systemctl reload rules.service', () => {
+      state = 'failed';
+      return { ok: false, outcome: 'exit 1' };
+    });
+    expect(await apply('third')).toMatchObject({
+      status: 'refused',
+      reason: 'systemctl reload rules.service: exit 1',
+    });
+    host.commands.set('systemctl restart -- rules.service', () => {
+      state = 'active';
+      return {};
+    });
+    expect(await apply('second', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+  });
+
+  test('is left alone if it was stopped, or systemd has no such unit', async () => {
+    state = 'inactive';
+    expect(await apply('second')).toMatchObject({
+      status: 'stopped',
+      reason: "it wasn't running when the file changed: rules.service is inactive",
+    });
+    host.commands.set(show, () => ({ output: 'LoadState=not-found\n' }));
+    expect(await apply('third')).toMatchObject({
+      status: 'stopped',
+      reason: "it wasn't running when the file changed: systemd has no unit rules.service",
+    });
+  });
+});
+
+test('a restored service has to listen where it did before', async () => {
+  await apply('listen 80\nlisten 81');
+  host.end(web.main?.pid ?? 0);
+  web.start();
+  // Something else is wrong with port 81.
+  host.deafPorts.add(81);
+  await apply('broken');
+  expect(await apply('listen 80\nlisten 81', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+  host.deafPorts.clear();
+  await apply('broken');
+  host.deafPorts.add(81);
+  expect(await apply('listen 80\nlisten 81', { purpose: 'restore' })).toMatchObject({
+    status: 'refused',
+    reason: expect.stringContaining('nothing listens on port 81'),
+  });
+});
+
+describe('a taken port', () => {
+  const obstacle = (text: string) => host.outcome(services(spec).obstacle(filesWith(text)));
+
+  test('is an obstacle if another process has it', async () => {
+    const other = host.start('python3');
+    host.listen(other, 8080);
+    host.listen(other, 53, { protocol: 'udp' });
+    expect(await obstacle('listen 80\nlisten 8080')).toBe(
+      `port 8080 is taken by python3 (process ${other.pid})`,
+    );
+    expect(await obstacle('listen 127.0.0.1:8080')).toContain('port 8080');
+    expect(await obstacle('listen 53')).toBeUndefined();
+  });
+
+  test('is none if the service has it itself, or isn’t running', async () => {
+    await apply('listen 80');
+    host.texts.set(CONFIG, '');
+    expect(await obstacle('listen 80')).toBeUndefined();
+    host.listen(host.start('python3'), 8080);
+    web.main?.onSignal('SIGTERM');
+    expect(await obstacle('listen 8080')).toBeUndefined();
+  });
+});
+
+test('there is one object for each service, and one call at a time', async () => {
+  expect(services(webSpec)).toBe(services({ ...webSpec, proofTimeoutMs: 1 }));
+  expect(services(webSpec)).not.toBe(services({ ...webSpec, id: 'other' }));
+  const signalled: number[] = [];
+  const { main } = web;
+  if (main === undefined) throw new Error('it must be running');
+  const { onSignal } = main;
+  main.onSignal = (signal) => {
+    signalled.push(host.clock.monotonicMs());
+    onSignal(signal);
+  };
+  await Promise.all([apply('second'), apply('third')]);
+  expect(signalled).toHaveLength(2);
+  expect((signalled[1] ?? 0) - (signalled[0] ?? 0)).toBeGreaterThan(500);
+});

@@ -1,0 +1,198 @@
+import type { HttpResponse } from '../../../../src/lib/io/http.js';
+import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
+import type { Host, Launched, Listener, ProcessInfo } from '../../../../src/render/service/host.js';
+import { VirtualClock } from '../../../sim/clock.js';
+
+export interface SimulatedProcess extends ProcessInfo {
+  title: string;
+  /** When it is prepared for signals, in the clock's time. */
+  preparedMs?: number;
+  /** Its PIDs from this namespace to its own. */
+  readonly pids: readonly number[];
+  readonly sockets: Set<number>;
+  readonly files: Set<string>;
+  readonly directory?: string;
+  errorFile?: string;
+  /** Root unless given. */
+  readonly user?: number;
+  onSignal: (signal: NodeJS.Signals) => void;
+}
+
+type Look = Awaited<ReturnType<Launched['look']>>;
+
+/** A host whose processes, ports, files and commands are what a test says. Time passes only in `clock`. */
+export class SimulatedHost implements Host {
+  readonly clock = new VirtualClock();
+  readonly running = new Map<number, SimulatedProcess>();
+  readonly listeners: Listener[] = [];
+  /** Nothing listens on these ports, even if a process should. */
+  readonly deafPorts = new Set<number>();
+  readonly texts = new Map<string, string>();
+  /** Age of a file; 0 unless given. */
+  readonly ages = new Map<string, number>();
+  /** Owner of a file or socket; root unless given. */
+  readonly owners = new Map<string, number>();
+  readonly installed = new Set(['web']);
+  readonly commands = new Map<string, () => Partial<CommandResult> | Promise<Partial<CommandResult>>>();
+  readonly daemons = new Map<string, () => Look>();
+  readonly pages = new Map<string, () => Partial<HttpResponse>>();
+  readonly talkers = new Map<string, (text: string) => string>();
+  /** Everything that was run or launched, in order. */
+  readonly ran: string[] = [];
+  systemd = false;
+  hasProc = true;
+  #nextPid = 100;
+
+  start(program: string, more: Partial<SimulatedProcess> = {}): SimulatedProcess {
+    const pid = more.pid ?? this.#nextPid++;
+    const one: SimulatedProcess = {
+      pid,
+      parent: 1,
+      group: pid,
+      program,
+      started: this.#nextPid++,
+      title: program,
+      pids: [pid],
+      sockets: new Set(),
+      files: new Set(),
+      onSignal: (signal) => {
+        if (signal === 'SIGTERM' || signal === 'SIGKILL') this.end(pid);
+      },
+      ...more,
+    };
+    this.running.set(pid, one);
+    return one;
+  }
+
+  /** Ends a process and its children. */
+  end(pid: number): void {
+    this.running.delete(pid);
+    for (const one of [...this.running.values()]) if (one.parent === pid) this.end(one.pid);
+  }
+
+  listen(owner: SimulatedProcess, port: number, more: Partial<Listener> = {}): void {
+    const inode = this.#nextPid++;
+    this.listeners.push({ protocol: 'tcp', address: '0.0.0.0', port, inode, ...more });
+    owner.sockets.add(inode);
+  }
+
+  /** Resolves with the result of a call, however long it takes in virtual time. */
+  outcome<T>(call: Promise<T>): Promise<T> {
+    return this.clock.until(call);
+  }
+
+  readonly run: Host['run'] = (spec, { timeoutMs, signal }) => {
+    const command = textOf(spec);
+    this.ran.push(command);
+    const answer = this.commands.get(command);
+    const result = (more: Partial<CommandResult>): CommandResult => ({
+      ok: true,
+      outcome: 'exit 0',
+      exitCode: 0,
+      output: '',
+      durationMs: 1,
+      ...more,
+    });
+    const failed = (outcome: string): CommandResult => result({ ok: false, outcome, exitCode: undefined });
+    if (answer === undefined) return Promise.resolve(failed(`not found: ${command.split(' ')[0]}`));
+    return new Promise((resolve) => {
+      const cancel = (): void => end(failed('cancelled'));
+      const end = (outcome: CommandResult): void => {
+        signal?.removeEventListener('abort', cancel);
+        resolve(outcome);
+      };
+      signal?.addEventListener('abort', cancel);
+      void Promise.resolve(answer()).then((more) => end(result(more)));
+      this.clock.schedule(timeoutMs, () => end(failed(`timed out after ${timeoutMs}ms`)));
+    });
+  };
+
+  readonly launch: Host['launch'] = (spec) => {
+    const command = textOf(spec);
+    this.ran.push(command);
+    const look = this.daemons.get(command) ?? (() => ({ exitCode: 127, output: `${command}: not found` }));
+    const first = look();
+    let last = first;
+    return Promise.resolve({
+      look: () => Promise.resolve(last),
+      end: () => {
+        last = { ...last, exitCode: 143 };
+        return Promise.resolve();
+      },
+      close: () => Promise.resolve(),
+    });
+  };
+
+  readonly http: Host['http'] = ({ url }) => {
+    const page = this.pages.get(url.href);
+    if (page === undefined) return Promise.reject(new Error('connect ECONNREFUSED'));
+    return Promise.resolve({ status: 200, headers: {}, text: '', ...page() });
+  };
+
+  readonly processes: Host['processes'] = {
+    visible: () => Promise.resolve(this.hasProc),
+    find: (pid) => Promise.resolve(this.running.get(pid)),
+    all: () => Promise.resolve([...this.running.values()]),
+    children: (pid) => Promise.resolve([...this.running.values()].filter(({ parent }) => parent === pid)),
+    commandLine: (pid) => Promise.resolve(this.running.get(pid)?.title ?? ''),
+    otherUser: (pid) => Promise.resolve(this.running.get(pid)?.user),
+    workingDirectory: (pid) => Promise.resolve(this.running.get(pid)?.directory ?? '/'),
+    errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
+    hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
+    namespacePids: (pid) => Promise.resolve(this.running.get(pid)?.pids ?? [pid]),
+    uptimeMs: () => Promise.resolve(3_600_000),
+    handles: (pid) => Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.preparedMs ?? 0)),
+    signal: ({ pid, started }, signal) => {
+      const one = this.running.get(pid);
+      if (one?.started !== started) throw systemError('ESRCH');
+      one.onSignal(signal);
+    },
+  };
+
+  readonly sockets: Host['sockets'] = {
+    listeners: () => {
+      const open = new Set([...this.running.values()].flatMap(({ sockets }) => [...sockets]));
+      return Promise.resolve(
+        this.listeners.filter(({ inode, port }) => open.has(inode) && !this.deafPorts.has(port)),
+      );
+    },
+    openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
+    ask: async (path, text, _signal, owner) => {
+      const talker = this.talkers.get(path);
+      if (talker === undefined) throw systemError('ENOENT');
+      if (owner !== undefined && this.owners.get(path) !== owner) throw systemError('EACCES');
+      return talker(text);
+    },
+    connect: async (_host, port) => {
+      const listeners = await this.sockets.listeners();
+      if (!listeners.some((one) => one.port === port)) throw systemError('ECONNREFUSED');
+    },
+  };
+
+  readonly files: Host['files'] = {
+    read: async (path) => {
+      const text = this.texts.get(path);
+      const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);
+      return text === undefined ? undefined : { text, changedMs, otherUser: this.owners.get(path) };
+    },
+    size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
+    tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),
+    lines: (path, from) => {
+      const text = this.texts.get(path)?.slice(from) ?? '';
+      return Promise.resolve({ text, end: from + text.length });
+    },
+    hasProgram: (name) => Promise.resolve(this.installed.has(name)),
+  };
+
+  hasSystemd(): Promise<boolean> {
+    return Promise.resolve(this.systemd);
+  }
+}
+
+export function systemError(code: string): Error {
+  return Object.assign(new Error(`${code}: refused by the test`), { code });
+}
+
+function textOf(command: CommandSpec): string {
+  return typeof command === 'string' ? command : command.join(' ');
+}

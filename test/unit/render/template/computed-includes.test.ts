@@ -1,0 +1,44 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { renderPorts } from '../../../../src/main/rendering/ports.js';
+import { Templates } from '../../../../src/render/engine/config/templates.js';
+import { contextOf } from '../engine/support.js';
+
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'computed-'));
+  mkdirSync(join(directory, 'parts'));
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+it('a template with a computed include is compiled anew when a file below the directory changes, comes or goes', async () => {
+  const put = (name: string, text: string): void => writeFileSync(join(directory, name), text);
+  put('t.tmpl', '{{include (getv "/n")}}');
+  put('plain.tmpl', '{{include "parts/a"}}');
+  put('parts/a', 'one');
+  const ports = renderPorts(new NodeClock(), silentLog);
+  const templates = new Templates(directory, ports);
+  const compiled = async (name: string) => {
+    const { template, error } = await templates.compile(join(directory, name));
+    if (template === undefined) throw new Error(error);
+    return template;
+  };
+  const text = async (n: string) => (await compiled('t.tmpl')).render(contextOf({ keys: { '/n': n } })).text;
+  expect(await text('parts/a')).toBe('one');
+  const [first, plain] = [await compiled('t.tmpl'), await compiled('plain.tmpl')];
+  expect(await compiled('t.tmpl')).toBe(first);
+  put('parts/a', 'another');
+  expect(await text('parts/a')).toBe('another');
+  expect(await compiled('t.tmpl')).not.toBe(first);
+  expect(await compiled('plain.tmpl')).not.toBe(plain);
+  const second = await compiled('plain.tmpl');
+  put('parts/b', 'new');
+  expect(await text('parts/b')).toBe('new');
+  expect(await compiled('plain.tmpl')).toBe(second);
+  rmSync(join(directory, 'parts/b'));
+  await expect(text('parts/b')).rejects.toThrow('there is no template "parts/b"');
+});

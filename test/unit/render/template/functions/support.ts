@@ -1,0 +1,33 @@
+import type { FunctionContext } from '../../../../../src/render/template/function.js';
+import { functions } from '../../../../../src/render/template/functions/registry.js';
+import { LookupTracker } from '../../../../../src/render/template/lookups.js';
+import { SkippedKeys } from '../../../../../src/render/template/skipped-keys.js';
+import type { Value } from '../../../../../src/render/template/values.js';
+import { contextOf, type World } from '../../engine/support.js';
+
+export function contextFor(language: 'handlebars' | 'go', world: World = {}): FunctionContext {
+  const { keys, env, nowMs } = contextOf(world);
+  return {
+    language,
+    keys,
+    env,
+    nowMs: () => nowMs,
+    lookups: new LookupTracker(world.answers),
+    skipped: new SkippedKeys(keys),
+    maxSize: Number.POSITIVE_INFINITY,
+    include: (name) => `<${name}>`,
+    reserve: () => {},
+    tick: () => {},
+  };
+}
+
+/** Calls a function as Go's engine does; its arguments have their parameters' types already. */
+export function go(name: string, ...args: readonly Value[]): Value {
+  return callWith(contextFor('go'), name, ...args);
+}
+
+export function callWith(context: FunctionContext, name: string, ...args: readonly Value[]): Value {
+  const known = functions.get(name);
+  if (known === undefined) throw new Error(`there is no function ${name}`);
+  return known.run(context, args);
+}

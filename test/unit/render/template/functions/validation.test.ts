@@ -1,0 +1,84 @@
+import { describe, expect, test } from 'vitest';
+import { Mirror } from '../../../../../src/render/backends/mirror.js';
+import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
+import type { RenderResult } from '../../../../../src/render/template/types.js';
+import { compile as compileHandlebars, contextOf } from '../../engine/support.js';
+import { compile as compileGo } from '../engines/gotemplate/support.js';
+
+describe.each([
+  ['Go', compileGo],
+  ['Handlebars', compileHandlebars],
+])('in %s', (_, compile) => {
+  /** The keys are written in the order given, below a prefix. */
+  async function render(source: string, keys: Readonly<Record<string, string>>): Promise<RenderResult> {
+    const pairs = Object.entries(keys)
+      .map(([key, value], index) => ({ key: `/prod${key}`, value, modRevision: index + 1 }))
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+    const mirror = new Mirror({ origin: 'test', revision: pairs.length, pairs });
+    const view = new MirrorView(mirror, { prefix: '/prod', subtrees: ['/prod'] });
+    return (await compile(source)).render({ ...contextOf({}), keys: view });
+  }
+
+  test('a skipped key is named once, as it is in the store, and its value never', async () => {
+    const call = '{{len (validGets "/s/*" "port")}}';
+    expect(await render(call + call, { '/s/a': '80', '/s/b': 'SECRET' })).toEqual({
+      text: '11',
+      warnings: ['skipped "/prod/s/b": its value must be a whole number from 1 to 65535'],
+    });
+  });
+
+  test('every part of a key that a wildcard matched must be a name', async () => {
+    const keys = ['/a b/web/10.0.0.1:80', '/a b/a b/x', '/a b/a:b/x', '/a b/*/x', '/a b/web/x\n'];
+    const { text, warnings } = await render(
+      '{{toJson (validGets "/a b/*/*" "port")}}',
+      Object.fromEntries(keys.map((key) => [key, '80'])),
+    );
+    expect(JSON.parse(text)).toEqual([{ Key: keys[0], Value: '80' }]);
+    expect(warnings).toHaveLength(4);
+    expect(warnings[3]).toMatch(/^skipped "\/prod\/a b\/web\/x\\n": each part of the key must be a name/);
+  });
+
+  test('names of keys and directories are checked, and those that differ only in case count as one', async () => {
+    const keys = {
+      '/s/API/a': '',
+      '/s/Api/a': '',
+      '/s/WEB/a': '',
+      '/s/web/a': '',
+      '/s/a;b/a': '',
+      '/s/-x': '',
+    };
+    expect(await render('{{join (validLsdir "/s") ","}} {{join (validLs "/s/") ","}}', keys)).toEqual({
+      text: 'API,web API,web',
+      warnings: [
+        expect.stringMatching(/^skipped "\/prod\/s\/-x": each part/),
+        'skipped "/prod/s/Api/": its name differs from API only in case',
+        'skipped "/prod/s/WEB/": its name differs from web only in case',
+        expect.stringMatching(/^skipped "\/prod\/s\/a;b\/": each part/),
+      ],
+    });
+  });
+
+  test('validGetv warns if the default replaces a value, and fails without a default', async () => {
+    const withDefault = '{{validGetv "/port" "port" "80"}}';
+    expect(await render(withDefault, {})).toEqual({ text: '80', warnings: [] });
+    expect(await render(withDefault, { '/port': 'SECRET' })).toEqual({
+      text: '80',
+      warnings: [expect.stringContaining('"/prod/port"')],
+    });
+    await expect(render('{{validGetv "/port" "port"}}', { '/port': 'SECRET' })).rejects.toThrow(
+      /invalid key "\/prod\/port": its value must be a whole number from 1 to 65535$/,
+    );
+    await expect(render('{{validGetv "/port" "port"}}', {})).rejects.toThrow('key does not exist');
+  });
+
+  test('of 100,000 bad keys, the warnings name the five that were written last', async () => {
+    const keys = Object.fromEntries(Array.from({ length: 99_999 }, (_, index) => [`/s/${index}`, 'x']));
+    const source = '{{len (validGets "/s/*" "port")}}{{len (validLsdir "/t")}}';
+    const { warnings } = await render(source, { ...keys, [`/t/${'x'.repeat(1900)}/a`]: '' });
+    expect(warnings.map((warning) => warning.split(':')[0])).toEqual([
+      ...[99_995, 99_996, 99_997, 99_998].map((index) => `skipped "/prod/s/${index}"`),
+      `skipped "/prod/t/${'x'.repeat(192)}…"`,
+      'skipped 99995 more',
+    ]);
+  });
+});

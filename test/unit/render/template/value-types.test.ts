@@ -1,0 +1,104 @@
+import { describe, expect, test } from 'vitest';
+import { parseValueType } from '../../../../src/render/template/value-types.js';
+
+const FIELDS = 'host=ip port=port meta.zone?=name';
+const node = (fields: object): string => JSON.stringify({ host: '10.0.0.1', port: 80, ...fields });
+
+describe.each<[string, readonly string[], readonly string[]]>([
+  [
+    'ip',
+    ['10.0.0.1', '[::1]', '[FD00::7]', '[::ffff:10.0.0.1]', '[1:2:3:4:5:6:7:8]'],
+    [
+      '010.0.0.1',
+      '10.1',
+      '256.0.0.1',
+      '::1',
+      '[10.0.0.1]',
+      '[fe80::1%eth0]',
+      '[1:2:3:4:5:6:7::]',
+      '[::1',
+      'db',
+    ],
+  ],
+  [
+    'host',
+    ['db', 'db-1.Internal', 'shop_web_1', '3com.example', '10.0.0.1', '[::1]', `${'a'.repeat(63)}.b`],
+    [
+      '-db',
+      'db-',
+      'db.',
+      'a..b',
+      '10.1',
+      '010.0.0.1',
+      '0x7f',
+      'UNIX',
+      'bücher',
+      'a'.repeat(64),
+      `${'a.'.repeat(127)}a`,
+    ],
+  ],
+  [
+    'ip:port',
+    ['10.0.0.1:80', '[::1]:65535'],
+    ['10.0.0.1', 'db:80', '::1:80', ':80', '10.0.0.1:', '10.0.0.1:0'],
+  ],
+  ['host:port', ['db:80', '[::1]:80'], ['db', 'db:99999', 'db:080', 'db:80:80', 'unix:80', 'http://db:80']],
+  ['port', ['1', '65535'], ['0', '65536', '080', '+80', '8e1', '80.0', '0x50', '８０']],
+  [
+    'name',
+    ['web', '_a.B-1', '7', 'x'.repeat(63)],
+    ['-a', '..', 'a:b', 'a/b', '$a', 'a*', '\u212a', 'x'.repeat(64)],
+  ],
+  ['number', ['0', '-2.5', '1000000'], ['007', '1.', '.5', '1e3', 'NaN', '1'.repeat(16)]],
+  ['-1..256', ['-1', '0', '256'], ['-2', '-0', '257', '1.5']],
+])('the type %s', (type, accepted, refused) => {
+  const check = parseValueType(type);
+
+  test('accepts its values, and refuses others', () => {
+    expect([...accepted, ...refused].filter((value) => check(value) === undefined)).toEqual(accepted);
+  });
+
+  test('refuses anything before or after a value', () => {
+    const padded = accepted.flatMap((value) =>
+      Array.from('\n\r\0 \t;#"{$\u2028').flatMap((extra) => [value + extra, extra + value]),
+    );
+    expect(['', ...padded].filter((value) => check(value) === undefined)).toEqual([]);
+  });
+});
+
+test.each<[string, readonly string[], readonly string[]]>([
+  [
+    'json',
+    ['{}', '{"a":[1]}\n'],
+    ['', '[]', 'null', '1', '{"a":1e999}', '{a:1}', `${'{"a":'.repeat(1e5)}1${'}'.repeat(1e5)}`],
+  ],
+  ['jsonArray', ['[]'], ['{}', 'null', '[1']],
+  [
+    FIELDS,
+    [
+      node({}),
+      node({ port: '80' }),
+      node({ meta: { zone: 'a' } }),
+      node({ meta: { zone: null }, other: ';' }),
+    ],
+    [
+      '[]',
+      ...[{ host: null }, { host: ['10.0.0.1'] }, { port: 80.5 }, { port: '80;' }, { port: true }].map(node),
+      ...[{ meta: 'a' }, { meta: null }, { meta: { zone: 'a b' } }, { meta: { zone: 1 } }].map(node),
+      '{"host":"10.0.0.1","port":80,"host":"the last one counts"}',
+    ],
+  ],
+])('the type %s accepts only JSON of that form', (type, accepted, refused) => {
+  const check = parseValueType(type);
+  expect([...accepted, ...refused].filter((value) => check(value) === undefined)).toEqual(accepted);
+});
+
+test('a fault names the field, and not its value', () => {
+  expect(parseValueType(FIELDS)(node({ port: 'SECRET' }))).toBe(
+    'its field port must be a whole number from 1 to 65535',
+  );
+});
+
+test.each(['', 'constructor', '9..1', 'a=b', 'a=', 'host=ip port'])('%j is not a type', (type) => {
+  expect(() => parseValueType(type)).toThrow(/expected/);
+});

@@ -1,0 +1,105 @@
+import { expect, test } from 'vitest';
+import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
+import { readinessText } from '../../../../src/server/http/render-readiness.js';
+import { renderReadiness } from '../../../../src/server/methods/paths.js';
+import { VirtualClock } from '../../../sim/clock.js';
+
+const file = (dest: string, state: string, more: Partial<ResourceStatus> = {}) =>
+  ResourceStatus.fromPartial({ dest, state, ...more });
+
+function serving(status: () => Promise<RenderStatusResponse>) {
+  const clock = new VirtualClock();
+  const method = renderReadiness({ status }, clock);
+  const get = async (url: string): Promise<[number, string]> => {
+    const answer = readinessText(await clock.until(method(undefined)), new URL(url, 'http://h').searchParams);
+    return [answer.status, String(answer.body)];
+  };
+  return { get, clock };
+}
+
+function withFiles(resources: readonly ResourceStatus[], more: Partial<RenderStatusResponse> = {}) {
+  const status = { sourceState: 'connected', filesKnown: true, ...more, resources: [...resources] };
+  return serving(() => Promise.resolve(RenderStatusResponse.fromPartial(status)));
+}
+
+test('ok when every file is in sync; with ?verbose each of them', async () => {
+  const { get } = withFiles([file('/a', 'in_sync'), file('/b', 'in_sync')]);
+  expect(await get('/readyz/render')).toEqual([200, 'ok\n']);
+  expect(await get('/readyz/render?verbose')).toEqual([200, '/a\tin_sync\n/b\tin_sync\nok\n']);
+  expect(await get('/readyz/render?verbose=0')).toEqual([200, 'ok\n']);
+});
+
+test('503 while the source of the keys is lost: nobody knows whether the files are still right', async () => {
+  const lost = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
+  const { get } = withFiles([file('/a', 'in_sync')], lost);
+  expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl render status\n']);
+});
+
+test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
+  const configErrors = ['conf.d/x.toml:1:\nbad', 'a.hbs:2: bad'];
+  const { get } = withFiles(
+    [
+      file('/a', 'in_sync', { configError: 'a.hbs:2: bad' }),
+      file('/b', 'in_sync'),
+      file('/c', 'failed', { configError: 'c.hbs: missing', lastError: 'c.hbs: missing' }),
+    ],
+    { configErrors: [...configErrors, 'c.hbs: missing'] },
+  );
+  expect(await get('/readyz/render')).toEqual([
+    503,
+    '/c\tfailed\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
+  ]);
+  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
+});
+
+test('503 with a line for each file that is not in sync: path and state, never the error', async () => {
+  const { get } = withFiles([
+    file('/a', 'in_sync'),
+    file('/b', 'failed', {
+      lastError: 'Config check failed: exit 1: one\ntwo\u001b[2J',
+      pending: 'retry in 4s',
+    }),
+    file('/c', 'pending', { pending: 'reload' }),
+    file('/d\n/e', 'held'),
+  ]);
+  expect(await get('/readyz/render')).toEqual([
+    503,
+    '/b\tfailed\tsee confetctl render status\n/c\tpending\treload\n/d; /e\theld\n',
+  ]);
+  expect((await get('/readyz/render?verbose'))[1]).toContain('/a\tin_sync\n/b\tfailed');
+});
+
+test('?dest asks for one file, whatever the others are; 404 where there is none', async () => {
+  const { get } = withFiles([file('/a b', 'in_sync'), file('/c', 'failed', { lastError: 'bad' })]);
+  expect(await get('/readyz/render?dest=%2Fa+b')).toEqual([200, 'ok\n']);
+  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/none')).toEqual([404, 'no resource has dest /none\n']);
+});
+
+test('503 before it is known which files there are, and where the renderer is busy or gone', async () => {
+  const starting = withFiles([file('/a', 'in_sync')], {
+    filesKnown: false,
+    sourceError: 'connection refused',
+  });
+  expect(await starting.get('/readyz/render')).toEqual([
+    503,
+    'the keys are not loaded yet: see confetctl render status\n',
+  ]);
+  expect(await starting.get('/readyz/render?dest=/a')).toEqual([200, 'ok\n']);
+  expect((await starting.get('/readyz/render?dest=/b'))[0]).toBe(503);
+  const busy = serving(() => new Promise(() => {}));
+  const began = busy.clock.monotonicMs();
+  expect(await busy.get('/readyz/render')).toEqual([503, 'the renderer does not respond\n']);
+  expect(busy.clock.monotonicMs() - began).toBe(1_000);
+  const gone = serving(() => Promise.reject(new Error('the renderer is not running: EACCES')));
+  expect(await gone.get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
+});
+
+test('of thousands of files it lists a thousand', async () => {
+  const { get } = withFiles(Array.from({ length: 3_000 }, (_, at) => file(`/f${at}`, 'held')));
+  const [code, body] = await get('/readyz/render');
+  const lines = body.trimEnd().split('\n');
+  expect([code, lines.length, lines.at(-2)]).toEqual([503, 1_001, 'and 2000 more']);
+});

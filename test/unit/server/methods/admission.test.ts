@@ -1,0 +1,181 @@
+import { Metadata } from '@grpc/grpc-js';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import {
+  AuthService,
+  ClusterService,
+  KVService,
+  LeaseService,
+  MaintenanceService,
+} from '../../../../src/proto/generated/etcd_rpc.js';
+import { bytes, put, Rpc, range } from '../../../compat/etcd/rpc.js';
+import { Harness } from '../harness.js';
+
+let harness: Harness;
+let rpc: Rpc;
+beforeEach(async () => {
+  harness = await Harness.start();
+  rpc = new Rpc(`127.0.0.1:${harness.port}`);
+});
+afterEach(async () => {
+  rpc.close();
+  await harness.stop();
+});
+
+function as(user: string): Metadata {
+  const metadata = new Metadata();
+  metadata.set('token', user);
+  return metadata;
+}
+
+const NOBODY = { code: 3, details: 'etcdserver: user name is empty' };
+const DENIED = { code: 7, details: 'etcdserver: permission denied' };
+const BAD_TOKEN = { code: 16, details: 'etcdserver: invalid auth token' };
+
+describe('with authentication', () => {
+  beforeEach(() => {
+    harness.member.rules.set('root', []);
+    harness.member.rules.set('web', ['/web/']);
+  });
+
+  test('callers need a token, and rights for the keys', async () => {
+    expect(await rpc.outcome(KVService.put, put('/web/a'))).toEqual(NOBODY);
+    expect(await rpc.outcome(KVService.put, put('/web/a'), as('someone'))).toEqual(BAD_TOKEN);
+    expect(await rpc.outcome(KVService.put, put('/db'), as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(KVService.put, put('/web/a'), as('web'))).toHaveProperty('response');
+    expect(await rpc.outcome(KVService.range, range('/db'), as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(KVService.range, range('/db'), as('root'))).toHaveProperty('response');
+  });
+
+  test('the metadata authorization is a token, too', async () => {
+    const metadata = new Metadata();
+    metadata.set('authorization', 'web');
+    expect(await rpc.outcome(KVService.range, range('/web/a'), metadata)).toHaveProperty('response');
+  });
+
+  test('a request that is wrong in itself is refused before its caller is', async () => {
+    const refusal = { code: 3, details: 'etcdserver: key is not provided' };
+    expect(await rpc.outcome(KVService.put, put(''), as('someone'))).toEqual(refusal);
+  });
+
+  test('what concerns the whole cluster is for root', async () => {
+    expect(await rpc.outcome(KVService.compact, { revision: 1, physical: false }, as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(MaintenanceService.defragment, {}, as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(MaintenanceService.defragment, {}, as('root'))).toHaveProperty('response');
+    expect(await rpc.outcome(ClusterService.memberList, { linearizable: true })).toEqual(NOBODY);
+    expect(await rpc.outcome(ClusterService.memberList, { linearizable: true }, as('web'))).toHaveProperty(
+      'response',
+    );
+  });
+
+  test('a lease belongs to those who may write its keys', async () => {
+    await harness.member.leaseGrant({ ID: 5n, TTL: 60 });
+    await harness.member.put(put('/db', '1', { lease: 5n }));
+    expect(await rpc.outcome(KVService.put, put('/web/a', '', { lease: 5n }), as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(LeaseService.leaseRevoke, { ID: 5n }, as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(LeaseService.leaseTimeToLive, { ID: 5n, keys: true }, as('web'))).toEqual(
+      DENIED,
+    );
+    expect(await rpc.outcome(LeaseService.leaseLeases, {}, as('web'))).toEqual(DENIED);
+    expect(await rpc.outcome(LeaseService.leaseLeases, {}, as('root'))).toHaveProperty('response');
+  });
+
+  test('a permission counts as soon as the cluster has agreed on it, even if this member lags behind', async () => {
+    let agreed = (): void => {};
+    harness.member.gate = new Promise((resolve) => {
+      agreed = resolve;
+    });
+    const outcome = rpc.outcome(KVService.put, put('/new/a'), as('web'));
+    // This read of anyone's health arrives after the request, so the request has been refused for the first time.
+    await rpc.outcome(KVService.range, range('/web/a', { serializable: true }), as('web'));
+    harness.member.rules.set('web', ['/web/', '/new/']);
+    agreed();
+    expect(await outcome).toHaveProperty('response');
+  });
+
+  test('a serializable read is refused without asking the cluster', async () => {
+    harness.member.gate = new Promise(() => {});
+    const request = range('/db', { serializable: true });
+    expect(await rpc.outcome(KVService.range, request, as('web'))).toEqual(DENIED);
+  });
+});
+
+describe('on a member that has not heard yet that authentication is on', () => {
+  const ID = 5n;
+  const REQUESTS = {
+    memberAdd: () =>
+      rpc.outcome(ClusterService.memberAdd, { peerURLs: ['http://10.0.0.9:2380'], isLearner: true }),
+    memberRemove: () => rpc.outcome(ClusterService.memberRemove, { ID }),
+    memberUpdate: () => rpc.outcome(ClusterService.memberUpdate, { ID, peerURLs: ['http://10.0.0.9:2380'] }),
+    memberPromote: () => rpc.outcome(ClusterService.memberPromote, { ID }),
+    moveLeader: () => rpc.outcome(MaintenanceService.moveLeader, { targetID: ID }),
+    userList: () => rpc.outcome(AuthService.userList, {}),
+    userGet: () => rpc.outcome(AuthService.userGet, { name: 'root' }),
+  };
+
+  test.each(Object.entries(REQUESTS))('%s needs a user', async (_method, request) => {
+    harness.member.linearizable = async () => harness.member.rules.set('root', []);
+    expect(await request()).toEqual(NOBODY);
+  });
+});
+
+test('the keys of a lease are judged by permissions that are as new as the list', async () => {
+  const { member } = harness;
+  member.rules.set('web', ['/web/']);
+  await member.leaseGrant({ ID: 5n, TTL: 60 });
+  await member.put(put('/web/a', '1', { lease: 5n }));
+  member.linearizable = async () => member.rules.set('web', []);
+  expect(await rpc.outcome(LeaseService.leaseTimeToLive, { ID: 5n, keys: true }, as('web'))).toEqual(DENIED);
+});
+
+describe('watches', () => {
+  test('end when they are not permitted any more', async () => {
+    harness.member.rules.set('web', ['/web/', '/shared/']);
+    const watching = rpc.watching(as('web'));
+    const kept = await watching.created({ key: bytes('/web/a') });
+    const lost = await watching.created({ key: bytes('/shared/a') });
+    harness.member.rules.set('web', ['/web/']);
+    const canceled = await watching.that(() => watching.responses.find((response) => response.canceled));
+    expect(canceled).toMatchObject({
+      watchId: lost.watchId,
+      cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
+    });
+    harness.member.putAll([['/shared/a', bytes('secret')]]);
+    harness.member.putAll([['/web/a', bytes('1')]]);
+    await watching.that(() => watching.events(kept.watchId)[0]);
+    expect(watching.events(lost.watchId)).toEqual([]);
+  });
+
+  test('end when authentication is enabled and their client has no user', async () => {
+    const watching = rpc.watching();
+    await watching.created({ key: bytes('/web/a') });
+    harness.member.rules.set('web', ['/web/']);
+    const canceled = await watching.that(() => watching.responses.find((response) => response.canceled));
+    expect(canceled.cancelReason).toBe(
+      'rpc error: code = InvalidArgument desc = etcdserver: user name is empty',
+    );
+  });
+
+  test('end with their stream when the user is deleted', async () => {
+    harness.member.rules.set('web', ['/web/']);
+    const watching = rpc.watching(as('web'));
+    await watching.created({ key: bytes('/web/a') });
+    harness.member.rules.set('web', undefined);
+    await expect(watching.that(() => undefined)).rejects.toMatchObject(BAD_TOKEN);
+  });
+
+  test('are created in order, even if it takes time to know who asks', async () => {
+    harness.member.rules.set('web', ['/web/']);
+    harness.member.rules.delay = Promise.resolve();
+    const watching = rpc.watching(as('web'));
+    const created = Promise.all([
+      watching.created({ key: bytes('/web/a'), watchId: 7n }),
+      watching.that(() => watching.responses.find(({ watchId, canceled }) => watchId === 7n && canceled)),
+    ]);
+    watching.stop(7n);
+    await created;
+    expect(watching.responses.map(({ watchId, canceled }) => [watchId, canceled])).toEqual([
+      [7n, false],
+      [7n, true],
+    ]);
+  });
+});

@@ -1,0 +1,162 @@
+import { expect, test } from 'vitest';
+import { logTo } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { MemberAuthenticator } from '../../../../src/store/auth/authenticator.js';
+import type { TokenLog } from '../../../../src/store/auth/tokens.js';
+import { ANONYMOUS, type Credentials, NO_CREDENTIALS } from '../../../../src/store/auth/types.js';
+import { quickLogins } from '../../../support/logins.js';
+import { Cluster } from './harness.js';
+
+/** A cluster with authentication, and a member that may lag behind it. */
+function setUp() {
+  let nowMs = 0;
+  const clock = Object.assign(new NodeClock(), { monotonicMs: () => nowMs });
+  const cluster = new Cluster(quickLogins(clock, new NodeRandom()));
+  cluster.addUser('u', 'secret');
+  cluster.enable();
+  const log = {
+    appliedIndex: Number.MAX_SAFE_INTEGER,
+    grant: async (value) => cluster.apply({ $case: 'tokenGrant', value }),
+    linearizable: async () => {},
+  } satisfies TokenLog;
+  const lines: string[] = [];
+  const refusals = logTo((_level, fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`));
+  const authenticator = new MemberAuthenticator({
+    state: cluster.state,
+    logins: cluster.logins,
+    log,
+    refusals,
+  });
+  const identify = (credentials: Partial<Credentials>) =>
+    authenticator.identify({ ...NO_CREDENTIALS, ...credentials });
+  const pass = (ms: number) => {
+    nowMs += ms;
+  };
+  return { cluster, authenticator, identify, log, pass, lines };
+}
+
+test('a token names its user immediately, at the revision that permits him something', async () => {
+  const { cluster, authenticator, identify } = setUp();
+  const token = await authenticator.logIn({ user: 'u', address: '' }, 'secret');
+  expect(token).toMatch(/^[A-Za-z]{16}\.\d+$/);
+  const author = identify({ token });
+  expect(author).toEqual({
+    user: 'u',
+    certificate: '',
+    authRevision: cluster.state.revision,
+    byMember: false,
+  });
+  expect(identify({ token: `Bearer ${token}` })).toBe(author);
+  cluster.addUser('other');
+  expect(identify({ token })).toMatchObject({ user: 'u', authRevision: cluster.state.revision });
+});
+
+test('tokens end when they are not used, when the user changes, and when authentication is off', async () => {
+  const { cluster, authenticator, identify, pass } = setUp();
+  const logIn = (user = 'u', password = 'secret') => authenticator.logIn({ user, address: '' }, password);
+  const invalid = 'etcdserver: invalid auth token';
+  const idle = await logIn();
+  pass(200_000);
+  expect(identify({ token: idle })).toMatchObject({ user: 'u' });
+  pass(200_000);
+  expect(identify({ token: idle })).toMatchObject({ user: 'u' });
+  pass(300_001);
+  expect(() => identify({ token: idle })).toThrow(invalid);
+  const [ofUser, ofRoot] = [await logIn(), await logIn('root', 'root')];
+  cluster.apply({ $case: 'userDelete', value: { name: 'u' } });
+  expect(() => identify({ token: ofUser })).toThrow(invalid);
+  expect(identify({ token: ofRoot })).toMatchObject({ user: 'root' });
+  cluster.apply({ $case: 'disable', value: {} });
+  expect(identify({ token: 'whatever' })).toBe(ANONYMOUS);
+  cluster.apply({ $case: 'enable', value: {} });
+  expect(() => identify({ token: ofRoot })).toThrow(invalid);
+});
+
+test('refusals are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
+  const { authenticator, identify, lines } = setUp();
+  expect(() => identify({ token: 'abcdefghijklmnop.1' })).toThrow('invalid auth token');
+  await expect(authenticator.logIn({ user: 'u', address: '10.0.0.1' }, 'guess')).rejects.toThrow();
+  await expect(identify({ login: { user: 'secret', password: 'u', address: '10.0.0.2' } })).rejects.toThrow();
+  expect(lines).toEqual([
+    expect.stringMatching(/^refused a token .* must log in again \{\}$/),
+    'refused a log-in: wrong password {"user":"u","address":"10.0.0.1"}',
+    'refused a log-in: there is no such user {"address":"10.0.0.2"}',
+  ]);
+});
+
+test('a member that has not applied a grant yet waits for it', async () => {
+  const { authenticator, identify, log } = setUp();
+  const token = await authenticator.logIn({ user: 'u', address: '' }, 'secret');
+  log.appliedIndex = 0;
+  await expect(identify({ token: 'abcdefghijklmnop.99' })).rejects.toThrow('invalid auth token');
+  const waiting = identify({ token });
+  expect(waiting).toBeInstanceOf(Promise);
+  expect(await waiting).toMatchObject({ user: 'u' });
+});
+
+test('what the log holds of a token is of no use to those who read it', async () => {
+  const { authenticator, identify, log } = setUp();
+  let digest = '';
+  const { grant } = log;
+  log.grant = (value) => {
+    digest = value.tokenDigest.toString('latin1');
+    return grant(value);
+  };
+  await authenticator.logIn({ user: 'u', address: '' }, 'secret');
+  expect(digest).toHaveLength(32);
+  expect(() => identify({ token: digest })).toThrow('invalid auth token');
+});
+
+test('tokens that were never granted are refused', async () => {
+  const { authenticator, identify } = setUp();
+  const token = await authenticator.logIn({ user: 'u', address: '' }, 'secret');
+  const [letters] = token.split('.');
+  for (const wrong of [
+    'x',
+    'abcdefghijklmnop.3',
+    `${letters}.1`,
+    `${letters}`,
+    `${token}0`,
+    `${letters}.1e9`,
+  ])
+    expect(() => identify({ token: wrong }), wrong).toThrow('invalid auth token');
+});
+
+test('a password, or a certificate, names a user too', async () => {
+  const { identify } = setUp();
+  expect(await identify({ login: { user: 'u', address: '', password: 'secret' } })).toMatchObject({
+    user: 'u',
+  });
+  expect(identify({ login: { user: 'u', address: '', password: 'secret' } })).toMatchObject({ user: 'u' });
+  await expect(identify({ login: { user: 'u', address: '', password: 'x' } })).rejects.toThrow(
+    'authentication failed',
+  );
+  expect(identify({ certificate: 'u' })).toMatchObject({ user: 'u', certificate: 'u' });
+  expect(identify({})).toMatchObject({ user: '', authRevision: 0 });
+});
+
+test('without --client-cert-auth, a certificate is recorded but names no user', () => {
+  const { cluster } = setUp();
+  const logins = { ...cluster.logins, certificates: false };
+  const log = {} as TokenLog;
+  const authenticator = new MemberAuthenticator({ state: cluster.state, logins, log });
+  expect(authenticator.identify({ token: '', certificate: 'u' })).toMatchObject({
+    user: '',
+    certificate: 'u',
+  });
+});
+
+test('a password that changes during a log-in is checked again', async () => {
+  const { cluster, authenticator, log } = setUp();
+  const { grant } = log;
+  log.grant = (value) => {
+    log.grant = grant;
+    const hashedPassword = '';
+    cluster.apply({ $case: 'userChangePassword', value: { name: 'u', password: '', hashedPassword } });
+    return grant(value);
+  };
+  await expect(authenticator.logIn({ user: 'u', address: '' }, 'secret')).rejects.toThrow(
+    'authentication failed',
+  );
+});

@@ -1,0 +1,58 @@
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { atOnce } from '../../../../src/lib/sliced.js';
+import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
+import type { AuthChange } from '../../../../src/proto/generated/member.js';
+import { AuthState } from '../../../../src/store/auth/state.js';
+import type { Logins } from '../../../../src/store/auth/tokens.js';
+import type { Store } from '../../../../src/store/mvcc/store.js';
+import { quickHash, quickLogins } from '../../../support/logins.js';
+import { entry, openStore } from '../mvcc/harness.js';
+
+type Change = NonNullable<AuthChange['change']>;
+
+/** Users and roles in a store, changed as by log entries. */
+export class Cluster {
+  readonly store: Store = openStore();
+  readonly logins: Logins;
+  readonly state: AuthState;
+
+  constructor(logins: Logins = quickLogins(new NodeClock(), new NodeRandom())) {
+    this.logins = logins;
+    this.state = new AuthState(this.store, logins);
+  }
+
+  /** Returns the index of the entry. Throws what apply throws. */
+  apply(change: Change): number {
+    const index = this.store.applied.index + 1;
+    let refused: unknown;
+    entry(this.store, (txn) => {
+      try {
+        atOnce(this.state.apply(txn, { change }, index));
+      } catch (error) {
+        refused = error;
+      }
+    });
+    this.state.load();
+    if (refused !== undefined) throw refused;
+    return index;
+  }
+
+  addUser(name: string, password = name, ...roles: readonly string[]): void {
+    const hashedPassword = Buffer.from(quickHash(password)).toString('base64');
+    const value = { name, password: '', options: undefined, hashedPassword };
+    this.apply({ $case: 'userAdd', value });
+    for (const role of roles) this.apply({ $case: 'userGrantRole', value: { user: name, role } });
+  }
+
+  addRole(name: string, key: string, rangeEnd = '', permType = Permission_Type.Readwrite): void {
+    this.apply({ $case: 'roleAdd', value: { name } });
+    const perm = { permType, key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
+    this.apply({ $case: 'roleGrantPermission', value: { name, perm } });
+  }
+
+  enable(): void {
+    this.addUser('root', 'root', 'root');
+    this.apply({ $case: 'enable', value: {} });
+  }
+}

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { NodeClock } from '../../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../../src/lib/node/random.js';
+import { AuthState } from '../../../../../src/store/auth/state.js';
+import { Lessor } from '../../../../../src/store/lease/lessor.js';
+import { Alarms } from '../../../../../src/store/member/apply/alarms.js';
+import type { Core } from '../../../../../src/store/member/core.js';
+import { SnapshotInstall } from '../../../../../src/store/member/directory/snapshot-install.js';
+import { currentPair } from '../../../../support/current-pair.js';
+import { quickLogins } from '../../../../support/logins.js';
+import { MemoryBackend } from '../../../../support/memory-backend.js';
+import { Cluster } from '../../auth/harness.js';
+import { openStore, put } from '../../mvcc/harness.js';
+
+test('the permissions of a received state count as soon as its keys can be read', async () => {
+  const leader = new Cluster();
+  leader.enable();
+  put(leader.store, 'secret', '1');
+  const copy = await leader.store.copy();
+  const received = await MemoryBackend.import(copy.chunks());
+
+  const backend = new MemoryBackend();
+  const store = openStore(backend);
+  const auth = new AuthState(store, quickLogins(new NodeClock(), new NodeRandom()));
+  const seen: unknown[] = [];
+  const close = backend.close.bind(backend);
+  backend.close = () => {
+    seen.push([currentPair(store, 'secret')?.value.toString(), auth.isEnabled]);
+    return close();
+  };
+  const { index, term } = leader.store.applied;
+  const staged = { index, term, confState: undefined };
+  const install = new SnapshotInstall({
+    raft: { pendingSnapshot: index },
+    states: { stage: async () => staged, accept: () => {}, install: async () => received },
+    store,
+    lessor: new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 }),
+    alarms: new Alarms(store.table('alarms')),
+    auth,
+  } as unknown as Core);
+  await install.stage(copy.chunks(), () => {});
+  await install.install({ index, term, confState: undefined });
+  expect(seen).toEqual([['1', true]]);
+});

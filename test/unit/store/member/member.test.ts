@@ -1,0 +1,281 @@
+import { describe, expect, test } from 'vitest';
+import {
+  AlarmRequest_AlarmAction,
+  AlarmType,
+  CompactionRequest,
+  LeaseGrantRequest,
+  LeaseTimeToLiveRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../../../src/proto/generated/etcd_rpc.js';
+import { ANONYMOUS } from '../../../../src/store/auth/types.js';
+import type { RequestKind } from '../../../../src/store/member/log/request-codec.js';
+import { Proposer } from '../../../../src/store/member/proposals/proposer.js';
+import type { WatchBatch } from '../../../../src/store/mvcc/types.js';
+import { wrap } from '../../../sim/wrap.js';
+import { bytes, get, put, started, textAt } from './one-member.js';
+
+describe('a new cluster of one', () => {
+  test('is at revision 1 and raft index 4, as etcd is after its start', async () => {
+    const { clock, member } = await started();
+    expect(member.revision).toBe(1);
+    expect(member.status()).toMatchObject({ term: 2, committedIndex: 4, appliedIndex: 4, errors: [] });
+    const { members } = await clock.until(member.memberList({ linearizable: true }));
+    expect(members).toEqual([
+      {
+        ID: 0x8e9e05c52164694dn,
+        name: 'default',
+        peerURLs: ['http://localhost:2380'],
+        clientURLs: ['http://localhost:2379'],
+        isLearner: false,
+      },
+    ]);
+  });
+
+  test('goes on where it was after a clean stop, in another term', async () => {
+    const { clock, host, member } = await started();
+    await clock.until(member.put(put('/a', '1')));
+    await clock.until(member.stop());
+    await expect(clock.until(member.put(put('/a', '2')))).rejects.toThrow('etcdserver: server stopped');
+    const again = await clock.until(host.start());
+    expect(await textAt(clock, again, '/a')).toBe('1');
+    expect(again.revision).toBe(2);
+    expect(again.term).toBe(3);
+  });
+
+  test('goes on as who it is, whatever the flags for a new cluster say by now', async () => {
+    const { clock, host, member } = await started();
+    await clock.until(member.stop());
+    const { parseInitialCluster } = await import('../../../../src/store/cluster/bootstrap.js');
+    const cluster = parseInitialCluster({
+      initialCluster: 'default=http://localhost:2380,other=http://localhost:2390',
+      token: 'another',
+      name: 'default',
+      advertisePeerUrls: ['http://localhost:2380'],
+    });
+    const again = await clock.until(host.start({ cluster, clusterToken: 'another' }));
+    expect(again.identity).toEqual(member.identity);
+    expect((await clock.until(again.memberList({ linearizable: true }))).members).toHaveLength(1);
+  });
+});
+
+describe('acknowledgement', () => {
+  test('etcd #14370: a put on a single node is not answered before its sync', async () => {
+    const { clock, host, member } = await started();
+    let syncs = 0;
+    let answered = false;
+    host.disk.failWhen((step) => {
+      if (step.operation === 'sync' && step.path.includes('/wal/')) {
+        syncs++;
+        expect(answered).toBe(false);
+      }
+      return undefined;
+    });
+    const before = syncs;
+    await clock.until(
+      Promise.resolve(member.put(put('/a', '1'))).then(() => {
+        answered = true;
+      }),
+    );
+    expect(syncs).toBe(before + 1);
+  });
+
+  test('what arrives in one turn shares one sync', async () => {
+    const { clock, host, member } = await started();
+    let syncs = 0;
+    host.disk.failWhen((step) => {
+      if (step.operation === 'sync' && step.path.includes('/wal/')) syncs++;
+      return undefined;
+    });
+    const answers = await clock.until(
+      Promise.all(Array.from({ length: 20 }, (_, at) => member.put(put(`/k/${at}`, 'v')))),
+    );
+    expect(answers.map(({ header }) => header?.revision)).toEqual(answers.map((_, at) => at + 2));
+    expect(syncs).toBeLessThanOrEqual(2);
+  });
+
+  test('a request over the limit is refused before the log', async () => {
+    const { clock, member } = await started(1, { maxRequestBytes: 1000 });
+    await expect(clock.until(member.put(put('/a', 'x'.repeat(1001))))).rejects.toThrow(
+      'etcdserver: request is too large',
+    );
+    expect(member.pendingProposals).toBe(0);
+    expect(member.revision).toBe(1);
+  });
+});
+
+describe('what a member refuses to go on with', () => {
+  const row = (key: string, fields: object) => [
+    { table: 'meta' as const, key, value: bytes(JSON.stringify(fields)) },
+  ];
+
+  test('a state that is ahead of its log', async () => {
+    const { clock, host, member } = await started();
+    await clock.until(member.stop());
+    await clock.until(host.state.write(row('applied', { format: 1, index: 999, term: 2, revision: 5 })));
+    await expect(clock.until(host.start())).rejects.toThrow(/ends at entry \d+, but the state holds 999/);
+  });
+
+  test.each([
+    ['a newer', 3],
+    ['an older', 1],
+  ])('a directory of %s version', async (writer, format) => {
+    const { clock, host, member } = await started();
+    await clock.until(member.stop());
+    const identity = { format, memberId: '8e9e05c52164694d', clusterId: 'cdf818194e3a8c32' };
+    await clock.until(host.state.write(row('identity', identity)));
+    await expect(clock.until(host.start())).rejects.toThrow(
+      `was written by ${writer} confetd (format ${format}`,
+    );
+  });
+
+  test('an entry that it does not know: it halts, and halts again at the next start', async () => {
+    const { clock, host, member } = await started();
+    const future = { $case: 'of the future' } as unknown as RequestKind;
+    const undo = wrap(
+      Proposer.prototype,
+      'propose',
+      (propose) =>
+        function (this: Proposer) {
+          return propose.call(this, future, ANONYMOUS) as never;
+        },
+    );
+    const proposed = member.put(put('/a', '0'));
+    undo();
+    await expect(clock.until(proposed)).rejects.toThrow('etcdserver: server stopped');
+    expect(host.halted?.message).toContain('was written by a newer confetd');
+    await expect(clock.until(member.put(put('/a', '1')))).rejects.toThrow('etcdserver: server stopped');
+    host.crashProcess();
+    await expect(clock.until(host.start())).rejects.toThrow('was written by a newer confetd');
+  });
+});
+
+describe('requests', () => {
+  test('a transaction is one revision to watchers, and all or nothing', async () => {
+    const { clock, member } = await started();
+    const batches: WatchBatch[] = [];
+    member.watch(
+      { key: '\0', end: '\0', startRevision: 0, noPut: false, noDelete: false },
+      { deliver: (batch) => batches.push(batch) > 0, compacted: () => undefined },
+    );
+    const operation = (key: string, lease = 0n) => ({
+      request: { $case: 'requestPut' as const, value: put(key, 'v', lease) },
+    });
+    const txn = (...success: ReturnType<typeof operation>[]) => TxnRequest.fromPartial({ success });
+    await clock.until(member.txn(txn(operation('/a'), operation('/b'))));
+    await expect(clock.until(member.txn(txn(operation('/c'), operation('/d', 7n))))).rejects.toThrow(
+      'etcdserver: requested lease not found',
+    );
+    await clock.advance(0);
+    expect(batches.map(({ revision, events }) => [revision, events.map(({ kv }) => kv.key)])).toEqual([
+      [2, ['/a', '/b']],
+    ]);
+    expect(await textAt(clock, member, '/c')).toBeUndefined();
+  });
+
+  test('history before a compaction is refused, the revision itself is readable', async () => {
+    const { clock, member } = await started();
+    for (const value of ['1', '2', '3']) await clock.until(member.put(put('/a', value)));
+    await clock.until(member.compact(CompactionRequest.fromPartial({ revision: 3, physical: true })));
+    const at = (revision: number) => member.range(RangeRequest.fromPartial({ key: bytes('/a'), revision }));
+    await expect(clock.until(at(2))).rejects.toThrow('required revision has been compacted');
+    expect((await clock.until(at(3))).kvs[0]?.value.toString()).toBe('2');
+    await expect(clock.until(at(9))).rejects.toThrow('required revision is a future revision');
+  });
+
+  test('a read-only transaction costs no entry in the log', async () => {
+    const { clock, member } = await started();
+    await clock.until(member.put(put('/a', '1')));
+    const { appliedIndex } = member.status();
+    const request = TxnRequest.fromPartial({
+      success: [{ request: { $case: 'requestRange', value: get('/a') } }],
+    });
+    const { succeeded, responses } = await clock.until(member.txn(request));
+    expect(succeeded).toBe(true);
+    expect(responses[0]?.response).toMatchObject({ $case: 'responseRange', value: { count: 1 } });
+    expect(member.status().appliedIndex).toBe(appliedIndex);
+  });
+});
+
+describe('leases', () => {
+  test('an expired lease takes its keys with it, in one revision', async () => {
+    const { clock, member } = await started();
+    const { ID, TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 5 })));
+    expect(TTL).toBe(5);
+    // The member's two lowest bytes lead the ID.
+    expect(ID >> 48n).toBe(0x694dn);
+    for (const key of ['/b', '/a']) await clock.until(member.put(put(key, 'v', ID)));
+    await clock.advance(4_900);
+    expect(await textAt(clock, member, '/a')).toBe('v');
+    const { revision } = member;
+    await clock.advance(1_500);
+    expect(await textAt(clock, member, '/a')).toBeUndefined();
+    expect(member.revision).toBe(revision + 1);
+    expect(await clock.until(member.leaseKeepAlive(ID))).toBe(0);
+    const gone = await clock.until(member.leaseTimeToLive(LeaseTimeToLiveRequest.fromPartial({ ID })));
+    expect(gone.TTL).toBe(-1);
+  });
+
+  test('a restart gives each lease its whole time again: none ends early', async () => {
+    const { clock, host, member } = await started();
+    const { ID } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 10 })));
+    await clock.until(member.put(put('/a', 'v', ID)));
+    await clock.advance(9_000);
+    host.crashProcess();
+    const again = await clock.until(host.start());
+    await clock.advance(9_000);
+    expect(await textAt(clock, again, '/a')).toBe('v');
+    await clock.advance(2_000);
+    expect(await textAt(clock, again, '/a')).toBeUndefined();
+  });
+
+  test('a time shorter than one and a half election timeouts is raised to it', async () => {
+    const { clock, member } = await started();
+    const { TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 1 })));
+    expect(TTL).toBe(2);
+  });
+});
+
+test('a start that takes longer than a read may wait is waited for', async () => {
+  const { clock, host, member } = await started();
+  await clock.until(member.put(put('/a', '1')));
+  host.crashProcess();
+  host.disk.setMaxLatency(5_000);
+  const again = await clock.until(host.start());
+  expect(await textAt(clock, again, '/a')).toBe('1');
+});
+
+test('an alarm of an unknown type does not break the status', async () => {
+  const { clock, member } = await started();
+  const unknown: number = 7;
+  await clock.until(
+    member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm: unknown }),
+  );
+  expect(member.status().errors).toEqual(['memberID:1 alarm:7 ']);
+});
+
+test('an alarm of an unknown type does not become NOSPACE or CORRUPT after a restart', async () => {
+  const { clock, host, member } = await started();
+  const unknown: number[] = [257, 258, -255];
+  for (const alarm of unknown)
+    await clock.until(member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm }));
+  const { errors } = member.status();
+  await clock.until(member.stop());
+  const again = await clock.until(host.start());
+  await clock.until(again.put(put('/a', '1')));
+  expect(again.status().errors).toEqual(errors);
+});
+
+test('no alarm is forgotten in a restart, however many there are', async () => {
+  const { clock, host, member } = await started();
+  const raise = (id: number) =>
+    member.alarm({
+      action: AlarmRequest_AlarmAction.Activate,
+      memberID: BigInt(id),
+      alarm: AlarmType.Nospace,
+    });
+  await clock.until(Promise.allSettled(Array.from({ length: 2_001 }, (_, id) => raise(id))));
+  const { errors } = member.status();
+  await clock.until(member.stop());
+  expect((await clock.until(host.start())).status().errors).toHaveLength(errors.length);
+});

@@ -1,0 +1,24 @@
+import type { Log } from '../../../../src/lib/io/log.js';
+import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import type { Member } from '../../../../src/store/member/member.js';
+import { VirtualClock } from '../../../sim/clock.js';
+import { SimHost } from '../../../sim/host.js';
+
+export const bytes = (text: string): Buffer => Buffer.from(text);
+export const put = (key: string, value: string, lease = 0n) =>
+  PutRequest.fromPartial({ key: bytes(key), value: bytes(value), lease });
+export const get = (key: string) => RangeRequest.fromPartial({ key: bytes(key) });
+
+export async function started(seed = 1, options: Parameters<SimHost['start']>[0] = {}, log?: Log) {
+  const clock = new VirtualClock();
+  const host = new SimHost(clock, seed);
+  const member = await clock.until(host.start(options, log));
+  // What it tells the cluster about itself is through the log.
+  await clock.advance(100);
+  return { clock, host, member };
+}
+
+export async function textAt(clock: VirtualClock, member: Member, key: string): Promise<string | undefined> {
+  const { kvs } = await clock.until(member.range(get(key)));
+  return kvs[0]?.value.toString();
+}

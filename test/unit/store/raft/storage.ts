@@ -1,0 +1,51 @@
+import { assert } from '../../../../src/lib/assert.js';
+import type { Entry, Snapshot } from '../../../../src/proto/generated/raft.js';
+import { metadataOf } from '../../../../src/store/raft/log.js';
+import { MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
+import type { LogStorage, Unavailable } from '../../../../src/store/raft/types.js';
+
+/** A log that is all in memory, with the snapshot for followers that are too far behind. */
+export class TestStorage implements LogStorage {
+  #memory = new MemoryStorage();
+  #snapshot: Snapshot | undefined;
+
+  firstIndex(): number {
+    return this.#memory.firstIndex();
+  }
+
+  lastIndex(): number {
+    return this.#memory.lastIndex();
+  }
+
+  term(index: number): number | undefined {
+    return this.#memory.term(index);
+  }
+
+  entries(low: number, high: number, maxBytes: number): Entry[] | Unavailable {
+    return this.#memory.entries(low, high, maxBytes);
+  }
+
+  append(entries: readonly Entry[]): void {
+    this.#memory.append(entries);
+  }
+
+  compact(index: number): void {
+    this.#memory.compact(index);
+  }
+
+  snapshot(): Snapshot | undefined {
+    return this.#snapshot;
+  }
+
+  offerSnapshot(snapshot: Snapshot | undefined): void {
+    this.#snapshot = snapshot;
+  }
+
+  /** The log starts again after a received snapshot. */
+  applySnapshot(snapshot: Snapshot): void {
+    const base = metadataOf(snapshot);
+    assert(base.index >= this.firstIndex(), `a snapshot at ${base.index} is older than the log`);
+    this.#memory = new MemoryStorage(base);
+    this.#snapshot = snapshot;
+  }
+}

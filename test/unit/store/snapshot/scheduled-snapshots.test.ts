@@ -1,0 +1,246 @@
+import { createHash } from 'node:crypto';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { NodeDisk } from '../../../../src/lib/node/disk.js';
+import { AlarmResponse, MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
+import { BoltWriter } from '../../../../src/store/snapshot/bbolt/writer.js';
+import {
+  ScheduledSnapshots,
+  type ScheduledSnapshotsPorts,
+} from '../../../../src/store/snapshot/scheduled-snapshots.js';
+import { openSnapshot } from '../../../../src/store/snapshot/snapshot-file.js';
+
+const HOUR = 3_600_000;
+const MINUTE = 60_000;
+/** 2026-12-23 at 3:00. */
+const NIGHT = Date.UTC(2026, 11, 23, 3);
+const disk = new NodeDisk();
+
+let place: string;
+let directory: string;
+let snapshot: Buffer;
+let revision: number;
+let nowMs: number;
+let errors: string[];
+/** How long a save takes. */
+let saveMs: number;
+let isCorrupt: boolean;
+/** The disk of the directory. */
+let target: ScheduledSnapshotsPorts['disk'];
+let running: ScheduledSnapshots | undefined;
+/** The timer that was set last; it is set again after each attempt. */
+let timers: ((timer: { readonly delayMs: number; readonly run: () => void }) => void)[];
+
+beforeEach(async () => {
+  place = await mkdtemp(join(tmpdir(), 'confetd-scheduled-'));
+  directory = join(place, 'backups');
+  await mkdir(directory);
+  const file = await disk.open(join(place, 'database'), 'create');
+  await new BoltWriter(file).end();
+  await file.close();
+  const database = await readFile(join(place, 'database'));
+  snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);
+  revision = 7;
+  nowMs = NIGHT;
+  errors = [];
+  saveMs = 0;
+  isCorrupt = false;
+  target = new NodeDisk();
+  timers = [];
+});
+afterEach(async () => {
+  await running?.close();
+  await rm(place, { recursive: true });
+});
+
+/** Starts the second of three members. The returned function waits for the next attempt, and returns how long that was. */
+async function start(keep = 3, instance = 0xabcn): Promise<() => Promise<number>> {
+  const nextTimer = () =>
+    new Promise<{ readonly delayMs: number; readonly run: () => void }>((resolve) => timers.push(resolve));
+  const ignore = (): void => {};
+  const first = nextTimer();
+  running = new ScheduledSnapshots(
+    { directory, everyMs: 6 * HOUR, keep },
+    {
+      disk: target,
+      clock: {
+        monotonicMs: () => nowMs,
+        wallMs: () => nowMs,
+        schedule: (delayMs, run) => {
+          timers.shift()?.({ delayMs, run });
+          return { cancel: ignore };
+        },
+        yield: () => Promise.resolve(),
+      },
+      log: { debug: ignore, info: ignore, warn: ignore, error: (_fields, line) => errors.push(line) },
+      snapshots: {
+        open: async () => ({
+          bytes: snapshot.length,
+          revision,
+          async *chunks() {
+            nowMs += saveMs;
+            if (snapshot.length === 0) throw new Error('EIO: i/o error, read');
+            yield snapshot;
+          },
+          close: ignore,
+        }),
+      },
+      member: {
+        identity: { name: 'm/2', memberId: 2n, clusterId: 9n, instance },
+        alarm: async ({ alarm }) =>
+          AlarmResponse.fromPartial({ alarms: isCorrupt ? [{ memberID: 3n, alarm }] : [] }),
+        memberList: async () =>
+          MemberListResponse.fromPartial({ members: [{ ID: 1n }, { ID: 2n }, { ID: 3n }] }),
+      },
+    },
+  );
+  let timer = await first;
+  return async () => {
+    const { delayMs, run } = timer;
+    nowMs += delayMs;
+    const next = nextTimer();
+    run();
+    timer = await next;
+    return delayMs;
+  };
+}
+
+test('saves complete snapshots, named by time and revision, and keeps the newest', async () => {
+  await writeFile(join(directory, 'm%2F2-abc-2026-12-22T210000Z-rev5.db.part'), 'half');
+  await writeFile(join(directory, 'other.db'), 'not ours');
+  const attempt = await start(2);
+  // The second member's first snapshot; the others make theirs a minute earlier and later.
+  expect(await attempt()).toBe(2 * MINUTE);
+  expect(await readdir(directory)).toEqual(['m%2F2-abc-2026-12-23T030200Z-rev7.db', 'other.db']);
+  revision = 8;
+  expect(await attempt()).toBe(6 * HOUR);
+  expect(await attempt()).toBe(6 * HOUR);
+  const kept = ['m%2F2-abc-2026-12-23T090200Z-rev8.db', 'm%2F2-abc-2026-12-23T150200Z-rev8.db'];
+  expect(await readdir(directory)).toEqual([...kept, 'other.db']);
+  for (const name of kept) await (await openSnapshot(disk, join(directory, name), 'required')).close();
+  expect(running?.lastSuccessMs).toBe(nowMs);
+  expect(errors).toEqual([]);
+});
+
+test('goes on after a restart when the next one is due', async () => {
+  await (await start())();
+  await running?.close();
+  nowMs += HOUR;
+  const attempt = await start();
+  expect(running?.lastSuccessMs).toBe(nowMs - HOUR);
+  expect(await attempt()).toBe(5 * HOUR);
+});
+
+test('reports a missing directory and a snapshot that can’t be read, tries again soon, and deletes nothing', async () => {
+  const attempt = await start(1);
+  await attempt();
+  const saved = await readdir(directory);
+  const good = snapshot;
+  snapshot = Buffer.alloc(0);
+  await attempt();
+  expect(await readdir(directory)).toEqual(saved);
+  expect(errors).toEqual([expect.stringMatching(/^no snapshot was saved: .*EIO/)]);
+  snapshot = good;
+  await rm(directory, { recursive: true });
+  expect(await attempt()).toBe(10 * MINUTE);
+  expect(errors[1]).toBe(
+    `no snapshot was saved: the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`,
+  );
+  expect(running?.lastSuccessMs).toBe(NIGHT + 2 * MINUTE);
+  await mkdir(directory);
+  await attempt();
+  expect(await readdir(directory)).toHaveLength(1);
+});
+
+test('isn’t confused by a clock that was wrong', async () => {
+  nowMs = Date.UTC(2031, 0, 1);
+  await (await start(2))();
+  await running?.close();
+  nowMs = NIGHT;
+  const attempt = await start(2);
+  expect(await attempt()).toBe(2 * MINUTE);
+  await attempt();
+  expect(await readdir(directory)).toEqual([
+    'm%2F2-abc-2026-12-23T030200Z-rev7.db',
+    'm%2F2-abc-2026-12-23T090200Z-rev7.db',
+  ]);
+});
+
+test('keeps the interval however long a snapshot takes', async () => {
+  const attempt = await start();
+  saveMs = 7 * MINUTE;
+  await attempt();
+  expect(await attempt()).toBe(6 * HOUR - 7 * MINUTE);
+});
+
+test('goes on if an old snapshot can’t be deleted', async () => {
+  const attempt = await start(1);
+  await attempt();
+  const [first = ''] = await readdir(directory);
+  target.remove = async (path) => {
+    if (path.endsWith(first)) throw new Error(`EPERM: operation not permitted, unlink '${path}'`);
+    await disk.remove(path);
+  };
+  await attempt();
+  expect(await attempt()).toBe(6 * HOUR);
+  expect(await readdir(directory)).toEqual([first, 'm%2F2-abc-2026-12-23T150200Z-rev7.db']);
+  expect(errors).toHaveLength(2);
+  expect(errors[0]).toMatch(/^old snapshots could not be deleted.*EPERM/);
+});
+
+test('deletes nothing while the cluster is corrupt', async () => {
+  const attempt = await start(1);
+  isCorrupt = true;
+  await attempt();
+  await attempt();
+  expect(await readdir(directory)).toHaveLength(2);
+  isCorrupt = false;
+  await attempt();
+  expect(await readdir(directory)).toHaveLength(1);
+});
+
+test('leaves the files of another daemon with the same name alone', async () => {
+  await (await start(1, 0xdefn))();
+  await running?.close();
+  const [theirs = ''] = await readdir(directory);
+  await writeFile(join(directory, `${theirs}.part`), 'half');
+  await (await start(1))();
+  expect(await readdir(directory)).toEqual([
+    'm%2F2-abc-2026-12-23T030400Z-rev7.db',
+    theirs,
+    `${theirs}.part`,
+  ]);
+});
+
+test('gives up a snapshot in progress when it is closed', async () => {
+  const attempt = await start();
+  let closed: Promise<void> | undefined;
+  target.open = (path, how) => {
+    closed = running?.close();
+    return disk.open(path, how);
+  };
+  await attempt();
+  await closed;
+  expect(await readdir(directory)).toEqual([]);
+  expect(errors).toEqual([]);
+});
+
+test('does not wait long for a disk that doesn’t answer', async () => {
+  const attempt = await start();
+  const hanging = new Promise<void>((resolve) => {
+    target.rename = () => {
+      resolve();
+      return new Promise(() => {});
+    };
+  });
+  const saving = attempt();
+  await hanging;
+  const closed = running?.close();
+  running = undefined;
+  await saving;
+  // The timer that was set last is that of close().
+  void attempt();
+  await closed;
+});

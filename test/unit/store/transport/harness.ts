@@ -1,0 +1,279 @@
+import http from 'node:http';
+import net, { type AddressInfo, type Socket } from 'node:net';
+import type { Log } from '../../../../src/lib/io/log.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import {
+  type Hello,
+  type PeerRequest,
+  type PeerResponse,
+  Refusal,
+} from '../../../../src/proto/generated/peer.js';
+import { type Entry, EntryType, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
+import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
+import { sniff } from '../../../../src/server/port/sniff.js';
+import { createMessage } from '../../../../src/store/raft/message.js';
+import type { PeerLimits } from '../../../../src/store/transport/limits.js';
+import type { OutgoingSnapshot, PeerHost, Transport } from '../../../../src/store/transport/types.js';
+
+/** Short waits, so that what is lost is noticed within a test. */
+export const QUICK: Partial<PeerLimits> = {
+  handshakeMs: 2_000,
+  pingMs: 50,
+  // A busy machine must not look like a silent peer. Tests of silence set their own limit.
+  silenceMs: 30_000,
+  backoffLeastMs: 5,
+  backoffMostMs: 40,
+};
+
+export function helloOf(memberId: bigint, peerUrls: string[] = []): Hello {
+  return {
+    clusterId: 9n,
+    memberId,
+    instance: memberId,
+    boot: 1,
+    references: [],
+    bootId: 1n,
+    peerUrls,
+    protocol: 1,
+    logVersion: 1,
+  };
+}
+
+export function message(from: bigint, to: bigint, fields: Partial<Message> = {}): Message {
+  return createMessage(MessageType.APP, to, from, 3, { logTerm: 3, ...fields });
+}
+
+export function entry(index: number, data: Buffer): Entry {
+  return { type: EntryType.NORMAL, term: 3, index, data };
+}
+
+/** An append with one entry of `bytes`. */
+export function append(from: bigint, to: bigint, index: number, bytes: number): Message {
+  return message(from, to, { index: index - 1, entries: [entry(index, Buffer.alloc(bytes, index))] });
+}
+
+/** A member that remembers what reached it. */
+export class FakeHost implements PeerHost {
+  readonly hello: Hello;
+  readonly received: Message[] = [];
+  readonly batches: number[] = [];
+  readonly unreachables: bigint[] = [];
+  readonly refusals: [bigint, Refusal][] = [];
+  readonly sent: [bigint, boolean][] = [];
+  readonly requests: PeerRequest[] = [];
+  admission: (hello: Hello) => Refusal | Promise<Refusal> = () => Refusal.ADMITTED;
+  reply: (request: PeerRequest) => Promise<PeerResponse> = () =>
+    Promise.resolve({ refusal: Refusal.ADMITTED, error: undefined, kind: undefined });
+  snapshot: () => Promise<OutgoingSnapshot> = () => Promise.reject(new Error('no snapshot here'));
+  take: (message: Message, chunks: AsyncIterable<Buffer>) => Promise<void> = () => Promise.resolve();
+  onReceive: (messages: readonly Message[]) => void = () => {};
+  #waiting: { done: () => boolean; resolve: () => void }[] = [];
+
+  constructor(hello: Hello) {
+    this.hello = hello;
+  }
+
+  nameOf(id: bigint): string {
+    return `m${id}`;
+  }
+
+  async admit(hello: Hello): Promise<Refusal> {
+    return await this.admission(hello);
+  }
+
+  refused(by: bigint, refusal: Refusal): void {
+    this.refusals.push([by, refusal]);
+    this.#look();
+  }
+
+  receive(messages: readonly Message[]): void {
+    this.received.push(...messages);
+    this.batches.push(messages.length);
+    this.onReceive(messages);
+    this.#look();
+  }
+
+  unreachable(id: bigint): void {
+    this.unreachables.push(id);
+    this.#look();
+  }
+
+  snapshotSent(to: bigint, succeeded: boolean): void {
+    this.sent.push([to, succeeded]);
+    this.#look();
+  }
+
+  openSnapshot(): Promise<OutgoingSnapshot> {
+    return this.snapshot();
+  }
+
+  receiveSnapshot(announced: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
+    return this.take(announced, chunks);
+  }
+
+  async answer(request: PeerRequest): Promise<PeerResponse> {
+    this.requests.push(request);
+    return await this.reply(request);
+  }
+
+  /** Resolves once something was told to this host that makes it true. */
+  until(done: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      if (done()) resolve();
+      else this.#waiting.push({ done, resolve });
+    });
+  }
+
+  #look(): void {
+    this.#waiting = this.#waiting.filter(({ done, resolve }) => {
+      if (!done()) return true;
+      resolve();
+      return false;
+    });
+  }
+}
+
+/** A listener whose connections can be cut. */
+export class Port {
+  readonly port: number;
+  readonly #server: net.Server;
+  readonly #sockets = new Set<Socket>();
+
+  private constructor(server: net.Server, port: number) {
+    this.#server = server;
+    this.port = port;
+  }
+
+  static async open(take: (socket: Socket) => void, port = 0): Promise<Port> {
+    const server = net.createServer();
+    await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+    const opened = new Port(server, (server.address() as AddressInfo).port);
+    server.on('connection', (socket) => {
+      opened.#sockets.add(socket);
+      socket.on('error', () => {});
+      socket.on('close', () => opened.#sockets.delete(socket));
+      socket.setNoDelay(true);
+      take(socket);
+    });
+    return opened;
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${this.port}`;
+  }
+
+  get connections(): number {
+    return this.#sockets.size;
+  }
+
+  cut(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Cuts only the connection that was opened last. */
+  cutLast(): void {
+    [...this.#sockets].at(-1)?.destroy();
+  }
+
+  /** Nothing arrives any more on the connection that was opened last, and nobody is told. */
+  silenceLast(): void {
+    [...this.#sockets].at(-1)?.pause();
+  }
+
+  async close(): Promise<void> {
+    this.cut();
+    await new Promise<void>((resolve) => this.#server.close(() => resolve()));
+  }
+}
+
+export interface NodeOptions {
+  readonly limits?: Partial<PeerLimits>;
+  readonly log?: Log;
+  /** Whether only HTTP/2 reaches it. */
+  readonly http2Only?: boolean;
+  /** Otherwise its own. */
+  readonly hello?: Hello;
+}
+
+/** One member's network on a real port. */
+export class PeerNode {
+  readonly id: bigint;
+  readonly clock = new NodeClock();
+  readonly network: GrpcNetwork;
+  readonly host: FakeHost;
+  port: Port;
+  readonly #take: (socket: Socket) => void;
+  #transport: Transport | undefined;
+
+  private constructor(
+    id: bigint,
+    network: GrpcNetwork,
+    port: Port,
+    take: (socket: Socket) => void,
+    hello: Hello,
+  ) {
+    this.id = id;
+    this.network = network;
+    this.port = port;
+    this.#take = take;
+    this.host = new FakeHost(hello);
+  }
+
+  /** A member that listens and isn't connected yet. */
+  static async listen(
+    id: bigint,
+    { limits, log, hello, http2Only = false }: NodeOptions = {},
+  ): Promise<PeerNode> {
+    const network = new GrpcNetwork({
+      clock: new NodeClock(),
+      log: log ?? silentLog,
+      limits: { ...QUICK, ...limits },
+    });
+    const http1 = http.createServer((_, response) => response.writeHead(404).end());
+    if (!http2Only) http1.on('upgrade', (...request) => void network.service.upgrade(...request));
+    // The listener of a member does the same.
+    const take = (socket: Socket): void =>
+      sniff(socket, new NodeClock(), 5_000, (protocol) => {
+        if (protocol === 'http2') network.service.take(socket);
+        else http1.emit('connection', socket);
+      });
+    const port = await Port.open(take);
+    return new PeerNode(id, network, port, take, hello ?? helloOf(id, [port.url]));
+  }
+
+  static async start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
+    const node = await PeerNode.listen(id, options);
+    node.connect();
+    return node;
+  }
+
+  connect(): void {
+    this.network.connect(this.host);
+    this.#transport = this.network.transport;
+  }
+
+  get transport(): Transport {
+    if (this.#transport === undefined) throw new Error('not connected');
+    return this.#transport;
+  }
+
+  /** Opens the port again that was closed. */
+  async reopen(): Promise<void> {
+    this.port = await Port.open(this.#take, this.port.port);
+  }
+
+  async close(): Promise<void> {
+    await this.#transport?.close();
+    await this.port.close();
+  }
+}
+
+/** Resolves once `done` holds; looks every few milliseconds, for what no event tells. */
+export async function eventually(done: () => boolean, withinMs = 30_000): Promise<void> {
+  const untilMs = performance.now() + withinMs;
+  while (!done()) {
+    if (performance.now() > untilMs) throw new Error('it did not happen in time');
+    await new Promise((resolve) => setTimeout(resolve, 2));
+  }
+}

@@ -1,0 +1,74 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { MessageReader } from '../../../../src/lib/grpc-framing.js';
+import { MessageBatch } from '../../../../src/proto/generated/peer.js';
+import type { Message } from '../../../../src/proto/generated/raft.js';
+import { MessageEncoder } from '../../../../src/store/transport/message-encoder.js';
+
+const count = fc.oneof(
+  fc.integer({ min: 0, max: 300 }),
+  fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+);
+const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
+const bytes = fc.uint8Array({ maxLength: 300 }).map((each) => Buffer.from(each));
+const entry = fc.record({ type: fc.constantFrom(0, 1), term: count, index: count, data: bytes });
+const snapshot = fc.record({
+  data: bytes,
+  metadata: fc.record({
+    confState: fc.record({ voters: fc.array(id), learners: fc.array(id) }),
+    index: count,
+    term: count,
+  }),
+});
+const anyMessage: fc.Arbitrary<Message> = fc.record({
+  type: fc.integer({ min: 0, max: 18 }),
+  to: id,
+  from: id,
+  term: count,
+  logTerm: count,
+  index: count,
+  entries: fc.array(entry, { maxLength: 5 }),
+  commit: count,
+  snapshot: fc.option(snapshot, { nil: undefined }),
+  reject: fc.boolean(),
+  rejectHint: count,
+  context: bytes,
+  unanswered: fc.boolean(),
+});
+
+function decoded(encoder: MessageEncoder, messages: readonly Message[]): readonly Message[] {
+  const frame = encoder.encode(messages.map((message) => encoder.prepare(message)));
+  const found = [...new MessageReader(1 << 30).read(frame)];
+  expect(found).toHaveLength(1);
+  return found.flatMap((batch) => MessageBatch.decode(batch).messages);
+}
+
+describe('batches', () => {
+  it('have all fields of their messages', () => {
+    const encoder = new MessageEncoder();
+    fc.assert(
+      fc.property(fc.array(anyMessage, { maxLength: 6 }), (messages) => {
+        expect(decoded(encoder, messages)).toEqual(messages);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it('are so for several followers, whichever part of a log each of them gets', () => {
+    const parts = fc.array(fc.tuple(fc.nat(9), fc.nat(9)), { maxLength: 20 });
+    fc.assert(
+      fc.property(
+        anyMessage,
+        fc.array(entry, { minLength: 10, maxLength: 10 }),
+        parts,
+        (message, log, cuts) => {
+          const encoder = new MessageEncoder();
+          for (const [from, to] of cuts) {
+            const messages = [{ ...message, entries: log.slice(from, to) }];
+            expect(decoded(encoder, messages)).toEqual(messages);
+          }
+        },
+      ),
+    );
+  });
+});
