@@ -45,10 +45,11 @@ await build({
     worker: 'src/main/snapshots/worker.ts',
     'bcrypt-thread': 'src/main/passwords/bcrypt-thread.ts',
   },
-  // Most packages stay in node_modules. In the bundle are those that consist of many files and are needed at each start:
-  // grpc-js by confetctl (75 files with its own package), prom-client by the daemon (88). They have this package's licence or
-  // the MIT licence, which is installed with them. packaging/tree.mjs names them, too.
-  external: /^(?!@grpc\/grpc-js|@js-sdsl\/ordered-map|prom-client|@opentelemetry\/api|tdigest|bintrees)[^./]/,
+  // Most packages stay in node_modules. The bundle has those that most starts need and that are slow to load from there:
+  // grpc-js and prom-client consist of 75 and 88 files, p-limit is an ES module, and little of valibot is used. They remain
+  // dependencies, so that their licences are installed. packaging/tree.mjs names them, too.
+  external:
+    /^(?!@grpc\/grpc-js|@js-sdsl\/ordered-map|prom-client|@opentelemetry\/api|tdigest|bintrees|p-limit|yocto-queue|valibot)[^./]/,
   platform: 'node',
   treeshake,
   // The check takes each line of an index.ts for an import. test/e2e/render/onetime-start.test.ts sees what is loaded.
@@ -89,7 +90,7 @@ await build({
   platform: 'browser',
   tsconfig: 'src/ui/tsconfig.json',
   // The modules that the page shares with the daemon also have functions for Node.js, which the page doesn't use.
-  external: /^(?!@?preact|diff$)[^./]/,
+  external: /^(?!@?preact|valibot)[^./]/,
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });

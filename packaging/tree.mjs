@@ -53,13 +53,14 @@ copy(`${runtime}/bin/node`, join(home, 'bin/node'), 0o755);
 // The packages that it needs here, without what only their authors, compilers and other systems use.
 const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'));
 const installed = Object.keys(packages).filter(
-  (path) => path !== '' && packages[path].dev !== true && existsSync(path),
+  // The lock file doesn't mark TypeScript as a development tool, because valibot names it as an optional peer.
+  (path) => path !== '' && packages[path].dev !== true && !/\/@?typescript/.test(path) && existsSync(path),
 );
 const isIdle =
   /^(?:tests?|docs?|examples?|bench(?:marks?)?|bin|scripts|node_modules)\/|(?:^|\/)(?:\.|eslint)/;
 /** Packages that build.mjs includes in the bundle. */
 const isBundled =
-  /^node_modules\/(?:@grpc\/grpc-js|@js-sdsl\/ordered-map|@opentelemetry\/api|prom-client|tdigest|bintrees)$/;
+  /^node_modules\/(?:@grpc\/grpc-js|@js-sdsl\/ordered-map|@opentelemetry\/api|prom-client|tdigest|bintrees|p-limit|yocto-queue|valibot)$/;
 const isUsed = /\.(?:[cm]?js|json)$|(?<!musl.*|\.abi\d+\..*)\.node$/;
 for (const path of installed) {
   if (isBundled.test(path) || path.includes('/@types/')) continue;
@@ -69,7 +70,8 @@ for (const path of installed) {
   }
 }
 
-write('usr/share/doc/confetd/copyright', copyright(installed, runtime));
+const inPage = ['preact', '@preact/signals', '@preact/signals-core'].map((name) => `node_modules/${name}`);
+write('usr/share/doc/confetd/copyright', copyright([...installed, ...inPage], runtime));
 
 // Man pages and completions.
 await build({

@@ -53,7 +53,7 @@ export async function keepAlive(
       if (options.once === true) throw error;
       if (!lost) options.lost?.(messageOf(error));
       lost = true;
-      await sleep(clock, backoffMs(random, attempt, 50, 1_000), signal);
+      await sleep(clock, backoffMs(attempt, { initialMs: 50, maxMs: 1_000 }, random), signal);
     }
   }
   return 'stopped';

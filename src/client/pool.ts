@@ -94,7 +94,7 @@ export class Pool {
       if (triedAll && clock.monotonicMs() - startMs >= boundMs) {
         throw new ConfetdError('unavailable', `can't connect: ${[...failures.values()].join('; ')}`);
       }
-      if (triedAll) await sleep(clock, backoffMs(random, attempt, 20, 250), signal);
+      if (triedAll) await sleep(clock, backoffMs(attempt, { initialMs: 20, maxMs: 250 }, random), signal);
     }
   }
 
@@ -147,7 +147,7 @@ export class Pool {
         const unavailable = codeOf(error) === 'unavailable';
         // An endpoint that doesn't respond may hang, so retries go to another one.
         if (unavailable || silent) this.next(connection);
-        const delayMs = backoffMs(random, attempt, 20, 500);
+        const delayMs = backoffMs(attempt, { initialMs: 20, maxMs: 500 }, random);
         if (silent) throw answer ?? error;
         if (!unavailable || effect === 'write' || left() <= delayMs || signal?.aborted === true) throw error;
         answer = error;

@@ -124,7 +124,7 @@ export class ResumingWatch implements Watching {
         }
         // A stream that lasted for a while was healthy, so the next attempt may follow quickly.
         if (clock.monotonicMs() - startMs > STEADY_MS) attempt = 0;
-        await sleep(clock, backoffMs(random, attempt), signal);
+        await sleep(clock, backoffMs(attempt, { initialMs: 50, maxMs: 5_000 }, random), signal);
       }
     }
   }

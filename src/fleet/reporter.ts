@@ -111,7 +111,11 @@ export class FleetReporter {
       this.#running = this.#report()
         .catch(() => {
           this.#isDue = true;
-          return backoffMs(this.#ports.random, this.#failures++, INTERVAL_MS, MAX_RETRY_MS);
+          return backoffMs(
+            this.#failures++,
+            { initialMs: INTERVAL_MS, maxMs: MAX_RETRY_MS },
+            this.#ports.random,
+          );
         })
         .then((restMs) => {
           this.#running = undefined;

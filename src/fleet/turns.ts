@@ -201,7 +201,11 @@ export class Turns implements RolloutTurns {
         await store.revoke(turn.lease).catch(() => undefined);
         return;
       } catch {
-        await sleep(clock, backoffMs(random, failures, RETRY_MS, MAX_RETRY_MS), this.#closing.signal);
+        await sleep(
+          clock,
+          backoffMs(failures, { initialMs: RETRY_MS, maxMs: MAX_RETRY_MS }, random),
+          this.#closing.signal,
+        );
       }
     }
   }

@@ -1,10 +1,18 @@
 import type { Random } from './io/random.js';
 
+/** The limits of an exponential backoff. */
+export interface Backoff {
+  /** Delay before the first retry. */
+  readonly initialMs: number;
+  readonly maxMs: number;
+}
+
 /**
- * Returns the delay in milliseconds before attempt n + 1 (n starts at 0): it doubles up to a maximum, and half of it is
- * random.
+ * Returns the delay in milliseconds before a retry; `retries` is the number of earlier ones. The delay doubles with each,
+ * up to `maxMs`. With `jitter`, it is a random time between half and all of that, so that hosts that failed together don't
+ * retry together.
  */
-export function backoffMs(random: Random, attempt: number, firstMs = 50, maxMs = 5_000): number {
-  const full = Math.min(maxMs, firstMs * 2 ** Math.min(attempt, 20));
-  return full / 2 + (random.float() * full) / 2;
+export function backoffMs(retries: number, { initialMs, maxMs }: Backoff, jitter?: Random): number {
+  const full = Math.min(maxMs, initialMs * 2 ** Math.min(retries, 30));
+  return jitter === undefined ? full : full / 2 + (jitter.float() * full) / 2;
 }

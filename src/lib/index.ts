@@ -17,6 +17,7 @@ export {
   utf8ToByteString,
   writeByteString,
 } from './bytes.js';
+export { mapConcurrently } from './concurrency.js';
 export { crc32c } from './crc32c.js';
 export { formatDuration, parseDuration } from './duration.js';
 export {
@@ -41,7 +42,6 @@ export {
   writeMessageHead,
 } from './grpc-framing.js';
 export { Histogram } from './histogram.js';
-export { inParts } from './in-parts.js';
 export { isWithin } from './is-within.js';
 export { PACKAGE_ROOT } from './package-root.js';
 export { compileGlob, type Glob } from './path-match.js';

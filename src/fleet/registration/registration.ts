@@ -125,7 +125,7 @@ export class Registration {
         if (this.#fault !== '' && this.#lease !== undefined && this.#end === undefined)
           this.#tell({ status: 'remaining', reason: `${this.#fault}; ${reason}` });
         else this.#tell({ status: isSilence(error) ? 'unreachable' : 'refused', reason });
-        restMs = backoffMs(random, failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
+        restMs = backoffMs(failures++, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, random);
       }
       if (this.#end !== undefined && this.#lease === undefined) return;
       if (this.#isWanted === isWanted) await this.#rest(restMs);

@@ -80,7 +80,11 @@ export class OwnStore {
         if (message !== told)
           log.error({}, `the store for this host's own keys can't be opened: ${message}; trying again`);
         told = message;
-        await sleep(clock, backoffMs(this.#random, failures, FIRST_RETRY_MS, MAX_RETRY_MS), signal);
+        await sleep(
+          clock,
+          backoffMs(failures, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, this.#random),
+          signal,
+        );
       }
     }
     return undefined;

@@ -63,10 +63,9 @@ export function polled(
 /** Delay before a store is read again after a failure. */
 export function retryMs(random: Random, failures: number, timing: SourceTiming = {}): number {
   return backoffMs(
-    random,
     failures,
-    timing.firstRetryMs ?? FIRST_RETRY_MS,
-    timing.maxRetryMs ?? MAX_RETRY_MS,
+    { initialMs: timing.firstRetryMs ?? FIRST_RETRY_MS, maxMs: timing.maxRetryMs ?? MAX_RETRY_MS },
+    random,
   );
 }
 

@@ -5,7 +5,7 @@ import type { Snapshot, Source, SourceTiming, Subtree } from './types.js';
 
 /** A source that retries `load` if the store can't be reached. Following always retries by itself. */
 export function withRetries(source: Source, timing: SourceTiming, { clock, random }: PollPorts): Source {
-  const { loadAttempts = 1, firstRetryMs, maxRetryMs } = timing;
+  const { loadAttempts = 1, firstRetryMs = 50, maxRetryMs = 5_000 } = timing;
 
   async function load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     let before: unknown;
@@ -17,7 +17,11 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
         if (signal.aborted) throw before ?? error;
         if (attempt >= loadAttempts || !isUnreachable(error)) throw error;
         before = error;
-        await sleep(clock, backoffMs(random, attempt - 1, firstRetryMs, maxRetryMs), signal);
+        await sleep(
+          clock,
+          backoffMs(attempt - 1, { initialMs: firstRetryMs, maxMs: maxRetryMs }, random),
+          signal,
+        );
         if (signal.aborted) throw error;
       }
     }

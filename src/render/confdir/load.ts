@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { inParts, messageOf, systemCode } from '../../lib/index.js';
+import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Environment, recorded } from './environment.js';
 import { readFile } from './file.js';
@@ -71,7 +71,7 @@ export async function readFiles(
   }
   const files: ConfdFile[] = [...own.files];
   const problems: Problem[] = [...own.problems, ...found.problems];
-  const read = await inParts(found.files, READ_AT_ONCE, async (name) => {
+  const read = await mapConcurrently(found.files, READ_AT_ONCE, async (name) => {
     const bytes = await contents(join(directory, name));
     if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
     return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };

@@ -1,4 +1,4 @@
-import { ConfetdError, inParts, messageOf } from '../../lib/index.js';
+import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
@@ -115,7 +115,7 @@ export class Renderer {
   /** Returns the templates in `paths` that can't be rendered in any version, with the reason. */
   async templateFaults(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
     const faults = new Map<string, string>();
-    await inParts([...new Set(paths)], AT_ONCE, async (path) => {
+    await mapConcurrently([...new Set(paths)], AT_ONCE, async (path) => {
       const { template, error } = await this.#templates.usable(path);
       if (template === undefined && error !== undefined) faults.set(path, error);
     });
@@ -345,7 +345,7 @@ export class Renderer {
     const isHeld = ({ heldByKeys }: Target): boolean => heldByKeys === 'behind' || heldByKeys === 'none';
     const targets = this.#named(dest).filter((target) => dest !== '' || isHeld(target));
     const held = targets.filter(isHeld).map(({ resource }) => resource.dest);
-    await inParts(targets, AT_ONCE, (target) => this.#acceptSource(target));
+    await mapConcurrently(targets, AT_ONCE, (target) => this.#acceptSource(target));
     this.#tryAgain(targets, 'accept');
     return held;
   }

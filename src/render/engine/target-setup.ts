@@ -1,4 +1,4 @@
-import { inParts, messageOf } from '../../lib/index.js';
+import { mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
@@ -52,7 +52,7 @@ export class TargetSetup {
       const { error } = await compile(parent.srcPath);
       if (error !== undefined) errors.add(error, parent, parent.srcPath);
     }
-    await inParts(resources, AT_ONCE, async (resource) => {
+    await mapConcurrently(resources, AT_ONCE, async (resource) => {
       this.#context.sensitivity.assess(resource);
       const compiled = await compile(resource.srcPath);
       if (compiled.error !== undefined) errors.add(compiled.error, resource, resource.srcPath);

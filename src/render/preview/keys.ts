@@ -1,4 +1,4 @@
-import { ConfetdError, inParts } from '../../lib/index.js';
+import { ConfetdError, mapConcurrently } from '../../lib/index.js';
 import type { History, Snapshot, Source } from '../backends/index.js';
 
 /** Returns the source's history. Fails with `source` if it keeps none; `flag` is the flag that requires it. */
@@ -45,7 +45,7 @@ export async function withDeletions(
   { from, to, signal }: { readonly from: number; readonly to: number; readonly signal: AbortSignal },
 ): Promise<readonly KeyChange[]> {
   const gone = changes.filter(({ type }) => type === 'deleted').slice(0, MAX_LOOKED_UP);
-  const found = await inParts(gone, LOOKUPS_AT_ONCE, async ({ key }) => {
+  const found = await mapConcurrently(gone, LOOKUPS_AT_ONCE, async ({ key }) => {
     return [key, await history.deletedAt(key, from, to, signal)] as const;
   });
   const revisions = new Map(found);

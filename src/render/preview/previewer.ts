@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import { inParts, messageOf } from '../../lib/index.js';
+import { mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
@@ -143,7 +143,7 @@ export class Moment {
       (one) => wanted(one) || (one.groupName !== undefined && groups.has(one.groupName)),
     );
     this.#context.report({ type: 'files', count: needed.length });
-    const files = await inParts(needed, AT_ONCE, (resource) => this.#render(resource, options.disk));
+    const files = await mapConcurrently(needed, AT_ONCE, (resource) => this.#render(resource, options.disk));
     const told = options.alone === true ? files : files.map((file) => groupHold(file, files));
     return told.filter(({ resource }) => wanted(resource));
   }

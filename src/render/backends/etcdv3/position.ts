@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/index.js';
-import { inParts, type KeyRange, storeOrigin, toBytes } from '../../../lib/index.js';
+import { type KeyRange, mapConcurrently, storeOrigin, toBytes } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import { rangesOf, selects } from '../ranges.js';
@@ -73,7 +73,7 @@ export class WatchPosition {
     const { revision } = header;
     const modified = { revision, minModRevision: watched.revision + 1, keysOnly: true, limit: 1 };
     // The count of a response is that of the whole range, without the filter.
-    const responses = await inParts(ranges, RANGES_AT_ONCE, (range) =>
+    const responses = await mapConcurrently(ranges, RANGES_AT_ONCE, (range) =>
       client.range({ ...bounds(range), ...modified }, options),
     );
     const count = responses.reduce((sum, response) => sum + response.count, 0);

@@ -4,8 +4,8 @@ import {
   backoffMs,
   ConfetdError,
   codeOf,
-  inParts,
   type KeyRange,
+  mapConcurrently,
   messageOf,
   storeOrigin,
   toBytes,
@@ -168,7 +168,7 @@ async function readAt(
     return pages;
   };
   const start = { header: opening.header, pairs: () => [] };
-  const parts = await inParts(others, RANGES_AT_ONCE, (range) =>
+  const parts = await mapConcurrently(others, RANGES_AT_ONCE, (range) =>
     read(range, { ...start, nextKey: toBytes(range.key) }),
   );
   const pairs = (await read(first, opening)).concat(...parts).flat();
@@ -263,7 +263,7 @@ async function follow(
       if (signal.aborted) return;
       lose(messageOf(error));
     }
-    await sleep(clock, backoffMs(random, attempt, firstRetryMs, maxRetryMs), signal);
+    await sleep(clock, backoffMs(attempt, { initialMs: firstRetryMs, maxMs: maxRetryMs }, random), signal);
   }
 }
 
@@ -276,7 +276,11 @@ async function catchUp(
 ): Promise<void> {
   for (let attempt = 0; ; attempt++) {
     // Waits first, because the watch delivers most revisions by itself.
-    await sleep(clock, backoffMs(random, attempt, FIRST_BACKOFF_MS, MAX_BACKOFF_MS), signal);
+    await sleep(
+      clock,
+      backoffMs(attempt, { initialMs: FIRST_BACKOFF_MS, maxMs: MAX_BACKOFF_MS }, random),
+      signal,
+    );
     const current = position();
     if (signal.aborted || (current?.revision ?? 0) >= revision) return;
     // The watch reports a cluster that can't be reached.

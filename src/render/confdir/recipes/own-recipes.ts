@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { inParts, messageOf, systemCode } from '../../../lib/index.js';
+import { mapConcurrently, messageOf, systemCode } from '../../../lib/index.js';
 import { findFiles } from '../find.js';
 import { SHIPPED, shippedRecipes } from '../shipped-recipes.js';
 import { contents } from '../toml/contents.js';
@@ -53,7 +53,7 @@ export async function readOwnRecipes(confdir: string, previous: readonly ConfdFi
   }
   const files: ConfdFile[] = [];
   const own = new Map<string, Recipe | undefined>();
-  const read = await inParts(names, READ_AT_ONCE, (name) => contents(join(directory, name)));
+  const read = await mapConcurrently(names, READ_AT_ONCE, (name) => contents(join(directory, name)));
   for (const [at, name] of names.entries()) {
     const file = join(directory, name);
     const bytes = read[at] ?? '';

@@ -1,6 +1,6 @@
+import pLimit from 'p-limit';
 import type { History, Mirror } from '../../backends/index.js';
 import type { RenderPorts } from '../ports/ports.js';
-import { Slots } from '../ports/slots.js';
 import { Pauses } from '../schedule/pauses.js';
 import type { Redactions } from '../sensitive/redactions.js';
 import { Sensitivity } from '../sensitive/sensitivity.js';
@@ -105,8 +105,8 @@ export function createContext(outside: RenderPorts, parts: ContextParts): PassCo
   const { pass, stateDirectory, redactions, ...rest } = parts;
   const { files, clock, log } = outside;
   const states = new StateDirectory(files, stateDirectory, log, clock);
-  const slots = new Slots(MAX_COMMANDS);
-  const ports: RenderPorts = { ...outside, run: (...command) => slots.run(() => outside.run(...command)) };
+  const limit = pLimit(MAX_COMMANDS);
+  const ports: RenderPorts = { ...outside, run: (...command) => limit(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });
   return {
     ports,

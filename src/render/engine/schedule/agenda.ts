@@ -72,7 +72,11 @@ export class Agenda {
    */
   retry(key: object, failures: number, due: ScheduledTask, restMs = 0): number {
     if (this.#closed) return 0;
-    const backoff = backoffMs(this.#random, Math.max(0, failures - 1), FIRST_RETRY_MS, MAX_RETRY_MS);
+    const backoff = backoffMs(
+      Math.max(0, failures - 1),
+      { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS },
+      this.#random,
+    );
     const delayMs = restMs > 0 && failures === 0 ? restMs : Math.max(backoff, restMs);
     this.after(key, delayMs, due);
     return delayMs;

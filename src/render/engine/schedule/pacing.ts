@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../lib/index.js';
 import type { Clock, Random } from '../../../lib/io/index.js';
 import type { Due } from '../target/due.js';
 import type { Target } from '../target/target.js';
@@ -159,14 +160,14 @@ export class Pacing {
   #loopRestMs(clock: Clock): number {
     const slowed = this.#loops + 1 - MAX_LOOPS;
     if (!this.#isOwn || slowed < 0) return 0;
-    const restMs = Math.min(MAX_REST_MS, FIRST_REST_MS * 2 ** Math.min(slowed, 10));
+    const restMs = backoffMs(slowed, { initialMs: FIRST_REST_MS, maxMs: MAX_REST_MS });
     return Math.max(0, this.#endedAtMs + restMs - clock.monotonicMs());
   }
 }
 
 /** How long a service is left alone after it has refused the same files so many times. */
 export function refusalRestMs(times: number): number {
-  return Math.min(MAX_REFUSAL_REST_MS, FIRST_REFUSAL_REST_MS * 2 ** Math.min(times - 1, 10));
+  return backoffMs(times - 1, { initialMs: FIRST_REFUSAL_REST_MS, maxMs: MAX_REFUSAL_REST_MS });
 }
 
 function splayOf(due: readonly Target[], random: Random): number {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../../src/lib/prng.js';
-import { Slots } from '../../../../../src/render/engine/ports/slots.js';
 import { Agenda, type ScheduledTask } from '../../../../../src/render/engine/schedule/agenda.js';
 import { ManualClock } from '../rig.js';
 
@@ -84,28 +83,5 @@ describe('Agenda', () => {
     clock.advance(100);
     expect(counts.filter((count) => count > 0)).toEqual([990]);
     expect(clock.timers).toBe(0);
-  });
-});
-
-describe('Slots', () => {
-  it('runs so many at a time, in order, and goes on after failures', async () => {
-    const slots = new Slots(2);
-    let running = 0;
-    let most = 0;
-    const began: number[] = [];
-    const tasks = Array.from({ length: 7 }, (_, at) =>
-      slots.run(async () => {
-        began.push(at);
-        most = Math.max(most, ++running);
-        await new Promise((resolve) => {
-          setImmediate(resolve);
-        });
-        running--;
-        if (at === 2) throw new Error('no');
-      }),
-    );
-    const ends = await Promise.allSettled(tasks);
-    expect([most, began]).toEqual([2, [0, 1, 2, 3, 4, 5, 6]]);
-    expect(ends.filter(({ status }) => status === 'rejected')).toHaveLength(1);
   });
 });
