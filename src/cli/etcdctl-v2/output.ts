@@ -1,4 +1,5 @@
-import { type Json, jsonLine } from '../output/go-json.js';
+import type { GoJson } from '../../lib/text/index.js';
+import { jsonLine } from '../output/go-json.js';
 import type { Globals } from './globals.js';
 import type { KeyNode, KeysResponse } from './keys/keys.js';
 
@@ -27,7 +28,7 @@ export function formatResponse(response: KeysResponse, format: Globals['output']
 }
 
 /** Unlike the server, etcdctl writes fields that are empty. */
-function nodeJson(node: KeyNode): Json {
+function nodeJson(node: KeyNode): GoJson {
   return {
     key: node.key ?? '',
     dir: node.dir || undefined,

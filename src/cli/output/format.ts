@@ -1,3 +1,4 @@
+import type { GoJson } from '../../lib/text/index.js';
 import type {
   AlarmResponse,
   DeleteRangeResponse,
@@ -17,7 +18,6 @@ import type {
   WatchResponse,
 } from '../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../exit-error.js';
-import type { Json } from './go-json.js';
 
 export interface EndpointStatus {
   readonly endpoint: string;
@@ -43,7 +43,7 @@ export interface Message {
   /** For `simple`. */
   readonly text: Output;
   /** For `json`: the fields besides the header. */
-  readonly json?: Readonly<Record<string, Json | undefined>>;
+  readonly json?: Readonly<Record<string, GoJson | undefined>>;
   /** For `fields`: the lines after the header; undefined if etcdctl doesn't support the format. */
   readonly fields?: string | undefined;
 }

@@ -1,4 +1,5 @@
 import { formatDuration } from '../../lib/index.js';
+import type { GoJson, GoJsonObject } from '../../lib/text/index.js';
 import type { Event, KeyValue } from '../../proto/generated/etcd_kv.js';
 import type {
   DeleteRangeResponse,
@@ -14,10 +15,10 @@ import type {
 } from '../../proto/generated/etcd_rpc.js';
 import { hexId } from './cells.js';
 import type { Printer } from './format.js';
-import { type Fields, type Json, jsonLine, omitEmpty, snakeCase } from './go-json.js';
+import { jsonLine, omitEmpty, snakeCase } from './go-json.js';
 
 /** How an ID is written. */
-type IdForm = (id: bigint) => Json;
+type IdForm = (id: bigint) => GoJson;
 
 /** One JSON value per line, with the protobuf messages encoded as Go's encoding/json encodes etcd's structs. */
 export function jsonPrinter(hex: boolean): Printer {
@@ -97,38 +98,38 @@ const printer: Printer = {
   message: ({ header, json }) => jsonLine({ header: head(header), ...omitEmpty(json ?? {}) }),
 };
 
-function head(header: ResponseHeader | undefined, id: IdForm = (each) => each): Fields | undefined {
+function head(header: ResponseHeader | undefined, id: IdForm = (each) => each): GoJsonObject | undefined {
   if (header === undefined) return undefined;
   const { clusterId, memberId, revision, raftTerm } = header;
   return omitEmpty({ cluster_id: id(clusterId), member_id: id(memberId), revision, raft_term: raftTerm });
 }
 
-function pair(kv: KeyValue): Fields {
+function pair(kv: KeyValue): GoJsonObject {
   return omitEmpty(snakeCase(kv, 'key', 'createRevision', 'modRevision', 'version', 'value', 'lease'));
 }
 
-function event({ type, kv, prevKv }: Event): Fields {
+function event({ type, kv, prevKv }: Event): GoJsonObject {
   return omitEmpty({ type, kv: kv && pair(kv), prev_kv: prevKv && pair(prevKv) });
 }
 
-function put({ header, prevKv }: PutResponse): Fields {
+function put({ header, prevKv }: PutResponse): GoJsonObject {
   return { header: head(header), prev_kv: prevKv && pair(prevKv) };
 }
 
-function range({ header, kvs, more, count }: RangeResponse): Fields {
+function range({ header, kvs, more, count }: RangeResponse): GoJsonObject {
   return omitEmpty({ header: head(header), kvs: kvs.map(pair), more, count });
 }
 
-function deleted({ header, deleted: count, prevKvs }: DeleteRangeResponse): Fields {
+function deleted({ header, deleted: count, prevKvs }: DeleteRangeResponse): GoJsonObject {
   return omitEmpty({ header: head(header), deleted: count, prev_kvs: prevKvs.map(pair) });
 }
 
-function txn({ header, succeeded, responses }: TxnResponse): Fields {
+function txn({ header, succeeded, responses }: TxnResponse): GoJsonObject {
   const outcomes = responses.map((op) => ({ Response: operation(op) }));
   return omitEmpty({ header: head(header), succeeded, responses: outcomes });
 }
 
-function operation({ response: op }: ResponseOp): Json {
+function operation({ response: op }: ResponseOp): GoJson {
   switch (op?.$case) {
     case 'responsePut':
       return { response_put: put(op.value) };
@@ -143,11 +144,11 @@ function operation({ response: op }: ResponseOp): Json {
   }
 }
 
-function member({ ID, name, peerURLs, clientURLs, isLearner }: Member, id: IdForm): Fields {
+function member({ ID, name, peerURLs, clientURLs, isLearner }: Member, id: IdForm): GoJsonObject {
   return omitEmpty({ ID: id(ID), name, peerURLs, clientURLs, isLearner });
 }
 
-function status({ header, downgradeInfo, ...rest }: StatusResponse): Fields {
+function status({ header, downgradeInfo, ...rest }: StatusResponse): GoJsonObject {
   const downgrade = downgradeInfo && omitEmpty({ ...downgradeInfo });
   return omitEmpty({ header: head(header), ...rest, downgradeInfo: downgrade });
 }

@@ -13,6 +13,7 @@ export {
 } from './byte-text.js';
 export { parseBool } from './go-bool.js';
 export { type FloatVerb, formatFloat } from './go-float.js';
+export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
 export { goQuote, goQuoteRune, isPrintable } from './go-quote.js';
 export { unquote, unquoteChar } from './go-unquote.js';
 export { humanBytes } from './human-bytes.js';

@@ -196,7 +196,7 @@ const WORDS: Words<Answers> = {
     health === undefined || health.healthy
       ? text(200, 'ok')
       : text(503, `backend unhealthy: ${health.message}`),
-  '/ready/detailed': (health) => json(health.healthy ? 200 : 503, health),
+  '/ready/detailed': (health) => json(health.healthy ? 200 : 503, { ...health }),
   '/readyz/render': PATH_WORDS['/readyz/render'],
 };
 

@@ -1,6 +1,6 @@
+import { goJsonString } from '../../lib/text/index.js';
 import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
 import { BinaryReader, WireType } from '../../proto/index.js';
-import { goJson } from '../http/go-json.js';
 
 /** Length of the pieces in which a long text is built; characters. */
 const PIECE_LENGTH = 32 * 1024;
@@ -83,7 +83,7 @@ function scalar({ type, typeName = '' }: FieldDescriptor, reader: BinaryReader):
     case 'bytes':
       return `"${reader.bytes().toString('base64')}"`;
     case 'string':
-      return goJson(reader.string());
+      return goJsonString(reader.string());
     case 'bool':
       return String(reader.bool());
     case 'enum': {

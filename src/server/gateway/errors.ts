@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
+import { goJson } from '../../lib/text/index.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 import { type HttpAnswer, json, text } from '../http/answer.js';
-import { goJson } from '../http/go-json.js';
 import type { ApiVersions } from '../methods/versions.js';
 
 /** The HTTP status of each gRPC status. */

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { goJson } from './go-json.js';
+import { type GoJson, goJson } from '../../lib/text/index.js';
 
 export interface HttpAnswer {
   readonly status: number;
@@ -9,12 +9,12 @@ export interface HttpAnswer {
   readonly body: string | Buffer;
 }
 
-export function json(status: number, body: object): HttpAnswer {
+export function json(status: number, body: GoJson): HttpAnswer {
   return { status, contentType: 'application/json', body: JSON.stringify(body) };
 }
 
 /** As Go's json.Encoder writes it. */
-export function jsonLine(status: number, body: object): HttpAnswer {
+export function jsonLine(status: number, body: GoJson): HttpAnswer {
   return { status, contentType: 'application/json', body: `${goJson(body)}\n` };
 }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Registry } from 'prom-client';
 import type { Clock, Log } from '../../lib/io/index.js';
+import type { GoJson } from '../../lib/text/index.js';
 import { RenderService } from '../../proto/generated/render.js';
 import { AccountGate, type Authentication } from '../accounts/account-gate.js';
 import type { AdminGroup } from '../accounts/admin-group.js';
@@ -43,7 +44,7 @@ export interface ProxyApiOptions {
   /** Client URLs of members, if this proxy can't serve their web page: its requests look like writes. */
   readonly pagesAt: (() => readonly string[]) | undefined;
   /** The response of {@link SELF_PATH}. */
-  readonly self: () => object;
+  readonly self: () => GoJson;
   readonly clock: Clock;
   readonly log: Log;
   /** For https:// URLs. */

@@ -1,8 +1,8 @@
 import { ConfetdError, etcdMessage } from '../../lib/index.js';
+import { goJson } from '../../lib/text/index.js';
 import { noPasswordError } from '../../store/auth/index.js';
 import { V2Error } from '../../store/v2/index.js';
 import { type HttpAnswer, jsonLine } from '../http/answer.js';
-import { goJson } from '../http/go-json.js';
 
 /** etcd's codes and messages for requests that can be refused without looking at the keys. */
 const FAULTS = {

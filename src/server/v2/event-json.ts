@@ -1,5 +1,6 @@
+import { toBytes } from '../../lib/index.js';
+import { goJsonString } from '../../lib/text/index.js';
 import type { V2Event, V2Node } from '../../store/v2/index.js';
-import { goJson, goJsonOfBytes } from '../http/go-json.js';
 
 /** Characters of JSON that are built and sent in one turn of the event loop. */
 const PIECE = 64 * 1024;
@@ -40,15 +41,20 @@ export function* eventJson(event: V2Event, nowMs: number): Generator<string, voi
 /** Everything before the nodes in a directory. The root has no key. */
 function beginning({ path, value, isDirectory, expiresAtMs }: V2Node, nowMs: number): string {
   let fields = '';
-  if (path !== '/') fields += `,"key":${goJsonOfBytes(path)}`;
-  if (value !== undefined) fields += `,"value":${goJsonOfBytes(value)}`;
+  if (path !== '/') fields += `,"key":${quoteBytes(toBytes(path))}`;
+  if (value !== undefined) fields += `,"value":${quoteBytes(value)}`;
   if (isDirectory) fields += ',"dir":true';
   if (expiresAtMs !== undefined) {
-    fields += `,"expiration":${goJson(goTime(expiresAtMs))}`;
+    fields += `,"expiration":${goJsonString(goTime(expiresAtMs))}`;
     const ttl = Math.ceil((expiresAtMs - nowMs) / 1_000);
     if (ttl > 0) fields += `,"ttl":${ttl}`;
   }
   return `{${fields.slice(1)}`;
+}
+
+/** As in Go, invalid UTF-8 is replaced with U+FFFD. */
+function quoteBytes(bytes: Buffer): string {
+  return goJsonString(bytes.toString('utf8'));
 }
 
 function ending({ modifiedIndex, createdIndex }: V2Node): string {

@@ -1,4 +1,5 @@
 import { ConfetdError, codeOf } from '../../lib/index.js';
+import type { GoJson } from '../../lib/text/index.js';
 import { jsonFault, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { type HttpAnswer, jsonLine, preset, text } from '../http/answer.js';
@@ -149,6 +150,6 @@ function refusal(error: ConfetdError): HttpAnswer {
   return messageAnswer(code === 'unavailable' ? 503 : 500, message);
 }
 
-function inV2({ ID, name, peerURLs, clientURLs }: Member): object {
+function inV2({ ID, name, peerURLs, clientURLs }: Member): GoJson {
   return { id: ID.toString(16), name, peerURLs, clientURLs };
 }

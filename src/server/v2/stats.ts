@@ -1,5 +1,6 @@
 import { formatDuration } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
+import type { GoJsonObject } from '../../lib/text/index.js';
 import type { FollowerStatistics, MemberStatistics } from '../../store/index.js';
 import type { V2Outcomes } from '../../store/v2/index.js';
 import { type HttpAnswer, json } from '../http/answer.js';
@@ -35,7 +36,7 @@ const STATES = {
   'pre-candidate': 'StatePreCandidate',
 } as const;
 
-function selfStats(stats: MemberStatistics, nowMs: number): object {
+function selfStats(stats: MemberStatistics, nowMs: number): GoJsonObject {
   const { name, memberId, role, leader, leaderSinceMs, startedAtMs, received, sent } = stats;
   return {
     name,
@@ -63,7 +64,7 @@ function leaderStats({ role, leader, followers }: MemberStatistics): HttpAnswer 
   return json(200, { leader: leader.toString(16), followers: Object.fromEntries(entries) });
 }
 
-function followerStats({ latencyMs, failures, successes }: FollowerStatistics): object {
+function followerStats({ latencyMs, failures, successes }: FollowerStatistics): GoJsonObject {
   return { latency: latencyMs, counts: { fail: failures, success: successes } };
 }
 
@@ -78,7 +79,7 @@ const COUNTERS = [
   ['compareAndDelete', 'compareAndDeleteSuccess', 'compareAndDeleteFail'],
 ] as const;
 
-function storeStats(outcomes: V2Outcomes): object {
+function storeStats(outcomes: V2Outcomes): GoJsonObject {
   const stats: Record<string, number> = {};
   for (const [action, success, fail] of COUNTERS) {
     stats[success] = outcomes.get(action)?.succeeded ?? 0;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { compareOf } from '../../../src/cli/confetctl/cluster/compare.js';
 import { linesOf } from '../../../src/cli/confetctl/lines.js';
 import { goUnquote, wordsOf } from '../../../src/cli/confetctl/words.js';
-import { goJson } from '../../../src/cli/output/go-json.js';
+import { jsonLine } from '../../../src/cli/output/go-json.js';
 import { goQuote, hexBytes } from '../../../src/cli/output/go-text.js';
 import { table } from '../../../src/cli/output/table.js';
 import { humanBytes } from '../../../src/lib/text/human-bytes.js';
@@ -35,19 +35,19 @@ describe('Go texts', () => {
 
   test('JSON: a backslash before b or f is not a control character', () => {
     const text = 'C:\\bin\\foo \\\b';
-    expect(JSON.parse(goJson(text))).toBe(text);
+    expect(JSON.parse(jsonLine(text))).toBe(text);
   });
 
   test('JSON: bare 64-bit numbers, base64, escapes', () => {
     expect(
-      goJson({
+      jsonLine({
         id: 10276657743932975437n,
         bytes: Buffer.from('<&>'),
         text: '<&>\b',
         none: undefined,
         list: [],
       }),
-    ).toBe('{"id":10276657743932975437,"bytes":"PCY+","text":"\\u003c\\u0026\\u003e\\u0008","list":[]}');
+    ).toBe('{"id":10276657743932975437,"bytes":"PCY+","text":"\\u003c\\u0026\\u003e\\u0008","list":[]}\n');
   });
 
   test('hex', () => expect(hexBytes(Buffer.from('k1'))).toBe('\\x6b\\x31'));

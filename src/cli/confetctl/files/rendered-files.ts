@@ -2,8 +2,8 @@ import { relative } from 'node:path';
 import type { Client } from '../../../client/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { sleep } from '../../../lib/io/index.js';
+import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
-import type { Json } from '../../output/go-json.js';
 import { few, waited } from '../../progress.js';
 import type { Invocation } from '../command.js';
 
@@ -73,7 +73,7 @@ export function fileLines(files: readonly ChangedFile[]): string {
   return files.map(line).join('');
 }
 
-export function filesJson(files: readonly ChangedFile[]): Json {
+export function filesJson(files: readonly ChangedFile[]): GoJson {
   return files.map(({ dest, revision, latencyMs }) => ({ dest, revision, latency_ms: latencyMs ?? null }));
 }
 

@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import { codeOf, messageOf } from '../../../lib/index.js';
+import type { GoJson } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/cells.js';
-import { type Json, jsonLine, snakeCase } from '../../output/go-json.js';
+import { jsonLine, snakeCase } from '../../output/go-json.js';
 import { goQuote } from '../../output/go-text.js';
 import { listed } from '../../output/table.js';
 import { few } from '../../progress.js';
@@ -128,7 +129,7 @@ const asTable: Format = (response, nowMs) => {
   ].join('');
 };
 
-function statusJson(response: RenderStatusResponse): { readonly [name: string]: Json } {
+function statusJson(response: RenderStatusResponse): { readonly [name: string]: GoJson } {
   return {
     ...snakeCase(response, 'source', 'sourceRevision'),
     source_seen: timeJson(response.sourceRevisionAt),

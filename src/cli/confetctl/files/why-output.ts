@@ -1,3 +1,4 @@
+import type { GoJson } from '../../../lib/text/index.js';
 import { printableLine, TRIGGER_TEXT } from '../../../lib/text/index.js';
 import type {
   CommandStatus,
@@ -7,7 +8,7 @@ import type {
   ServiceStatus,
   ServiceStep,
 } from '../../../proto/generated/render.js';
-import { type Json, jsonLine, snakeCase } from '../../output/go-json.js';
+import { jsonLine, snakeCase } from '../../output/go-json.js';
 import { ago, commandJson, instant, oneLine, serviceJson, timeJson } from './words.js';
 
 /** Text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
@@ -201,7 +202,7 @@ function section<T>(
 /** JSON output: times are in RFC 3339, and names match the fields of the request. */
 export function whyJson(response: RenderWhyResponse, _nowMs: number): string {
   const { status, cause, caused, newest } = response;
-  const json: Json = {
+  const json: GoJson = {
     dest: status?.dest,
     resource: status?.name,
     ...snakeCase(response, 'file', 'line'),
@@ -245,12 +246,12 @@ export function whyJson(response: RenderWhyResponse, _nowMs: number): string {
 
 function list<T>(
   one: { readonly count: number; readonly list: readonly T[] } | undefined,
-  json: (each: T) => Json,
-): Json {
+  json: (each: T) => GoJson,
+): GoJson {
   return { count: one?.count ?? 0, list: (one?.list ?? []).map(json) };
 }
 
-function passJson(pass: RenderPass): Json {
+function passJson(pass: RenderPass): GoJson {
   return {
     at: timeJson(pass.at),
     ...snakeCase(pass, 'durationMs', 'trigger', 'revision', 'outcome', 'reason', 'times'),

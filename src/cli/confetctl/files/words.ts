@@ -1,7 +1,8 @@
 import { formatDuration } from '../../../lib/index.js';
+import type { GoJson } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ServiceStatus } from '../../../proto/generated/render.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { type Json, snakeCase } from '../../output/go-json.js';
+import { snakeCase } from '../../output/go-json.js';
 
 /** Formats the time since `unixMs`, such as `3m2s`. */
 export function ago(unixMs: number, nowMs: number): string {
@@ -20,12 +21,12 @@ export function oneLine(text: string): string {
 }
 
 /** Null if the event has never happened. */
-export function timeJson(unixMs: number): Json {
+export function timeJson(unixMs: number): GoJson {
   return unixMs === 0 ? null : new Date(unixMs).toISOString();
 }
 
 /** Null if the command has never run. */
-export function commandJson(status: CommandStatus | undefined): Json {
+export function commandJson(status: CommandStatus | undefined): GoJson {
   if (status === undefined || status.at === 0) return null;
   return {
     at: timeJson(status.at),
@@ -34,7 +35,7 @@ export function commandJson(status: CommandStatus | undefined): Json {
 }
 
 /** Null if no service reads the file, or if it has never changed. */
-export function serviceJson(status: ServiceStatus | undefined): Json {
+export function serviceJson(status: ServiceStatus | undefined): GoJson {
   if (status === undefined) return null;
   return {
     name: status.name,

@@ -1,4 +1,4 @@
-import { bytesOf, byteText, jsonFault, jsonKind, wellFormed } from '../../../lib/text/index.js';
+import { bytesOf, byteText, goJsonString, jsonFault, jsonKind, wellFormed } from '../../../lib/text/index.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
   Complex128,
@@ -95,12 +95,13 @@ export function sizeCounter(context: FunctionContext): (text: string) => string 
 
 function write(value: Value, pad: string, newline: string, count: (text: string) => string): string {
   if (isAbsent(value)) return 'null';
-  if (typeof value === 'string') return text(value);
+  if (typeof value === 'string') return goJsonString(value);
   if (typeof value === 'number') return number(value);
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
   if (value instanceof Float64 || value instanceof Uint) return number(value.value);
   if (value instanceof Complex128) throw new FunctionError('json: unsupported type: complex128');
-  if (value instanceof Time) return text(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
+  if (value instanceof Time)
+    return goJsonString(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
   const inner = newline + pad;
   if (isList(value)) {
     const items = value.map((item) => count(write(item, pad, inner, count)));
@@ -108,7 +109,7 @@ function write(value: Value, pad: string, newline: string, count: (text: string)
   }
   const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
   const entries = (isStruct ? fieldsOf(value) : sortedEntries(value)).map(
-    ([key, item]) => `${text(key)}:${pad === '' ? '' : ' '}${count(write(item, pad, inner, count))}`,
+    ([key, item]) => `${goJsonString(key)}:${pad === '' ? '' : ' '}${count(write(item, pad, inner, count))}`,
   );
   return wrap('{', '}', entries, pad, newline);
 }
@@ -118,18 +119,6 @@ function wrap(open: string, close: string, items: readonly string[], pad: string
   if (pad === '') return open + items.join(',') + close;
   const inner = newline + pad;
   return `${open}${inner}${items.join(`,${inner}`)}${newline}${close}`;
-}
-
-function text(value: string): string {
-  const quoted = JSON.stringify(value).replace(
-    // Matches invalid bytes; after an escaped backslash the same letters are ordinary text.
-    /\\(?:u[dD][89a-fA-F][0-9a-fA-F]{2}|.)/gs,
-    (found) => (found.length > 2 ? '\\ufffd' : found),
-  );
-  return quoted.replace(
-    /[<>&\u2028\u2029]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }
 
 /** Like JavaScript, Go uses an exponent below 1e-6 and from 1e21 on; it also writes e-07 as e-7. */
