@@ -58,7 +58,7 @@ export class PeerApi extends ClientListener {
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
       admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
       http: guardBrowsers((request, response) => {
-        const clientUrls = attached.member?.loneClientUrls;
+        const clientUrls = attached.member?.singleMemberClientUrls;
         if (clientUrls === undefined) router(request, response);
         else refuseAsLoneMember(response, clientUrls);
       }, browsers),

@@ -1,5 +1,5 @@
 import type { Member as MemberRow } from '../../src/proto/generated/etcd_rpc.js';
-import { parseInitialCluster } from '../../src/store/cluster/bootstrap.js';
+import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import { type Machine, type Role, urlOf } from './machine.js';
 
 const TOKEN = 'sim';

@@ -1,7 +1,7 @@
 import type { ConfetdError } from '../../src/lib/errors.js';
 import { silentLog } from '../../src/lib/io/log.js';
 import { Prng } from '../../src/lib/prng.js';
-import { parseInitialCluster } from '../../src/store/cluster/bootstrap.js';
+import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../src/store/member/member.js';
 import type { MemberOptions } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';

@@ -1,7 +1,7 @@
 import { ConfetdError, messageOf, systemCode } from '../../src/lib/errors.js';
 import type { Log } from '../../src/lib/io/log.js';
 import type { Prng } from '../../src/lib/prng.js';
-import type { InitialCluster } from '../../src/store/cluster/bootstrap.js';
+import type { InitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../src/store/member/member.js';
 import type { MemberOptions, MemberPorts } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';

@@ -1,13 +1,13 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Dns, SendHttp } from '../../lib/io/index.js';
 import {
-  type Discovered,
   type DiscoveryPorts,
+  type DiscoveryResult,
   discover,
   discoverSrv,
-  entryOf,
+  formatRegistration,
 } from '../../store/cluster/index.js';
-import { firstStartNeedsListener } from '../../store/index.js';
+import { peerListenerRequiredError } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { type MemberConfig, memberConfig } from './member-config.js';
@@ -18,7 +18,7 @@ export interface DiscoveryNetwork extends Omit<DiscoveryPorts, 'send'> {
   http(proxy: URL | undefined): SendHttp;
 }
 
-type Full = Extract<Discovered, { kind: 'full' }>;
+type Full = Extract<DiscoveryResult, { kind: 'full' }>;
 
 /**
  * The configuration of a new member with the initial members that --discovery or --discovery-srv finds; `member` itself
@@ -35,7 +35,7 @@ export async function discoverMember(
   if (!member.isNew || (url === '' && domain === '')) return { kind: 'member', member, flags };
   refuseConflictingFlags(flags);
   // Before it takes one of the places at the discovery service.
-  if (flags['listen-peer-urls'].length === 0) throw firstStartNeedsListener(peerUrls);
+  if (flags['listen-peer-urls'].length === 0) throw peerListenerRequiredError(peerUrls);
   const withFlags = (found: Partial<DaemonFlags>) => {
     const completed = { ...flags, ...found };
     return {
@@ -59,7 +59,7 @@ export async function discoverMember(
 /** The error for a member that comes too late. */
 export function clusterIsFull({ members }: Full, flags: DaemonFlags): ConfetdError {
   const { name, 'initial-advertise-peer-urls': peerUrls } = flags;
-  const listed = members.map(entryOf).join(', ');
+  const listed = members.map(formatRegistration).join(', ');
   const instead = `to add this member, run at one of them: confetctl member add ${name} --peer-urls=${peerUrls.join()}`;
   return new ConfetdError('usage', `discovery: cluster is full: its members are ${listed}; ${instead}`);
 }

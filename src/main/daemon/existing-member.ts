@@ -5,7 +5,7 @@ import { codeOf, messageOf } from '../../lib/index.js';
 import { acquire } from '../../lib/node/index.js';
 import { formatId, memberId, parseMembers, samePeerUrls, tokenDigest } from '../../store/cluster/index.js';
 import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
-import { findUnusedMember, moveAside, type UnusedMemberPorts } from '../../store/index.js';
+import { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from './member-config.js';
@@ -24,7 +24,7 @@ export async function replaceUnusedMember(flags: DaemonFlags, ports: UnusedMembe
   try {
     const identity = await findUnusedMember(directory, ports);
     if (identity === undefined || describesLoneMember(flags, identity)) return;
-    const path = await moveAside(directory, ports);
+    const path = await archiveUnusedMember(directory, ports);
     ports.log.info({ path }, 'moved the previous member aside, which never had keys or users');
   } finally {
     await lock.release();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { acquire, httpClient, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import { hostPort, parseListenUrl, registerCertificateMetrics } from '../../server/index.js';
 import { ClusterProxy, SavedPeers } from '../../server/proxy/index.js';
-import { findRegistered, findSrvUrls, parseMembers } from '../../store/cluster/index.js';
+import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
 import { prepareDirectory } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -51,7 +51,7 @@ export async function findPeerUrls(
   refuseConflictingFlags(flags);
   if (flags.discovery !== '') {
     const send = network.http(discoveryProxy(flags['discovery-proxy']));
-    const members = await findRegistered(flags.discovery, { ...network, send }, signal);
+    const members = await waitForRegisteredMembers(flags.discovery, { ...network, send }, signal);
     return members.flatMap(({ peerUrls }) => peerUrls);
   }
   if (flags['discovery-srv'] !== '')

@@ -3,9 +3,9 @@ import type { SnapshotFiles } from '../../cli/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { acquire, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import { parseInitialCluster } from '../../store/cluster/index.js';
-import { findUnusedMember, moveAside, prepareDirectory } from '../../store/index.js';
+import { archiveUnusedMember, findUnusedMember, prepareDirectory } from '../../store/index.js';
 import {
-  inFile,
+  fileError,
   openSnapshot,
   restoreMember,
   saveSnapshot,
@@ -21,14 +21,14 @@ const disk = new NodeDisk();
 export const snapshotFiles: SnapshotFiles = {
   identity: daemonSettings,
 
-  save: (path, chunks) => saveSnapshot(disk, path, chunks, 'elsewhere'),
+  save: (path, chunks) => saveSnapshot(disk, path, chunks, 'remote'),
 
   async status(path) {
     const file = await openSnapshot(disk, path, 'optional');
     try {
       return await snapshotStatus(file.database);
     } catch (error) {
-      throw inFile(path, error);
+      throw fileError(path, error);
     } finally {
       await file.close();
     }
@@ -47,7 +47,8 @@ export const snapshotFiles: SnapshotFiles = {
       try {
         const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
         const ports = { ...lmdbStates(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
-        if ((await findUnusedMember(directory, ports)) !== undefined) await moveAside(directory, ports);
+        if ((await findUnusedMember(directory, ports)) !== undefined)
+          await archiveUnusedMember(directory, ports);
         const revision = await restoreMember(
           file.database,
           { directory, cluster, clusterToken, bumpRevision, dropAuth },

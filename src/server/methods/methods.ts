@@ -16,7 +16,7 @@ import {
 import type { HistoryService } from '../../proto/generated/history.js';
 import { Accesses, confirmPermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { checkedUrls } from '../../store/index.js';
+import { parsePeerUrls } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
 import { electionMethods } from '../concurrency/election.js';
 import { lockMethods } from '../concurrency/lock.js';
@@ -136,7 +136,7 @@ export function methodsOf(parts: MethodParts): Methods {
       memberAdd: gate.method({
         permission: 'root',
         byLatestRules: true,
-        check: ({ peerURLs }) => void checkedUrls(peerURLs),
+        check: ({ peerURLs }) => void parsePeerUrls(peerURLs),
         run: (request, author) => member.memberAdd(request, author).then(withoutRevision),
       }),
       memberRemove: gate.method({

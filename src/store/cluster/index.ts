@@ -1,17 +1,22 @@
 /** TODO: what it is, what it guarantees, where to start reading. */
 
 export {
+  type DiscoveryPorts,
+  type DiscoveryResult,
+  discover,
+  waitForRegisteredMembers,
+} from './discovery/discover.js';
+export { formatRegistration } from './discovery/members.js';
+export { discoverSrv, findSrvUrls } from './discovery/srv.js';
+export { clusterId, formatId, memberId, tokenDigest } from './identity.js';
+export {
   bootstrapEntries,
   type InitialCluster,
   type InitialMember,
   parseInitialCluster,
   parseMembers,
-} from './bootstrap.js';
-export { type Discovered, type DiscoveryPorts, discover, findRegistered } from './discovery/discover.js';
-export { entryOf } from './discovery/members.js';
-export { discoverSrv, findSrvUrls } from './discovery/srv.js';
-export { clusterId, formatId, memberId, tokenDigest } from './identity.js';
-export { memberChangeFault } from './member-rules.js';
+} from './initial-cluster.js';
+export { memberChangeError } from './member-change.js';
 export {
   countRemoved,
   getMember,

@@ -1,8 +1,8 @@
 import type { ByteString } from '../../lib/index.js';
 import { StoredMember } from '../../proto/generated/store.js';
 import type { RowAccess } from '../mvcc/index.js';
-import type { InitialMember } from './bootstrap.js';
 import { formatId } from './identity.js';
+import type { InitialMember } from './initial-cluster.js';
 
 /** A member of the cluster as stored on all members. It has no name until it has started for the first time. */
 export type Member = StoredMember;

@@ -4,15 +4,15 @@ import { formatId, isRemoved, listMembers, memberName } from '../cluster/index.j
 import { LeaseClock, Lessor } from '../lease/index.js';
 import { V2Counts } from '../v2/index.js';
 import { Alarms } from './apply/alarms.js';
-import { drawId } from './directory/data-directory.js';
-import { LOG_VERSION, PEER_PROTOCOL } from './directory/known-peers.js';
+import { Proposals } from './consensus/proposals.js';
+import { ResponseHeaders } from './consensus/response-headers.js';
+import { Statistics } from './consensus/statistics.js';
+import { randomId } from './directory/data-directory.js';
 import { MemberLog } from './log/log-storage.js';
 import { openRaft, readConfState } from './log/open-raft.js';
-import type { Opened } from './open-state.js';
-import { Proposals } from './proposals/proposals.js';
-import { ResponseHeaders } from './response-headers.js';
-import type { Identity } from './types.js';
-import { Statistics } from './upkeep/statistics.js';
+import type { Identity } from './member-service.js';
+import type { Opened } from './open-storage.js';
+import { LOG_VERSION, PEER_PROTOCOL } from './peers/admission.js';
 
 /** Maximum size of the log in memory, in bytes; older entries are read back from the WAL. */
 const MAX_LOG_BYTES = 16 * 1024 * 1024;
@@ -41,7 +41,7 @@ export function createCore(opened: Opened) {
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
     boot,
-    bootId: drawId(random),
+    bootId: randomId(random),
     references: [],
   };
   const storage = new MemberLog({

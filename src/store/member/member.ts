@@ -25,15 +25,10 @@ import { hasVersions } from '../mvcc/index.js';
 import type { V2Keys } from '../v2/index.js';
 import { alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
+import { downgradeTarget } from './apply/cluster-version.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
-import { downgradeTarget } from './apply/downgrade.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Defragmentation } from './directory/defragmentation.js';
-import { keyHistory } from './history.js';
-import type { Leases } from './leases.js';
-import { type Membership, toRpcMember } from './membership/membership.js';
-import { readInParts } from './range-stream.js';
-import type { Serving } from './serving.js';
 import type {
   Identity,
   MemberService,
@@ -41,8 +36,13 @@ import type {
   MemberStatus,
   StoredCluster,
   UserService,
-} from './types.js';
-import { hashKv } from './upkeep/hash-check.js';
+} from './member-service.js';
+import { keyHistory } from './services/history.js';
+import type { Leases } from './services/leases.js';
+import { type Membership, toRpcMember } from './services/membership.js';
+import { readInParts } from './services/range-stream.js';
+import type { Serving } from './serving.js';
+import { hashKv } from './tasks/corruption-checker.js';
 
 /** Rows converted into a response in one turn. */
 const RESPONSE_SLICE_ROWS = 500;
@@ -287,7 +287,7 @@ export class Member implements MemberService {
     };
   }
 
-  get loneClientUrls(): readonly string[] | undefined {
+  get singleMemberClientUrls(): readonly string[] | undefined {
     return this.#parts.isAlone() ? this.#parts.options.clientUrls : undefined;
   }
 

@@ -1,13 +1,13 @@
-import { EntryApplier } from './apply/entry.js';
+import { EntryApplier } from './apply/entry-applier.js';
 import { AppliedPermissions } from './apply/permissions.js';
+import { Leadership } from './consensus/leadership.js';
+import { Proposer } from './consensus/proposer.js';
+import { Quota } from './consensus/quota.js';
+import { RaftLoop } from './consensus/raft-loop.js';
 import type { Core } from './core.js';
 import { SnapshotInstall } from './directory/snapshot-install.js';
 import { LogRetention } from './log/log-retention.js';
-import { RaftLoop } from './loop.js';
-import { LeaderCalls } from './membership/leader-calls.js';
-import { Leadership } from './membership/leadership.js';
-import { Proposer } from './proposals/proposer.js';
-import { Quota } from './upkeep/quota.js';
+import { LeaderCalls } from './peers/peer-client.js';
 
 /** The core of a member, and the parts through which it reads, writes and leads. */
 export type Serving = Readonly<ReturnType<typeof createServing>>;

@@ -4,11 +4,11 @@ import { ConfChange, ConfState } from '../../proto/generated/raft.js';
 import { bootstrapEntries, type InitialCluster, tokenDigest } from '../cluster/index.js';
 import {
   applyMemberChange,
-  drawId,
-  makeMember,
+  createMember,
   type NewMemberPorts,
   prepareDirectory,
-  stageOf,
+  randomId,
+  stagingDirectory,
 } from '../member/index.js';
 import type { Backend } from '../mvcc/index.js';
 import { CONF_STATE_ROW, rowsOf, Tables, writeCompacted } from '../mvcc/index.js';
@@ -53,7 +53,7 @@ export async function restoreMember(
     );
   }
   await prepareDirectory(disk, directory);
-  await disk.remove(stageOf(directory));
+  await disk.remove(stagingDirectory(directory));
   const entries = bootstrapEntries(cluster);
   const index = entries.length;
   const voters = cluster.members.map(({ id }) => id);
@@ -61,7 +61,7 @@ export async function restoreMember(
   const identity = {
     memberId: cluster.self.id,
     clusterId: cluster.clusterId,
-    instance: drawId(random),
+    instance: randomId(random),
     joined: false,
     tokenDigest: tokenDigest(clusterToken),
   };
@@ -101,7 +101,7 @@ export async function restoreMember(
     }
   };
   try {
-    await makeMember(
+    await createMember(
       directory,
       {
         identity,
@@ -113,7 +113,7 @@ export async function restoreMember(
       { ...ports, walOptions: { clock } },
     );
   } catch (error) {
-    await disk.remove(stageOf(directory));
+    await disk.remove(stagingDirectory(directory));
     throw error;
   }
   return restored;

@@ -121,7 +121,7 @@ export class ScheduledSnapshots {
     const snapshot = await snapshots.open(signal);
     const name = `${this.#prefix}${timeText(nowMs)}-rev${snapshot.revision}.db`;
     try {
-      await saveSnapshot(disk, `${directory}/${name}`, untilAborted(snapshot.chunks(), signal), 'here');
+      await saveSnapshot(disk, `${directory}/${name}`, untilAborted(snapshot.chunks(), signal), 'local');
     } finally {
       snapshot.close();
     }

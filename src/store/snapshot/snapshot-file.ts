@@ -46,12 +46,12 @@ export async function openSnapshot(
     return { database: await BoltReader.open(file, bytes), close: () => file.close() };
   } catch (error) {
     await file.close();
-    throw inFile(path, error);
+    throw fileError(path, error);
   }
 }
 
 /** The same error with the file's name at the start of the message. */
-export function inFile(path: string, error: unknown): ConfetdError {
+export function fileError(path: string, error: unknown): ConfetdError {
   const code = codeOf(error) ?? 'disk';
   return new ConfetdError(code, `${path}: ${messageOf(error)}`, { cause: error });
 }
@@ -77,17 +77,17 @@ export async function saveSnapshot(
   disk: Disk,
   path: string,
   chunks: AsyncIterable<Buffer>,
-  from: 'here' | 'elsewhere',
+  from: 'local' | 'remote',
 ): Promise<void> {
   const part = `${path}.part`;
   try {
     await disk.remove(part);
     await writeFile(disk, part, chunks);
-    if (from === 'elsewhere') await (await openSnapshot(disk, part, 'required')).close();
+    if (from === 'remote') await (await openSnapshot(disk, part, 'required')).close();
     await disk.rename(part, path);
     await disk.syncDirectory(dirname(path));
   } catch (error) {
     await disk.remove(part);
-    throw error instanceof ConfetdError ? error : inFile(path, error);
+    throw error instanceof ConfetdError ? error : fileError(path, error);
   }
 }

@@ -14,8 +14,8 @@ import {
   Refusal,
   SnapshotPart,
 } from '../../../src/proto/generated/peer.js';
-import { parseMembers } from '../../../src/store/cluster/bootstrap.js';
 import { memberId } from '../../../src/store/cluster/identity.js';
+import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
 import { dial } from '../../../src/store/transport/calls/dial.js';
 import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
 import { endChildren } from '../../support/child.js';

@@ -4,7 +4,7 @@ import {
   EntryType,
   type SnapshotMetadata,
 } from '../../../src/proto/generated/raft.js';
-import { decodeRequest } from '../../../src/store/member/log/request-codec.js';
+import { decodeRequest } from '../../../src/store/member/log/entry-codec.js';
 import type { Findings } from '../findings.js';
 import type { Applied } from '../observe.js';
 

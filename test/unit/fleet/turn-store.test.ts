@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { KeysAndLeases } from '../../../src/fleet/registration/store.js';
 import { type KnownKeys, turnStore } from '../../../src/fleet/turn-store.js';
 import { DeleteRangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, started } from '../store/member/one-member.js';
+import { bytes, put, started } from '../store/member/single-member.js';
 
 let sameKeys: (known: KnownKeys, revision: number) => Promise<boolean>;
 

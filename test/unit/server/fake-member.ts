@@ -14,7 +14,7 @@ import type {
   MemberService,
   MemberStatistics,
   MemberStatus,
-} from '../../../src/store/member/types.js';
+} from '../../../src/store/member/member-service.js';
 import type { StoreEvent, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
 import type { V2Keys } from '../../../src/store/v2/types.js';
 import { FakeKeys, onWire } from './fake-keys.js';
@@ -247,7 +247,7 @@ export class FakeMember implements MemberService {
     return this.history.some(({ events }) => events.some(isInRange));
   }
 
-  loneClientUrls: readonly string[] | undefined;
+  singleMemberClientUrls: readonly string[] | undefined;
 
   async memberList(_request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     this.#maybeFail('memberList');

@@ -1,4 +1,4 @@
-import type { UserService } from '../../../src/store/member/types.js';
+import type { UserService } from '../../../src/store/member/member-service.js';
 
 const notFaked = () => Promise.reject(new Error('not faked'));
 

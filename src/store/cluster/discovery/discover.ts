@@ -2,7 +2,7 @@ import { ConfetdError } from '../../../lib/index.js';
 import type { Log, SendHttp } from '../../../lib/io/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { formatId, memberId } from '../identity.js';
-import { entryOf, type RegisteredMember, refuseConflict } from './members.js';
+import { formatRegistration, type RegisteredMember, refuseConflict } from './members.js';
 import { DiscoveryToken, type Registrations, TemporaryFailure } from './token.js';
 
 /** As in etcd, the first retry follows after 4 s, and the delay doubles. */
@@ -12,7 +12,7 @@ const MAX_RETRY_MS = 64_000;
 const MAX_RETRIES = 20;
 
 /** What a discovery service says about the cluster. */
-export type Discovered =
+export type DiscoveryResult =
   /** The members that begin the cluster, including this one, as in --initial-cluster. */
   | { readonly kind: 'cluster'; readonly initialCluster: string }
   /** Others have registered first, as many as the cluster begins with. */
@@ -45,7 +45,7 @@ export async function discover(
   options: DiscoveryOptions,
   ports: DiscoveryPorts,
   signal: AbortSignal,
-): Promise<Discovered> {
+): Promise<DiscoveryResult> {
   const token = new DiscoveryToken(options.url, ports.send, signal);
   const registration = new Registration(options, token, ports);
   return await follow((found) => registration.next(found), token, ports, signal);
@@ -55,7 +55,7 @@ export async function discover(
  * The initial members, for a daemon that isn't one of them. Waits until all have registered; fails
  * like {@link discover}.
  */
-export async function findRegistered(
+export async function waitForRegisteredMembers(
   url: string,
   ports: DiscoveryPorts,
   signal: AbortSignal,
@@ -124,7 +124,7 @@ class Registration {
   }
 
   /** `registered`: this member has registered; `wait`: it is among the members, but others are missing. */
-  async next(registrations: Registrations): Promise<'registered' | 'wait' | Discovered> {
+  async next(registrations: Registrations): Promise<'registered' | 'wait' | DiscoveryResult> {
     const { size, members } = registrations;
     const own = members.find(({ id }) => id === this.#self.id);
     if (own === undefined) {
@@ -134,8 +134,11 @@ class Registration {
     }
     this.#check(own, registrations);
     if (members.length === size) {
-      this.#ports.log.info({}, `discovery: found all ${size} members: ${members.map(entryOf).join(', ')}`);
-      return { kind: 'cluster', initialCluster: members.map(entryOf).join() };
+      this.#ports.log.info(
+        {},
+        `discovery: found all ${size} members: ${members.map(formatRegistration).join(', ')}`,
+      );
+      return { kind: 'cluster', initialCluster: members.map(formatRegistration).join() };
     }
     this.#tell(registrations);
     return 'wait';
@@ -148,16 +151,16 @@ class Registration {
       throw new TemporaryFailure(`it doesn't list the entry ${this.#self.id} of this member`);
     }
     refuseConflict([...members, this.#self], this.#token.shown);
-    await this.#token.register(this.#self.id, entryOf(this.#self));
+    await this.#token.register(this.#self.id, formatRegistration(this.#self));
     this.#hasRegistered = true;
   }
 
   #check(own: RegisteredMember, { members }: Registrations): void {
-    const entry = entryOf(this.#self);
-    if (entryOf(own) !== entry) {
+    const entry = formatRegistration(this.#self);
+    if (formatRegistration(own) !== entry) {
       throw new ConfetdError(
         'usage',
-        `discovery: ${entryOf(own)} is already registered, but this member is ${entry}: give it its own --initial-advertise-peer-urls, or the previous --name`,
+        `discovery: ${formatRegistration(own)} is already registered, but this member is ${entry}: give it its own --initial-advertise-peer-urls, or the previous --name`,
       );
     }
     refuseConflict(members, this.#token.shown);
@@ -174,7 +177,7 @@ class Registration {
     if (members.length === this.#found) return;
     this.#found = members.length;
     this.#ports.log.info(
-      { members: members.map(entryOf).join(' ') },
+      { members: members.map(formatRegistration).join(' ') },
       `discovery: found ${members.length} of ${size} members, waiting for the others`,
     );
     this.#ports.waiting?.(members.length, size);

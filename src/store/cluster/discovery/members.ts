@@ -10,7 +10,7 @@ export interface RegisteredMember {
 }
 
 /** The value of a member's entry: `NAME=URL`, or `NAME=URL1,NAME=URL2`. */
-export function entryOf({ name, peerUrls }: Omit<RegisteredMember, 'id'>): string {
+export function formatRegistration({ name, peerUrls }: Omit<RegisteredMember, 'id'>): string {
   return peerUrls
     .map((url) => `${name}=${url}`)
     .sort()
@@ -43,7 +43,7 @@ export function refuseConflict(members: readonly RegisteredMember[], entries: st
         : ['--initial-advertise-peer-urls', `the URL ${member.peerUrls.join(', ')}`];
     throw new ConfetdError(
       'usage',
-      `discovery: two members have ${shared}: ${entryOf(other)} and ${entryOf(member)}; give each its own ${flag}, and delete the entry of a member that was started by mistake: curl -X DELETE ${entries}/${other.id}`,
+      `discovery: two members have ${shared}: ${formatRegistration(other)} and ${formatRegistration(member)}; give each its own ${flag}, and delete the entry of a member that was started by mistake: curl -X DELETE ${entries}/${other.id}`,
     );
   }
 }

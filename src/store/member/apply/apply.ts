@@ -14,10 +14,10 @@ import {
 } from '../../../proto/generated/member.js';
 import { getMember, putMember } from '../../cluster/index.js';
 import { applyChange } from '../../v2/index.js';
-import type { RequestKind } from '../log/request-codec.js';
+import type { RequestKind } from '../log/entry-codec.js';
+import { applyDowngrade } from './cluster-version.js';
 import type { ApplyContext } from './context.js';
 import { revisionHeader } from './convert.js';
-import { applyDowngrade } from './downgrade.js';
 import { applyDeleteRange, applyPut, applyRange } from './kv.js';
 import { applyLeaseGrant, applyLeaseRevoke } from './lease.js';
 import { applyTxn, hasRanges } from './txn.js';

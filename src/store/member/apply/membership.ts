@@ -7,7 +7,7 @@ import {
   isRemoved,
   listMembers,
   type Member,
-  memberChangeFault,
+  memberChangeError,
   putMember,
   putRemovedMember,
   removeMember,
@@ -36,7 +36,7 @@ export function applyMemberChange(
   const members = txn.table('members');
   const removed = txn.table('removedMembers');
   const wanted = MemberChange.decode(change.context);
-  const refused = memberChangeFault(
+  const refused = memberChangeError(
     { members: listMembers(members), isRemoved: (id) => isRemoved(removed, id) },
     wanted,
   );

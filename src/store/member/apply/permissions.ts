@@ -9,7 +9,7 @@ import {
   requirePermission,
 } from '../../auth/index.js';
 import { changeAccesses } from '../../v2/index.js';
-import type { RequestKind } from '../log/request-codec.js';
+import type { RequestKind } from '../log/entry-codec.js';
 
 type Permissions = {
   readonly [Kind in RequestKind as Kind['$case']]: Permission<Kind['value']>;

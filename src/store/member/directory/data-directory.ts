@@ -5,11 +5,11 @@ import type { Write } from '../../mvcc/index.js';
 import type { Peer } from '../../transport/index.js';
 import type { Wal, WalOptions } from '../../wal/index.js';
 import type { MemberOptions } from '../options.js';
-import { bootstrap } from './bootstrap.js';
+import { bootstrap } from '../peers/bootstrap.js';
 import type { BootstrapPorts } from './descriptions.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
-import { makeMember, stageOf } from './new-member.js';
+import { createMember, stagingDirectory } from './new-member.js';
 import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
 import { walDirectoryOf } from './wal-directory.js';
 
@@ -44,7 +44,7 @@ export async function openDataDirectory(
   const { disk } = ports;
   await prepareDirectory(disk, directory);
   // Left by a first start that was interrupted: nothing in it was ever acknowledged.
-  await disk.remove(stageOf(directory));
+  await disk.remove(stagingDirectory(directory));
   const isNew = !(await disk.exists(`${directory}/member`));
   // A start that was killed may have renamed the member's directory into place without syncing the name. Sync it before
   // any other member meets this one.
@@ -67,7 +67,7 @@ export async function openDataDirectory(
 }
 
 /** A random ID that distinguishes directories, or starts, from one another. Never 0, which means "not known". */
-export function drawId(random: Random): bigint {
+export function randomId(random: Random): bigint {
   return (BigInt(random.uint32()) << 32n) | BigInt(random.uint32()) | 1n;
 }
 
@@ -90,12 +90,12 @@ export async function prepareDirectory(disk: Disk, directory: string): Promise<v
 
 async function create(options: MemberOptions, ports: DataDirectoryPorts): Promise<readonly Peer[]> {
   const { directory } = options;
-  const instance = drawId(ports.random);
+  const instance = randomId(ports.random);
   const { entries, peers, ...found } = await bootstrap(options, ports, instance);
   const identity = { ...found, instance };
   const fillLog = async (wal: Wal): Promise<void> => {
     if (entries.length > 0) await wal.append(entries, { term: 1, vote: 0n, commit: entries.length });
   };
-  await makeMember(directory, { identity, fillLog }, ports);
+  await createMember(directory, { identity, fillLog }, ports);
   return peers;
 }

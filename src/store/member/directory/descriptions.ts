@@ -5,7 +5,7 @@ import type { Entry } from '../../../proto/generated/raft.js';
 import type { InitialMember } from '../../cluster/index.js';
 import { formatId } from '../../cluster/index.js';
 import type { Peer, PeerNetwork } from '../../transport/index.js';
-import { howToReplace } from './expulsion.js';
+import { howToReplace } from './errors.js';
 import type { DirectoryIdentity } from './identity.js';
 
 /** What a new member starts with. */

@@ -7,7 +7,7 @@ import { Layer, rowsOf } from '../../mvcc/index.js';
 import type { Wal, WalContents } from '../../wal/index.js';
 import { applyMemberChange } from '../apply/membership.js';
 import { toConfChange } from '../log/member-changes.js';
-import { removedError } from './expulsion.js';
+import { removedError } from './errors.js';
 import type { DirectoryIdentity } from './identity.js';
 
 export interface ForceNewClusterParts {

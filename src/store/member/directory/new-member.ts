@@ -20,7 +20,7 @@ export interface NewMember {
  * Where a new member is prepared before it is renamed into place. Anything that a crash leaves there was never
  * acknowledged.
  */
-export function stageOf(directory: string): string {
+export function stagingDirectory(directory: string): string {
   return `${directory}/member.tmp`;
 }
 
@@ -28,10 +28,14 @@ export function stageOf(directory: string): string {
  * Creates a member in a data directory that has none. It is renamed into place, so a crash leaves a complete one or
  * none.
  */
-export async function makeMember(directory: string, member: NewMember, ports: NewMemberPorts): Promise<void> {
+export async function createMember(
+  directory: string,
+  member: NewMember,
+  ports: NewMemberPorts,
+): Promise<void> {
   const { disk, walOptions } = ports;
   const { memberId: nodeId, clusterId } = member.identity;
-  const stage = stageOf(directory);
+  const stage = stagingDirectory(directory);
   await disk.makeDirectory(`${stage}/snap`);
   const wal = await Wal.create(disk, `${stage}/wal`, { nodeId, clusterId }, walOptions);
   try {

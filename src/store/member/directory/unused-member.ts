@@ -6,7 +6,7 @@ import { clusterId } from '../../cluster/index.js';
 import type { Backend, TableName } from '../../mvcc/index.js';
 import { readApplied, readCompacted } from '../../mvcc/index.js';
 import { Wal } from '../../wal/index.js';
-import { decodeRequest } from '../log/request-codec.js';
+import { decodeRequest } from '../log/entry-codec.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
 import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
 import { walDirectoryOf } from './wal-directory.js';
@@ -50,7 +50,7 @@ export async function findUnusedMember(
  * Renames an unused member to `member.unused`, in place of an earlier one, and returns that path. After a crash it is
  * complete under one of the two names. The caller must hold the directory's lock.
  */
-export async function moveAside(
+export async function archiveUnusedMember(
   directory: string,
   ports: Pick<UnusedMemberPorts, 'disk' | 'log'>,
 ): Promise<string> {

@@ -3,7 +3,7 @@ import { ConfState } from '../../../proto/generated/raft.js';
 import type { Store } from '../../mvcc/index.js';
 import { CONF_STATE_ROW } from '../../mvcc/index.js';
 import { RawNode } from '../../raft/index.js';
-import type { Opened } from '../open-state.js';
+import type { Opened } from '../open-storage.js';
 import type { MemberLog } from './log-storage.js';
 
 const KiB = 1024;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { contradictions } from '../../../../src/main/daemon/existing-member.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { memberId, tokenDigest } from '../../../../src/store/cluster/identity.js';
-import type { StoredCluster } from '../../../../src/store/member/types.js';
+import type { StoredCluster } from '../../../../src/store/member/member-service.js';
 
 const url = (name: string): string => `http://${name}:2380`;
 const initial = (...names: string[]): string =>

@@ -5,7 +5,7 @@ import { OwnStore } from '../../../../src/main/registering/own-store.js';
 import { MemberListResponse, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { type Author, BY_MEMBER } from '../../../../src/store/auth/types.js';
-import type { MemberService } from '../../../../src/store/member/types.js';
+import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 test('a single member reports to hosts without one, also if authentication is enabled', async () => {

@@ -4,7 +4,7 @@ import { FleetTurns } from '../../../../src/main/registering/fleet-turns.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { TurnRequest } from '../../../../src/render/engine/ports/rollout.js';
-import type { MemberService } from '../../../../src/store/member/types.js';
+import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 /** The turns of a member whose store is empty, and the keys that they have read. */

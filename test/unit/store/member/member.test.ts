@@ -9,11 +9,11 @@ import {
   TxnRequest,
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import { ANONYMOUS } from '../../../../src/store/auth/types.js';
-import type { RequestKind } from '../../../../src/store/member/log/request-codec.js';
-import { Proposer } from '../../../../src/store/member/proposals/proposer.js';
+import { Proposer } from '../../../../src/store/member/consensus/proposer.js';
+import type { RequestKind } from '../../../../src/store/member/log/entry-codec.js';
 import type { WatchBatch } from '../../../../src/store/mvcc/types.js';
 import { wrap } from '../../../sim/wrap.js';
-import { bytes, get, put, started, textAt } from './one-member.js';
+import { bytes, get, put, started, textAt } from './single-member.js';
 
 describe('a new cluster of one', () => {
   test('is at revision 1 and raft index 4, as etcd is after its start', async () => {
@@ -46,7 +46,7 @@ describe('a new cluster of one', () => {
   test('goes on as who it is, whatever the flags for a new cluster say by now', async () => {
     const { clock, host, member } = await started();
     await clock.until(member.stop());
-    const { parseInitialCluster } = await import('../../../../src/store/cluster/bootstrap.js');
+    const { parseInitialCluster } = await import('../../../../src/store/cluster/initial-cluster.js');
     const cluster = parseInitialCluster({
       initialCluster: 'default=http://localhost:2380,other=http://localhost:2390',
       token: 'another',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HttpResponse } from '../../../../../src/lib/io/http.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { type Discovered, discover } from '../../../../../src/store/cluster/discovery/discover.js';
+import { type DiscoveryResult, discover } from '../../../../../src/store/cluster/discovery/discover.js';
 import { ManualClock } from '../../../render/engine/rig.js';
 import { FakeService } from './fake-service.js';
 
@@ -19,7 +19,7 @@ class Rig {
     this.service = service;
   }
 
-  member(name: string, peerUrls = [`http://${name}:2380`], url = FakeService.url): Promise<Discovered> {
+  member(name: string, peerUrls = [`http://${name}:2380`], url = FakeService.url): Promise<DiscoveryResult> {
     const keep = (_: object, message: string): void => void this.lines.push(message);
     const log = { ...silentLog, info: keep, warn: keep };
     return discover(

@@ -1,0 +1,97 @@
+import type { Clock, Log } from '../../../lib/io/index.js';
+import { humanBytes } from '../../../lib/text/index.js';
+import type { Store } from '../../mvcc/index.js';
+import { mayGrow } from '../apply/apply.js';
+import type { RequestKind } from '../log/entry-codec.js';
+
+/**
+ * Estimated space that a request takes in addition to its bytes: records, events, free pages (etcd charges the same for
+ * a put).
+ */
+const PUT_OVERHEAD_BYTES = 512;
+/** Measuring takes some 50 µs, so a request that doesn't seem to fit triggers it at most this often. */
+const MEASURE_AGAIN_MS = 10;
+/**
+ * While compacted history is being deleted, its space still counts, although it will be free soon. Until then usage may
+ * exceed the quota by this factor, so that clients needn't wait after compacting and disarming the alarm.
+ */
+const OVERDRAFT = 1.25;
+/** Measure again once requests with this share of the quota have been admitted. */
+const OUTDATED_SHARE = 0.05;
+/** A warning is logged above the first share of the quota, and again only after usage was below the second. */
+const WARN_SHARE = 0.8;
+const CALM_SHARE = 0.7;
+
+export interface QuotaParts {
+  readonly limitBytes: number;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly store: Pick<Store, 'size' | 'pendingBytes' | 'isFreeing'>;
+}
+
+/**
+ * Compares the size of the state with `--quota-backend-bytes`. It only raises the alarm: what apply refuses is decided
+ * by the replicated alarm, never by this member's own disk.
+ */
+export class Quota {
+  readonly #parts: QuotaParts;
+  #measuredBytes = 0;
+  #measuredAtMs = Number.NEGATIVE_INFINITY;
+  /** Bytes admitted since the last measurement. */
+  #admittedBytes = 0;
+  #warned = false;
+
+  constructor(parts: QuotaParts) {
+    this.#parts = parts;
+  }
+
+  get limitBytes(): number {
+    return this.#parts.limitBytes;
+  }
+
+  /** Whether enough has been admitted since the last measurement to need another. */
+  get isOutdated(): boolean {
+    return this.#admittedBytes > OUTDATED_SHARE * this.#parts.limitBytes;
+  }
+
+  /**
+   * Measures the state, and logs a warning when it comes close to the quota. Returns the size of the history in bytes.
+   */
+  measure(): number {
+    const { store, clock, limitBytes, log } = this.#parts;
+    const { inUse, history } = store.size();
+    this.#measuredBytes = inUse + store.pendingBytes;
+    this.#measuredAtMs = clock.monotonicMs();
+    this.#admittedBytes = 0;
+    const share = this.#measuredBytes / limitBytes;
+    if (share < CALM_SHARE) this.#warned = false;
+    if (share >= WARN_SHARE && !this.#warned) {
+      this.#warned = true;
+      log.warn(
+        { bytes: this.#measuredBytes, historyBytes: history, quotaBytes: limitBytes },
+        `the state takes ${Math.floor(share * 100)} % of --quota-backend-bytes (${humanBytes(limitBytes)}), ${humanBytes(history)} of it history. Puts are refused when it is full: delete keys that are not needed and run \`confetctl compaction --latest\`, or restart with a larger --quota-backend-bytes`,
+      );
+    }
+    return history;
+  }
+
+  /** Whether a request fits into the quota. A request that can't grow the state always does. */
+  admits(kind: RequestKind, bytes: number): boolean {
+    if (!mayGrow(kind)) return true;
+    const cost = bytes + PUT_OVERHEAD_BYTES;
+    const { clock } = this.#parts;
+    if (!this.#fits(cost)) {
+      if (clock.monotonicMs() - this.#measuredAtMs < MEASURE_AGAIN_MS) return false;
+      this.measure();
+      if (!this.#fits(cost)) return false;
+    }
+    this.#admittedBytes += cost;
+    return true;
+  }
+
+  #fits(cost: number): boolean {
+    const { limitBytes, store } = this.#parts;
+    const limit = store.isFreeing ? limitBytes * OVERDRAFT : limitBytes;
+    return this.#measuredBytes + this.#admittedBytes + cost < limit;
+  }
+}

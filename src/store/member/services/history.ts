@@ -1,0 +1,48 @@
+import type { Sliced } from '../../../lib/index.js';
+import { toByteString, toBytes } from '../../../lib/index.js';
+import {
+  type ChangesRequest,
+  type ChangesResponse,
+  type KeyChange,
+  KeyChange_Kind,
+} from '../../../proto/generated/history.js';
+import { getMember } from '../../cluster/index.js';
+import type { ReadView, RowReads, Store } from '../../mvcc/index.js';
+import { type Change, readChanges } from '../../mvcc/index.js';
+import { revisionHeader } from '../apply/convert.js';
+
+/** One page of the changes of a key or a range. Rejects like {@link Store.range}. */
+export async function keyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
+  const { key, rangeEnd, revision, next, limit } = request;
+  store.checkRevision(revision);
+  const compacted = store.compactedRevision;
+  const query = {
+    key: toByteString(key),
+    end: toByteString(rangeEnd),
+    before: next ?? { revision: (revision || store.revision) + 1, sub: 0 },
+    limit,
+  };
+  return await store.reading(function* (view: ReadView): Sliced<ChangesResponse> {
+    const page = yield* readChanges({ rows: store.tables, compacted }, query, view.pace);
+    const members = view.table('members');
+    return {
+      header: revisionHeader(view.revision),
+      changes: page.changes.map((change) => toKeyChange(change, members)),
+      next: page.next,
+      compactRevision: compacted,
+    };
+  });
+}
+
+function toKeyChange(change: Change, members: RowReads): KeyChange {
+  const { key, revision, value, previous, expired, origin } = change;
+  const deleted = expired ? KeyChange_Kind.LEASE_END : KeyChange_Kind.DELETE;
+  return {
+    kind: value === undefined ? deleted : KeyChange_Kind.PUT,
+    key: toBytes(key),
+    revision,
+    value,
+    previousValue: previous,
+    origin: origin && { ...origin, memberName: getMember(members, origin.member)?.name ?? '' },
+  };
+}

@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import type { Entry } from '../../../../../src/proto/generated/raft.js';
+import { EntryApplier, type EntryApplierParts } from '../../../../../src/store/member/apply/entry-applier.js';
+
+test('an entry of a newer version stops the member, with advice', () => {
+  const applier = new EntryApplier({} as EntryApplierParts);
+  // Field 500 of a request.
+  const data = Buffer.from([0xa2, 0x1f, 0x00]);
+  const unknown = { index: 9, term: 1, type: 0, data } as Entry;
+  expect(() => applier.apply(unknown)).toThrow(
+    expect.objectContaining({
+      code: 'data_folder',
+      message: expect.stringContaining('start a newer one with the same data directory'),
+    }),
+  );
+});

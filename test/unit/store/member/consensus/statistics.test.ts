@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { Message, MessageType } from '../../../../../src/proto/generated/raft.js';
+import { Statistics } from '../../../../../src/store/member/consensus/statistics.js';
+import { VirtualClock } from '../../../../sim/clock.js';
+
+const identity = { memberId: 1n, clusterId: 9n, instance: 5n, name: 'one' };
+const entry = { data: Buffer.alloc(100) };
+
+test('how long followers take, and how much is sent', async () => {
+  const clock = new VirtualClock();
+  const statistics = new Statistics(identity, clock);
+  const append = (to: bigint, index: number, count: number) =>
+    Message.fromPartial({ type: MessageType.APP, to, index, entries: Array(count).fill(entry) });
+  const stored = (from: bigint, index: number, reject = false) =>
+    Message.fromPartial({ type: MessageType.APP_RESP, from, index, reject });
+
+  // Not measured: the others lead.
+  statistics.sent([append(2n, 1, 1)]);
+  expect(statistics.read(new Set([1n, 2n, 3n])).followers).toEqual(new Map());
+
+  statistics.hear({ is: 'leader', state: { leader: 1n, role: 'leader' } });
+  await clock.advance(1_000);
+  statistics.sent([
+    append(2n, 10, 2),
+    append(3n, 10, 2),
+    Message.fromPartial({ type: MessageType.HEARTBEAT }),
+  ]);
+  await clock.advance(10);
+  statistics.received([stored(2n, 11), stored(2n, 12, true), stored(3n, 12)]);
+  await clock.advance(20);
+  statistics.received([stored(2n, 12)]);
+  statistics.sent([append(2n, 12, 0)]);
+  await clock.advance(10);
+  statistics.received([stored(2n, 12)]);
+  const { followers } = statistics.read(new Set([1n, 2n]));
+  expect([...followers.keys()]).toEqual([2n]);
+  expect(followers.get(2n)).toEqual({
+    latencyMs: { current: 10, average: 20, standardDeviation: 10, minimum: 10, maximum: 30 },
+    failures: 0,
+    successes: 2,
+  });
+
+  statistics.sent([append(2n, 12, 1)]);
+  await clock.advance(6_000);
+  statistics.sent([append(2n, 12, 1)]);
+  expect(statistics.read(new Set([1n, 2n])).followers.get(2n)?.failures).toBe(1);
+  await clock.advance(1_000);
+  expect(statistics.read(new Set([1n, 2n]))).toMatchObject({
+    ...identity,
+    role: 'leader',
+    leader: 1n,
+    sent: { count: 6, perSecond: 1, bytesPerSecond: 100 },
+    received: { count: 0, perSecond: 0, bytesPerSecond: 0 },
+  });
+});

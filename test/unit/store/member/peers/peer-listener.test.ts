@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.js';
+import { VirtualClock } from '../../../../sim/clock.js';
+import { SimHost } from '../../../../sim/host.js';
+import { started } from '../single-member.js';
+
+const NO_LISTENER = { peerListener: 'none' } as const;
+const LEARNER = { peerURLs: ['http://10.0.0.2:2380'], isLearner: true };
+
+test('a lone member without a peer listener starts again, and refuses `member add`', async () => {
+  const { clock, host } = await started(1, NO_LISTENER);
+  host.crashProcess();
+  const member = await clock.until(host.start(NO_LISTENER));
+  await expect(clock.until(member.memberAdd(LEARNER))).rejects.toThrow('set --listen-peer-urls and restart');
+});
+
+test('the first start of a cluster needs a peer listener, and leaves no member behind', async () => {
+  const clock = new VirtualClock();
+  const host = new SimHost(clock, 1);
+  const cluster = parseInitialCluster({
+    initialCluster: 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
+    token: '',
+    name: 'a',
+    advertisePeerUrls: ['http://10.0.0.1:2380'],
+  });
+  await expect(clock.until(host.start({ ...NO_LISTENER, cluster }))).rejects.toThrow(
+    '--listen-peer-urls is empty',
+  );
+  expect(await clock.until(host.disk.exists('/data/member'))).toBe(false);
+});
+
+test('a member with peers needs a listener, also if only its log knows of them', async () => {
+  const { clock, host, member } = await started();
+  await clock.until(member.memberAdd(LEARNER));
+  host.crashProcess();
+  await expect(clock.until(host.start(NO_LISTENER))).rejects.toThrow('this member belongs to a cluster');
+  await clock.until(host.start({ ...NO_LISTENER, forceNewCluster: true }));
+});

@@ -1,0 +1,38 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { NodeRandom } from '../../../../../src/lib/node/random.js';
+import { MemberAuthenticator } from '../../../../../src/store/auth/authenticator.js';
+import { Users, type UsersParts } from '../../../../../src/store/member/services/users.js';
+import { VirtualClock } from '../../../../sim/clock.js';
+import { quickLogins } from '../../../../support/logins.js';
+import { Cluster } from '../../auth/harness.js';
+
+test('a surplus of wrong log-ins is refused without asking the cluster, and those who logged in before are not', async () => {
+  const clock = new VirtualClock();
+  const cluster = new Cluster(quickLogins(clock, new NodeRandom()));
+  cluster.addUser('u', 'secret');
+  cluster.enable();
+  let reads = 0;
+  const log = {
+    appliedIndex: 0,
+    grant: async (value: never) => cluster.apply({ $case: 'tokenGrant', value }),
+    linearizable: async () => {},
+  };
+  const users = new Users({
+    authenticator: new MemberAuthenticator({ state: cluster.state, logins: cluster.logins, log }),
+    loop: { readIndex: async () => void reads++ },
+    store: cluster.store,
+    headers: { complete: (response: unknown) => response },
+  } as unknown as UsersParts);
+  const logIn = async (password: string) => await users.authenticate({ name: 'u', password }, '10.0.0.1');
+  expect((await logIn('secret')).token).toMatch(/^[A-Za-z]{16}\.\d+$/);
+  const answers: string[] = [];
+  for (let guess = 0; guess < 100; guess++) {
+    logIn(`guess${guess}`).catch(({ message }) => answers.push(message));
+    await setImmediate();
+  }
+  await clock.advance(100);
+  expect(answers.filter((answer) => answer.includes('too many requests')).length).toBeGreaterThan(90);
+  expect(reads).toBeLessThan(10);
+  expect((await logIn('secret')).token).toMatch(/^[A-Za-z]{16}\.\d+$/);
+});
