@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../lib/index.js';
-import type { Engine, Template } from '../../render/template/index.js';
+import type { Template, TemplateEngine } from '../../render/template/index.js';
 
 /** What a renderer's thread starts with. */
 export interface QuarantineData {
@@ -49,7 +49,7 @@ export class Quarantine {
   }
 
   /** Returns an engine whose templates record that they are running, and fail while they are in quarantine. */
-  guard(engine: Engine): Engine {
+  guard(engine: TemplateEngine): TemplateEngine {
     return {
       extension: engine.extension,
       compile: async (path, ...rest) => {

@@ -60,7 +60,7 @@ export function between(
   const { resource } = newest;
   const own = changes.filter(({ key }) => {
     const name = cleanKey(key);
-    return [before, after].some((file) => file?.dependencies?.touchedBy(name));
+    return [before, after].some((file) => file?.dependencies?.isAffectedBy(name));
   });
   const common = {
     dest: resource.dest,

@@ -1,5 +1,5 @@
 import { placeAt } from '../../lib/text/index.js';
-import { type CommandNode, nodesOf, parseTemplate } from '../template/index.js';
+import { allNodes, type CommandNode, parseGoTemplate } from '../template/index.js';
 import { asksStore, type KeyReference } from './references.js';
 
 export interface GoReferences {
@@ -12,10 +12,10 @@ export interface GoReferences {
 
 /** Finds the literal names that a `.tmpl` file refers to. Throws if it doesn't parse. */
 export function goReferences(text: string, fileName: string): GoReferences {
-  const trees = parseTemplate({ name: fileName, text });
+  const trees = parseGoTemplate({ name: fileName, text });
   const keys: KeyReference[] = [];
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
-  for (const node of nodesOf(trees.values())) {
+  for (const node of allNodes(trees.values())) {
     if (node.type === 'template' && !trees.has(node.name))
       undefinedTemplates.push({ name: node.name, ...placeAt(text, node.at) });
     if (node.type === 'pipe') {

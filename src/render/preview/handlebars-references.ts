@@ -1,4 +1,4 @@
-import { Handlebars, parse } from '../template/index.js';
+import { Handlebars, parseHandlebars } from '../template/index.js';
 import { asksStore, type KeyReference } from './references.js';
 
 /** Finds the literal keys that a `.hbs` file looks up. Throws if it doesn't parse. */
@@ -21,6 +21,6 @@ export function handlebarsReferences(text: string, file: string): readonly KeyRe
       super.accept(node);
     }
   }
-  new Finder().accept(parse(text, file));
+  new Finder().accept(parseHandlebars(text, file));
   return found;
 }

@@ -27,7 +27,7 @@ export abstract class RenderRun implements FunctionContext {
   constructor(context: RenderContext) {
     this.keys = context.keys;
     this.env = context.env;
-    this.lookups = new LookupTracker(context.answers);
+    this.lookups = new LookupTracker(context.lookupCache);
     this.skipped = new SkippedKeys(context.keys);
     this.maxSize = context.maxBytes;
     this.#context = context;
@@ -41,7 +41,7 @@ export abstract class RenderRun implements FunctionContext {
 
   /** Returns what `produce` renders. `explain` makes an error of the template from what it has thrown. */
   complete(produce: () => string, explain: (error: unknown) => unknown): RenderResult {
-    const { asked } = this.#context;
+    const { onLookup } = this.#context;
     try {
       const text = produce();
       // Earlier checks counted characters.
@@ -57,12 +57,12 @@ export abstract class RenderRun implements FunctionContext {
       // An error caused by placeholder results isn't an error of the template.
       throw this.lookups.missing() ?? explain(error);
     } finally {
-      if (asked !== undefined) for (const lookup of this.lookups.used) asked(lookup);
+      if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
     }
   }
 
   nowMs(name: string): number {
-    this.#context.readTime?.(name);
+    this.#context.onTimeRead?.(name);
     return this.#context.nowMs;
   }
 

@@ -3,12 +3,12 @@ import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { describeLookup, type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
 import type { RenderContext, RenderResult, Template } from './types.js';
 
-export interface LookupLimits {
+export interface LookupOptions {
   /** Timeout for each lookup. */
   readonly timeoutMs: number;
   readonly clock: Clock;
   /** Cache that the caller keeps between renders. */
-  readonly answers?: LookupCache;
+  readonly lookupCache?: LookupCache;
   /** Aborts the lookups. */
   readonly signal?: AbortSignal;
 }
@@ -24,13 +24,13 @@ export async function renderWithLookups(
   template: Template,
   context: RenderContext,
   resolver: Resolver,
-  limits: LookupLimits,
+  limits: LookupOptions,
 ): Promise<RenderResult> {
-  const answers = limits.answers ?? new LookupCache();
+  const lookupCache = limits.lookupCache ?? new LookupCache();
   const budgetMs = context.deadlineMs - context.monotonicMs();
   for (let pass = 1; ; pass++) {
     try {
-      return template.render({ ...context, deadlineMs: context.monotonicMs() + budgetMs, answers });
+      return template.render({ ...context, deadlineMs: context.monotonicMs() + budgetMs, lookupCache });
     } catch (error) {
       if (!(error instanceof MissingLookups)) throw error;
       if (pass >= MAX_PASSES) {
@@ -39,16 +39,16 @@ export async function renderWithLookups(
           `${context.src}: still ${error.message} after ${pass} passes: too many lookups depend on one another`,
         );
       }
-      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, answers, resolver, limits)));
+      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, lookupCache, resolver, limits)));
     }
   }
 }
 
 async function fetchLookup(
   lookup: Lookup,
-  answers: LookupCache,
+  lookupCache: LookupCache,
   resolver: Resolver,
-  { clock, timeoutMs, signal }: LookupLimits,
+  { clock, timeoutMs, signal }: LookupOptions,
 ): Promise<void> {
   try {
     // A resolver that ignores its signal must not block the render.
@@ -56,9 +56,9 @@ async function fetchLookup(
       unlessAborted(resolver.resolve(lookup, limit), limit),
     );
     if (value === undefined) throw new Error(`no answer within ${timeoutMs} ms`);
-    answers.set(lookup, { value });
+    lookupCache.set(lookup, { value });
   } catch (error) {
     if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
-    answers.set(lookup, { failure: `${describeLookup(lookup)}: ${messageOf(error)}` });
+    lookupCache.set(lookup, { failure: `${describeLookup(lookup)}: ${messageOf(error)}` });
   }
 }

@@ -28,7 +28,7 @@ export interface KeyView {
 
 /** What a render looked up: a change that affects none of it can't change the result. */
 export interface Dependencies {
-  touchedBy(key: string): boolean;
+  isAffectedBy(key: string): boolean;
   /** Keys and directories under the source's names; globs match keys without the prefix. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
@@ -50,7 +50,7 @@ export interface RenderContext {
   /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */
   readonly nowMs: number;
   /** Called with the name of each function that reads the time. */
-  readonly readTime?: (name: string) => void;
+  readonly onTimeRead?: (name: string) => void;
   /** Clock.monotonicMs() at which the render is aborted. */
   readonly deadlineMs: number;
   /** Maximum size of the output in bytes. */
@@ -59,9 +59,9 @@ export interface RenderContext {
   /** Without it, the memory of the render isn't limited. */
   readonly memory?: Memory | undefined;
   /** Results of earlier lookups. A render that needs a missing one throws {@link MissingLookups}. */
-  readonly answers?: LookupCache;
+  readonly lookupCache?: LookupCache;
   /** Called once per run with each lookup that the render requested. */
-  readonly asked?: (lookup: Lookup) => void;
+  readonly onLookup?: (lookup: Lookup) => void;
 }
 
 export interface RenderResult {
@@ -82,7 +82,7 @@ export interface Template {
 export type TemplateDisk = Pick<Disk, 'list' | 'open'>;
 
 /** A template language, selected by file extension. */
-export interface Engine {
+export interface TemplateEngine {
   readonly extension: '.hbs' | '.tmpl';
   /**
    * Reads and compiles a template. In a `partial`, fields can't be checked, because only the including files know its

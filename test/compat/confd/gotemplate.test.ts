@@ -6,7 +6,7 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { renderPorts } from '../../../src/main/rendering/ports.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
-import type { World } from '../../unit/render/engine/support.js';
+import type { RenderSetup } from '../../unit/render/template/support.js';
 import { answers, type Outcome, outcome } from './outcome.js';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
@@ -28,13 +28,13 @@ interface Golden extends Outcome {
 
 describe('what confd rendered', () => {
   const keys = flatten(parse(fixture('confd-data.yaml')));
-  const world: World = { keys, env: { GOLD_X: 'gx', GOLD_EMPTY: '' }, answers: answers() };
+  const setup: RenderSetup = { keys, env: { GOLD_X: 'gx', GOLD_EMPTY: '' }, lookupCache: answers() };
 
   test.each(lines<Golden>(fixture('confd.jsonl')).map((golden) => [golden.tmpl, golden] as const))(
     '%s',
     async (tmpl, { out, err }) => {
       const file = '/confdir/templates/g.tmpl';
-      expect(await outcome(tmpl, world, file)).toEqual({
+      expect(await outcome(tmpl, setup, file)).toEqual({
         out,
         err: err?.replace('{confdir}', '/confdir') ?? null,
       });
@@ -68,8 +68,10 @@ test('the program reads .tmpl files as Go templates, and whatever confd’s user
 });
 
 describe("what Go's text/template rendered", () => {
-  const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<Pick<World, 'keys' | 'env'>>;
-  const world: World = { keys, env, answers: answers() };
+  const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<
+    Pick<RenderSetup, 'keys' | 'env'>
+  >;
+  const setup: RenderSetup = { keys, env, lookupCache: answers() };
   /** A cause of confd's own: it says which file it could not read. */
   const ours = ({ out, err }: Outcome): Outcome => ({
     // What is no UTF-8 is U+FFFD in the file, as it is in the corpus.
@@ -90,7 +92,7 @@ describe("what Go's text/template rendered", () => {
   test('byte for byte, errors too', async () => {
     const different: unknown[] = [];
     for (const { tmpl, out, err } of cases) {
-      const got = ours(await outcome(tmpl, world, 'x.tmpl'));
+      const got = ours(await outcome(tmpl, setup, 'x.tmpl'));
       if (got.out !== out || got.err !== err)
         different.push({ tmpl, go: out ?? err, ours: got.out ?? got.err });
     }

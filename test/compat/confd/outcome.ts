@@ -1,6 +1,6 @@
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { LookupCache } from '../../../src/render/template/lookups.js';
-import { contextOf, diskOf, type World } from '../../unit/render/engine/support.js';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
 
 export interface Outcome {
   readonly out: string | null;
@@ -8,11 +8,11 @@ export interface Outcome {
 }
 
 /** What a Go template makes of these keys, or its error. `file` is its path. */
-export async function outcome(tmpl: string, world: World, file: string): Promise<Outcome> {
-  const engine = new GoTemplateEngine(diskOf({ [file]: tmpl }));
+export async function outcome(tmpl: string, setup: RenderSetup, file: string): Promise<Outcome> {
+  const engine = new GoTemplateEngine(readOnlyDisk({ [file]: tmpl }));
   try {
     const template = await engine.compile(file, '/confdir/templates');
-    return { out: template.render(contextOf(world)).text, err: null };
+    return { out: template.render(renderContext(setup)).text, err: null };
   } catch (error) {
     return { out: null, err: error instanceof Error ? error.message : String(error) };
   }

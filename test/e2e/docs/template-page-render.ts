@@ -6,7 +6,7 @@ import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplat
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { Lookup, LookupResults, Resolver } from '../../../src/render/template/lookups.js';
 import { renderWithLookups } from '../../../src/render/template/render-with-lookups.js';
-import { contextOf, diskOf, type World } from '../../unit/render/engine/support.js';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
 import { type Language, readPage } from './template-page.js';
 
 export const markdown = readFileSync('docs/templates.md', 'utf8');
@@ -80,25 +80,25 @@ export const files = Object.fromEntries(
 export async function render(
   language: Language,
   source: string,
-  world: World,
+  setup: RenderSetup,
   others: Readonly<Record<string, string>> = files,
 ): Promise<string> {
   const path = language === 'hbs' ? 'templates/t.hbs' : 'templates/t.tmpl';
-  const disk = diskOf({ ...others, [path]: source });
+  const disk = readOnlyDisk({ ...others, [path]: source });
   const engine = language === 'hbs' ? new HandlebarsEngine(disk) : new GoTemplateEngine(disk);
   const template = await engine.compile(path, 'templates');
-  const context = { ...contextOf(world), src: 't.hbs', nowMs: Date.parse(host.time) };
+  const context = { ...renderContext(setup), src: 't.hbs', nowMs: Date.parse(host.time) };
   const limits = { timeoutMs: 1000, clock: new NodeClock() };
   return (await renderWithLookups(template, context, new PageHost(), limits)).text;
 }
 
 /** `text missing_key = "zero"` behind a fence: the resource's keys. */
-export function worldOf(info: string): World {
-  const world = { keys, env: host.environment };
+export function worldOf(info: string): RenderSetup {
+  const setup = { keys, env: host.environment };
   const [, key, value] = /^text (\w+) = "(.*)"$/.exec(info) ?? [];
-  if (info === '') return world;
-  if (key === 'missing_key' && value === 'zero') return { ...world, missingKey: 'zero' };
-  if (key === 'prefix' && value !== undefined) return { ...world, prefix: value };
-  if (key === 'keys' && value !== undefined) return { ...world, subtrees: [value] };
+  if (info === '') return setup;
+  if (key === 'missing_key' && value === 'zero') return { ...setup, missingKey: 'zero' };
+  if (key === 'prefix' && value !== undefined) return { ...setup, prefix: value };
+  if (key === 'keys' && value !== undefined) return { ...setup, subtrees: [value] };
   throw new Error(`${info} is nothing that an example can set`);
 }

@@ -5,7 +5,7 @@ import { goFunctions, isFunction } from '../../../src/render/template/engines/go
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
 import { helperNames } from '../../../src/render/template/engines/handlebars/helpers.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
-import { refusal } from '../../unit/render/engine/support.js';
+import { renderError } from '../../unit/render/template/support.js';
 import { blockNames, type Entry, type Example, type Language, signatures } from './template-page.js';
 import { markdown, page, render, worldOf } from './template-page-render.js';
 
@@ -157,7 +157,7 @@ describe('every block and action has its place on the page', () => {
 });
 
 test('every variable that begins with @ is on the page', async () => {
-  const sentence = await refusal('{{@nothing}}');
+  const sentence = await renderError('{{@nothing}}');
   const known = sentence.slice(sentence.indexOf('there are ')).match(/@\w+/g) ?? [];
   expect(known.length).toBeGreaterThan(8);
   for (const name of known) expect(markdown).toContain(`\`${name}\``);

@@ -3,7 +3,7 @@ import { compareBytes, hasSurrogates, sortAsBytes } from '../../../lib/text/inde
 import type { Mirror, Pair } from '../../backends/index.js';
 import { beginningOf, inSubtrees } from '../../backends/index.js';
 import type { Dependencies, KeyView } from '../../template/index.js';
-import { base } from '../../template/index.js';
+import { pathBase } from '../../template/index.js';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {
@@ -102,7 +102,7 @@ export class MirrorView implements KeyView {
     }
     // A key is listed under its own name, which has no slash at its end.
     const isKey = !path.endsWith('/') && this.#sees(directory) && this.#mirror.get(directory) !== undefined;
-    if (isKey && directory !== this.#prefix) names.add(base(directory));
+    if (isKey && directory !== this.#prefix) names.add(pathBase(directory));
     this.#lookups.found ||= names.size > 0;
     return sortAsBytes([...names]);
   }
@@ -193,7 +193,7 @@ class RecordedLookups implements Dependencies {
     this.newest = Math.max(this.newest, modRevision);
   }
 
-  touchedBy(name: string): boolean {
+  isAffectedBy(name: string): boolean {
     if (this.#subtrees !== undefined && !inSubtrees(this.#subtrees, name)) return false;
     if (this.keys.has(name)) return true;
     const key = this.#trim(name);

@@ -112,9 +112,9 @@ async function renderAt(
     maxBytes: target.resource.maxOutputBytes,
     monotonicMs: () => ports.clock.monotonicMs(),
     memory: ports.memory,
-    answers: target.answers,
-    asked: inputs.asked,
-    readTime: (name) => (inputs.time = name),
+    lookupCache: target.answers,
+    onLookup: inputs.asked,
+    onTimeRead: (name) => (inputs.time = name),
   });
   const beganAtMs = ports.clock.monotonicMs();
   target.renders++;
@@ -131,7 +131,7 @@ async function renderAt(
     target.rendering = true;
     try {
       const { clock } = ports;
-      const limits = { timeoutMs: pass.lookupTimeoutMs, clock, answers: target.answers };
+      const limits = { timeoutMs: pass.lookupTimeoutMs, clock, lookupCache: target.answers };
       const signal = context.stopping;
       result = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
     } catch (failure) {

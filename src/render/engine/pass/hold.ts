@@ -241,8 +241,8 @@ function mayHold(target: Target, { mirror, pass }: PassContext): boolean {
 
 /** Whether the last render found keys, but only those that this host registers. */
 function foundOnlyOwn({ dependencies }: Target, { mirror, ownKeys }: PassContext): boolean {
-  if (!dependencies?.found || ![...ownKeys].some((key) => dependencies.touchedBy(key))) return false;
-  return mirror.withPrefix('').every(({ key }) => ownKeys.has(key) || !dependencies.touchedBy(key));
+  if (!dependencies?.found || ![...ownKeys].some((key) => dependencies.isAffectedBy(key))) return false;
+  return mirror.withPrefix('').every(({ key }) => ownKeys.has(key) || !dependencies.isAffectedBy(key));
 }
 
 /** Whether the template reads keys and its last render found none of them. */

@@ -1,7 +1,7 @@
 import type { Clock, Log, Memory, Random } from '../../../lib/io/index.js';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
 import type { Services } from '../../service/index.js';
-import type { Engine, Resolver, TemplateDisk } from '../../template/index.js';
+import type { Resolver, TemplateDisk, TemplateEngine } from '../../template/index.js';
 import type { isWorldReadable } from '../sensitive/world-readable.js';
 import type { Accounts } from './accounts.js';
 import type { RenderFiles } from './files.js';
@@ -27,5 +27,5 @@ export interface RenderPorts {
    * Returns the template language for a file extension such as `.hbs`, loaded on first use; undefined if there is
    * none. It reads from `disk`, or else from the host's disk.
    */
-  engine(extension: string, disk?: TemplateDisk): Promise<Engine | undefined>;
+  engine(extension: string, disk?: TemplateDisk): Promise<TemplateEngine | undefined>;
 }

@@ -30,7 +30,7 @@ export class Inputs {
     );
   }
 
-  /** For {@link RenderContext.asked}. */
+  /** For {@link RenderContext.onLookup}. */
   readonly asked = (lookup: Lookup): void => {
     this.#lookups ??= new Map();
     if (this.#lookups.size < MAX_REMEMBERED) this.#lookups.set(JSON.stringify(lookup), lookup);

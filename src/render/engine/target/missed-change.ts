@@ -22,7 +22,7 @@ export function missedChange(
     mirror.scan(beginningOf(subtree) ?? subtree, (pair) => {
       const { key, modRevision } = pair;
       const isEarlier = modRevision > since && modRevision < (first?.modRevision ?? Number.POSITIVE_INFINITY);
-      if (isEarlier && (dependencies?.touchedBy(key) ?? inSubtrees(resource.subtrees, key))) first = pair;
+      if (isEarlier && (dependencies?.isAffectedBy(key) ?? inSubtrees(resource.subtrees, key))) first = pair;
       return --left > 0;
     });
   if (first === undefined || left <= 0) return undefined;

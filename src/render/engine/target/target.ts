@@ -221,7 +221,7 @@ export class Target {
     const isHeld = this.heldByKeys === 'too few' || this.heldByKeys === 'none';
     if (this.dependencies === undefined || this.rendering || isHeld)
       return inSubtrees(this.resource.subtrees, name);
-    return this.dependencies.touchedBy(name);
+    return this.dependencies.isAffectedBy(name);
   }
 }
 

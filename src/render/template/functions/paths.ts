@@ -2,12 +2,12 @@ import { posix } from 'node:path';
 import { define } from '../function.js';
 
 export const pathFunctions = [
-  define('base', ['text'], 'text', (_, path) => base(path)),
+  define('base', ['text'], 'text', (_, path) => pathBase(path)),
   define('dir', ['text'], 'text', (_, path) => dir(path)),
 ];
 
 /** Like Go's path.Base: returns `.` for an empty path and `/` for one that consists of slashes. */
-export function base(path: string): string {
+export function pathBase(path: string): string {
   return posix.basename(path) || (path === '' ? '.' : '/');
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { CurrentTemplate, Quarantine } from '../../../../src/main/rendering/quarantine.js';
-import { contextOf } from '../../render/engine/support.js';
+import { renderContext } from '../../render/template/support.js';
 
 test('a template stays in quarantine until it is compiled again, and others record that they run', async () => {
   const current = new CurrentTemplate();
@@ -13,7 +13,7 @@ test('a template stays in quarantine until it is compiled again, and others reco
     compile: async (path) => ({ files: [path], render: () => ({ text: current.path, warnings: [] }) }),
   });
   const render = async (path: string): Promise<string> =>
-    (await engine.compile(path, '/t')).render(contextOf({})).text;
+    (await engine.compile(path, '/t')).render(renderContext({})).text;
 
   await expect(render('/t/bad')).rejects.toThrow("/t/bad exceeded the renderer's memory limit");
   expect([await render('/t/größer'), current.path, released]).toEqual(['/t/größer', '', []]);

@@ -8,7 +8,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { renderPorts } from '../../../../src/main/rendering/ports.js';
 import { Templates } from '../../../../src/render/engine/config/templates.js';
 import { nodeResolver } from '../../../../src/render/template/resolver.js';
-import { contextOf } from './support.js';
+import { renderContext } from '../template/support.js';
 
 const SECRET = 'a secret';
 
@@ -25,13 +25,13 @@ function put(name: string, text: string): void {
 }
 
 /** As the daemon compiles and renders it. */
-async function outcome(name: string, world: Parameters<typeof contextOf>[0] = {}): Promise<string> {
+async function outcome(name: string, setup: Parameters<typeof renderContext>[0] = {}): Promise<string> {
   const ports = renderPorts(new NodeClock(), silentLog);
   const templates = new Templates(join(directory, 'templates'), ports);
   const { template, error = '' } = await templates.compile(join(directory, 'templates', name));
   if (template === undefined) return error.replaceAll(directory, '');
   try {
-    return template.render(contextOf(world)).text;
+    return template.render(renderContext(setup)).text;
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'template')
       return error.message.replaceAll(directory, '');

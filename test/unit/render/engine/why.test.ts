@@ -71,9 +71,9 @@ describe('what a file depends on', () => {
       { type: 'file', path: '/etc/pw' },
       { type: 'address', host: 'db.local' },
     ];
-    withTemplate(rig, ({ answers, asked, env }) => {
-      for (const lookup of lookups) asked?.(lookup);
-      if (lookups.some((lookup) => answers?.get(lookup) === undefined)) throw new MissingLookups(lookups);
+    withTemplate(rig, ({ lookupCache, onLookup, env }) => {
+      for (const lookup of lookups) onLookup?.(lookup);
+      if (lookups.some((lookup) => lookupCache?.get(lookup) === undefined)) throw new MissingLookups(lookups);
       return `${Object.hasOwn(env, 'HOME_OF_X')} ${env.CONFETD_NAME}`;
     });
     await rig.start(resource('x', { item: { of: 'sites', key: '/s/a', name: 'a' } }));

@@ -1,12 +1,12 @@
 import { MissingLookups } from '../../../../src/render/template/lookups.js';
-import type { Engine, RenderContext, Template } from '../../../../src/render/template/types.js';
+import type { RenderContext, Template, TemplateEngine } from '../../../../src/render/template/types.js';
 import type { MemoryFiles } from './memory-files.js';
 
 /**
  * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`
  * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`.
  */
-export class WordEngine implements Engine {
+export class WordEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #files: MemoryFiles;
   compiled = 0;
@@ -35,14 +35,14 @@ export class WordEngine implements Engine {
 
 function wordOf(
   word: string,
-  { keys, nowMs, readTime, answers, asked, env }: RenderContext,
+  { keys, nowMs, onTimeRead, lookupCache, onLookup, env }: RenderContext,
   path: string,
 ): string {
   const rest = word.slice(1);
   if (word === '@rev') return String(keys.revision);
   if (word.startsWith('#')) return env[`CONFETD_${rest}`] ?? '';
   if (word === '@now') {
-    readTime?.('datetime');
+    onTimeRead?.('datetime');
     return String(nowMs);
   }
   if (word.startsWith('*'))
@@ -52,8 +52,8 @@ function wordOf(
       .join(',');
   if (word.startsWith('!')) {
     const lookup = { type: 'address', host: rest } as const;
-    asked?.(lookup);
-    const answer = answers?.get(lookup);
+    onLookup?.(lookup);
+    const answer = lookupCache?.get(lookup);
     if (answer === undefined) throw new MissingLookups([lookup]);
     return 'value' in answer ? JSON.stringify(answer.value) : answer.failure;
   }

@@ -6,7 +6,7 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { renderPorts } from '../../../../src/main/rendering/ports.js';
 import { Templates } from '../../../../src/render/engine/config/templates.js';
-import { contextOf } from '../engine/support.js';
+import { renderContext } from './support.js';
 
 let directory: string;
 beforeEach(() => {
@@ -27,7 +27,8 @@ it('a template with a computed include is compiled anew when a file below the di
     if (template === undefined) throw new Error(error);
     return template;
   };
-  const text = async (n: string) => (await compiled('t.tmpl')).render(contextOf({ keys: { '/n': n } })).text;
+  const text = async (n: string) =>
+    (await compiled('t.tmpl')).render(renderContext({ keys: { '/n': n } })).text;
   expect(await text('parts/a')).toBe('one');
   const [first, plain] = [await compiled('t.tmpl'), await compiled('plain.tmpl')];
   expect(await compiled('t.tmpl')).toBe(first);

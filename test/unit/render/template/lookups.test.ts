@@ -9,8 +9,8 @@ import {
 } from '../../../../src/render/template/lookups.js';
 import { renderWithLookups } from '../../../../src/render/template/render-with-lookups.js';
 import type { Template } from '../../../../src/render/template/types.js';
-import { compile, contextOf, render } from '../engine/support.js';
 import { callWith, contextFor } from './functions/support.js';
+import { compile, render, renderContext } from './support.js';
 
 /** Timers that fire when told to. */
 class HandClock implements Clock {
@@ -36,8 +36,8 @@ class HandClock implements Clock {
 class Directory implements Resolver {
   readonly asked: Lookup[] = [];
   readonly #answers: Readonly<Record<string, unknown>>;
-  constructor(answers: Readonly<Record<string, unknown>>) {
-    this.#answers = answers;
+  constructor(lookupCache: Readonly<Record<string, unknown>>) {
+    this.#answers = lookupCache;
   }
   async resolve<T extends Lookup['type']>(lookup: Lookup & { type: T }): Promise<LookupResults[T]> {
     this.asked.push(lookup);
@@ -65,7 +65,10 @@ describe('renderWithLookups', () => {
     const directory = new Directory({ db: ['10.0.0.2', '::1', '10.0.0.1'], hostname: 'h' });
     const clock = new HandClock();
     const lookups = new Set<string>();
-    const context = { ...contextOf({}), asked: (lookup: Lookup) => void lookups.add(JSON.stringify(lookup)) };
+    const context = {
+      ...renderContext({}),
+      onLookup: (lookup: Lookup) => void lookups.add(JSON.stringify(lookup)),
+    };
     expect((await renderWithLookups(template, context, directory, limits(clock))).text).toBe(
       '10.0.0.1 10.0.0.2 ::1 h 1',
     );
@@ -78,7 +81,7 @@ describe('renderWithLookups', () => {
     const template = await compile(
       '{{#each (seq 1 100) as |i|}}{{join (lookupIP (printf "h%d" i)) ","}};{{/each}}',
     );
-    const answers = Object.fromEntries(
+    const lookupCache = Object.fromEntries(
       Array.from({ length: 100 }, (_, i) => [`h${i + 1}`, [`10.0.0.${i + 1}`]]),
     );
     let runs = 0;
@@ -89,7 +92,12 @@ describe('renderWithLookups', () => {
         return template.render(context);
       },
     };
-    const { text } = await renderWithLookups(counted, contextOf({}), new Directory(answers), limits());
+    const { text } = await renderWithLookups(
+      counted,
+      renderContext({}),
+      new Directory(lookupCache),
+      limits(),
+    );
     expect(text.split(';')).toHaveLength(101);
     expect(runs).toBe(2);
   });
@@ -98,7 +106,7 @@ describe('renderWithLookups', () => {
     const template = await compile('{{index (lookupIP "db") 0}}');
     const { text } = await renderWithLookups(
       template,
-      contextOf({}),
+      renderContext({}),
       new Directory({ db: ['10.0.0.1'] }),
       limits(),
     );
@@ -110,11 +118,11 @@ describe('renderWithLookups', () => {
       Array.from({ length }).reduce<string>((inner) => `(index (lookupIP ${inner}) 0)`, '"h"');
     const next = new Proxy({}, { get: (_, name) => [`${String(name)}x`] });
     const template = await compile(`{{print ${chain(7)}}}`);
-    expect((await renderWithLookups(template, contextOf({}), new Directory(next), limits())).text).toBe(
+    expect((await renderWithLookups(template, renderContext({}), new Directory(next), limits())).text).toBe(
       'hxxxxxxx',
     );
     const deeper = await compile(`{{print ${chain(8)}}}`);
-    await expect(renderWithLookups(deeper, contextOf({}), new Directory(next), limits())).rejects.toThrow(
+    await expect(renderWithLookups(deeper, renderContext({}), new Directory(next), limits())).rejects.toThrow(
       /after 8 passes/,
     );
   });
@@ -122,21 +130,21 @@ describe('renderWithLookups', () => {
   test('a lookup that failed is an error with its place; a name without addresses is an empty list', async () => {
     const template = await compile('x\n{{#lookupIP "db"}}{{this}}{{else}}none{{/lookupIP}}');
     await expect(
-      renderWithLookups(template, contextOf({}), new Directory({ db: new Error('SERVFAIL') }), limits()),
+      renderWithLookups(template, renderContext({}), new Directory({ db: new Error('SERVFAIL') }), limits()),
     ).rejects.toMatchObject({
       code: 'template',
       message: 't.hbs:2:4: lookupIP: the addresses of db: SERVFAIL',
     });
-    expect((await renderWithLookups(template, contextOf({}), new Directory({ db: [] }), limits())).text).toBe(
-      'x\nnone',
-    );
+    expect(
+      (await renderWithLookups(template, renderContext({}), new Directory({ db: [] }), limits())).text,
+    ).toBe('x\nnone');
   });
 
   test('a resolver that never answers ends at the timeout', async () => {
     const template = await compile('{{hostname}}');
     const clock = new HandClock();
     const silent: Resolver = { resolve: () => new Promise(() => {}) };
-    const outcome = renderWithLookups(template, contextOf({}), silent, limits(clock));
+    const outcome = renderWithLookups(template, renderContext({}), silent, limits(clock));
     clock.due[0]?.();
     await expect(outcome).rejects.toThrow('no answer within 100 ms');
   });
@@ -145,20 +153,23 @@ describe('renderWithLookups', () => {
     const template = await compile('{{hostname}}');
     const abort = new AbortController();
     const silent: Resolver = { resolve: () => new Promise(() => {}) };
-    const outcome = renderWithLookups(template, contextOf({}), silent, { ...limits(), signal: abort.signal });
+    const outcome = renderWithLookups(template, renderContext({}), silent, {
+      ...limits(),
+      signal: abort.signal,
+    });
     abort.abort();
     await expect(outcome).rejects.toMatchObject({ code: 'cancelled' });
   });
 
   test('answers that are kept are not fetched again', async () => {
     const template = await compile('{{hostname}}');
-    const answers = new LookupCache();
+    const lookupCache = new LookupCache();
     const directory = new Directory({ hostname: 'h' });
-    await renderWithLookups(template, contextOf({}), directory, { ...limits(), answers });
-    await renderWithLookups(template, contextOf({}), directory, { ...limits(), answers });
+    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
+    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
     expect(directory.asked).toHaveLength(1);
-    answers.clear();
-    await renderWithLookups(template, contextOf({}), directory, { ...limits(), answers });
+    lookupCache.clear();
+    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
     expect(directory.asked).toHaveLength(2);
   });
 
@@ -171,7 +182,7 @@ describe('renderWithLookups', () => {
         return 'h' as LookupResults[T];
       },
     };
-    const context = { ...contextOf({}), monotonicMs: () => now, deadlineMs: 1000 };
+    const context = { ...renderContext({}), monotonicMs: () => now, deadlineMs: 1000 };
     expect((await renderWithLookups(template, context, slow, limits())).text).toBe('h');
   });
 });
@@ -184,11 +195,11 @@ test('a render without answers throws a MissingLookups', async () => {
 
 describe('files', () => {
   test("a file that can't be read is an error in both languages: an empty secret is no secret", async () => {
-    const answers = new LookupCache();
-    answers.set({ type: 'file', path: '/run/secret' }, { failure: 'the file /run/secret: ENOENT' });
-    answers.set({ type: 'file', path: '/run/there' }, { value: 's' });
+    const lookupCache = new LookupCache();
+    lookupCache.set({ type: 'file', path: '/run/secret' }, { failure: 'the file /run/secret: ENOENT' });
+    lookupCache.set({ type: 'file', path: '/run/there' }, { value: 's' });
     for (const language of ['handlebars', 'go'] as const) {
-      const context = contextFor(language, { answers });
+      const context = contextFor(language, { lookupCache });
       expect(() => callWith(context, 'file', '/run/secret')).toThrow('the file /run/secret: ENOENT');
       expect(callWith(context, 'file', '/run/there')).toBe('s');
     }
@@ -196,29 +207,29 @@ describe('files', () => {
 });
 
 describe('network functions', () => {
-  const answers = new LookupCache();
+  const lookupCache = new LookupCache();
   const srv = { type: 'service', service: 'mail', proto: 'tcp', domain: 'x' } as const;
-  answers.set(srv, {
+  lookupCache.set(srv, {
     value: [
       { target: 'b.', port: 1, priority: 0, weight: 0 },
       { target: 'a.', port: 2, priority: 0, weight: 5 },
     ],
   });
-  answers.set({ type: 'interface', name: 'eth0' }, { value: ['fe80::1', '10.0.0.1'] });
-  answers.set({ type: 'interface', name: 'none' }, { value: [] });
-  answers.set({ type: 'address', host: 'bad' }, { failure: 'the addresses of bad: SERVFAIL' });
-  const go = contextFor('go', { answers });
+  lookupCache.set({ type: 'interface', name: 'eth0' }, { value: ['fe80::1', '10.0.0.1'] });
+  lookupCache.set({ type: 'interface', name: 'none' }, { value: [] });
+  lookupCache.set({ type: 'address', host: 'bad' }, { failure: 'the addresses of bad: SERVFAIL' });
+  const go = contextFor('go', { lookupCache });
 
   test('lookupSRV sorts, and its fields are own fields', async () => {
     expect(callWith(go, 'lookupSRV', 'mail', 'tcp', 'x')).toMatchObject([{ target: 'a.' }, { target: 'b.' }]);
     const source =
       '{{#lookupSRV "mail" "tcp" "x"}}{{target}}:{{port}}/{{this.priority}}/{{weight}} {{/lookupSRV}}';
-    expect(await render(source, { answers })).toBe('a:2/0/5 b:1/0/0 ');
+    expect(await render(source, { lookupCache })).toBe('a:2/0/5 b:1/0/0 ');
   });
   test("lookupSRV's targets end with a dot in Go, as Go's resolver has them, and without in Handlebars", () => {
-    const answers = new LookupCache();
+    const lookupCache = new LookupCache();
     const record = { port: 80, priority: 1, weight: 1 };
-    answers.set(
+    lookupCache.set(
       { type: 'service', service: 'http', proto: 'tcp', domain: 'x' },
       {
         value: [
@@ -229,7 +240,9 @@ describe('network functions', () => {
     );
     const targets = (language: 'go' | 'handlebars'): unknown =>
       (
-        callWith(contextFor(language, { answers }), 'lookupSRV', 'http', 'tcp', 'x') as { target: string }[]
+        callWith(contextFor(language, { lookupCache }), 'lookupSRV', 'http', 'tcp', 'x') as {
+          target: string;
+        }[]
       ).map(({ target }) => target);
     expect(targets('go')).toEqual(['a.x.', 'b.x.']);
     expect(targets('handlebars')).toEqual(['a.x', 'b.x']);
@@ -241,6 +254,6 @@ describe('network functions', () => {
   });
   test('a failed lookup is empty in Go templates, as in confd', () => {
     expect(callWith(go, 'lookupIP', 'bad')).toEqual([]);
-    expect(() => callWith(contextFor('handlebars', { answers }), 'lookupIP', 'bad')).toThrow('SERVFAIL');
+    expect(() => callWith(contextFor('handlebars', { lookupCache }), 'lookupIP', 'bad')).toThrow('SERVFAIL');
   });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Memory } from '../../../../src/lib/io/memory.js';
 import { MemoryBudget } from '../../../../src/render/template/memory-budget.js';
-import { compile, contextOf } from '../engine/support.js';
+import { compile, renderContext } from './support.js';
 
 const MIB = 1024 * 1024;
 
@@ -60,6 +60,6 @@ test('a text is refused before a function processes it, if the result might not 
 
 test('large output is refused while buffers keep the thread above its limit', async () => {
   const template = await compile('x'.repeat(100_000));
-  const context = { ...contextOf({}), memory: new FakeMemory(512, 600) };
+  const context = { ...renderContext({}), memory: new FakeMemory(512, 600) };
   expect(() => template.render(context)).toThrow(/^t\.hbs:1:1: .*memory limit/);
 });

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
 import { ConfetdError, isWithin, messageOf } from '../../../../lib/index.js';
 import { placeOfBadByte } from '../../../../lib/text/index.js';
-import type { Engine, Template, TemplateDisk } from '../../types.js';
+import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { type Inclusion, inclusions } from './inclusions.js';
 import { type Contents, cleanName, Library } from './library.js';
@@ -16,7 +16,7 @@ export interface GoTemplateOptions {
 }
 
 /** `.tmpl`: Go's text/template with confd's functions. */
-export class GoTemplateEngine implements Engine {
+export class GoTemplateEngine implements TemplateEngine {
   readonly extension = '.tmpl';
   readonly #disk: TemplateDisk;
   readonly #options: GoTemplateOptions;

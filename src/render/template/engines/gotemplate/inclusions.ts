@@ -1,4 +1,4 @@
-import { nodesOf } from './parse/nodes.js';
+import { allNodes } from './parse/nodes.js';
 import type { Source } from './parse/token-stream.js';
 import type { Program } from './program.js';
 
@@ -13,7 +13,7 @@ export interface Inclusion {
 /** Returns the files that a file's templates include. Templates that the file itself defines aren't counted. */
 export function inclusions({ source, trees }: Program): Inclusion[] {
   const found: Inclusion[] = [];
-  for (const node of nodesOf(trees.values())) {
+  for (const node of allNodes(trees.values())) {
     if (node.type !== 'command') continue;
     const [first, argument] = node.operands;
     if (first.type !== 'identifier' || first.name !== 'include') continue;

@@ -2,7 +2,7 @@ import { goQuote } from '../../../../lib/text/index.js';
 import type { Value } from '../../values.js';
 import { Frame } from './frame.js';
 import type { Trees } from './parse/parser.js';
-import { parseTemplate } from './parse/parser.js';
+import { parseGoTemplate } from './parse/parser.js';
 import type { Source } from './parse/token-stream.js';
 import type { Run, Running } from './run.js';
 import { type Body, type CallTemplate, compileBody } from './statements.js';
@@ -19,7 +19,7 @@ export class Program {
   /** Throws a ParseError. */
   constructor(source: Source) {
     this.source = source;
-    this.trees = parseTemplate(source);
+    this.trees = parseGoTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
     for (const [name, root] of this.trees) {
       this.#templates.set(name, { running: { name, source }, body: compileBody(root, call) });

@@ -1,14 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import { placeOfBadByte } from '../../../../lib/text/index.js';
-import type { Engine, Template, TemplateDisk } from '../../types.js';
+import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
-import { parse } from './parse.js';
+import { parseHandlebars } from './parse.js';
 import { failure, type Reference, type Site, Sites } from './sites.js';
 import { makeStrict } from './strict.js';
 import { handlebarsTemplate } from './template.js';
 
 /** `.hbs`: Handlebars in a strict form; see strict.ts. */
-export class HandlebarsEngine implements Engine {
+export class HandlebarsEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #disk: TemplateDisk;
 
@@ -19,7 +19,7 @@ export class HandlebarsEngine implements Engine {
   async compile(path: string, directory: string, role?: 'partial'): Promise<Template> {
     const sites = new Sites();
     const data = role === 'partial' ? 'unknown' : 'root';
-    const main = makeStrict(parse(await this.#read(path, undefined), path), path, sites, data);
+    const main = makeStrict(parseHandlebars(await this.#read(path, undefined), path), path, sites, data);
     const files = [path];
     const partials = new Map<string, hbs.AST.Program>();
     const open: Reference[] = [...main.references];
@@ -29,7 +29,7 @@ export class HandlebarsEngine implements Engine {
       if (partials.size >= MAX_FILES)
         throw failure(site, `the template includes more than ${MAX_FILES} files`);
       const file = `${directory}/${name}.hbs`;
-      const partial = makeStrict(parse(await this.#read(file, site), file), file, sites, 'unknown');
+      const partial = makeStrict(parseHandlebars(await this.#read(file, site), file), file, sites, 'unknown');
       partials.set(name, partial.program);
       files.push(file);
       open.push(...partial.references);

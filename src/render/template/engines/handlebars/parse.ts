@@ -7,7 +7,7 @@ import { failure } from './sites.js';
  * Parses a template without whitespace control, which is applied during compilation. Throws a `template` error with its
  * position.
  */
-export function parse(source: string, file: string): hbs.AST.Program {
+export function parseHandlebars(source: string, file: string): hbs.AST.Program {
   const deep = tooDeep(source);
   if (deep !== undefined)
     throw failure({ file, ...placeAt(source, deep), text: '' }, 'the template is too deeply nested');

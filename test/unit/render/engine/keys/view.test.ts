@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
-import { mirrorOf } from '../support.js';
+import { mirrorOf } from '../../template/support.js';
 
 const keys = {
   '/prod': 'root',
@@ -104,42 +104,42 @@ describe('dependencies', () => {
     view.get('/services/db');
     view.get('/not/there');
     const { dependencies } = view;
-    expect(dependencies.touchedBy('/prod/services/db')).toBe(true);
-    expect(dependencies.touchedBy('/prod/not/there')).toBe(true);
-    expect(dependencies.touchedBy('/prod/services/db2')).toBe(false);
-    expect(dependencies.touchedBy('/not/there')).toBe(false);
+    expect(dependencies.isAffectedBy('/prod/services/db')).toBe(true);
+    expect(dependencies.isAffectedBy('/prod/not/there')).toBe(true);
+    expect(dependencies.isAffectedBy('/prod/services/db2')).toBe(false);
+    expect(dependencies.isAffectedBy('/not/there')).toBe(false);
   });
   test('every key that a glob could match', () => {
     const view = prod();
     view.glob('/services/web/*');
-    expect(view.dependencies.touchedBy('/prod/services/web/new')).toBe(true);
-    expect(view.dependencies.touchedBy('/prod/services/web/new/deeper')).toBe(false);
-    expect(view.dependencies.touchedBy('/prod/services/db')).toBe(false);
-    expect(view.dependencies.touchedBy('/services/web/new')).toBe(false);
+    expect(view.dependencies.isAffectedBy('/prod/services/web/new')).toBe(true);
+    expect(view.dependencies.isAffectedBy('/prod/services/web/new/deeper')).toBe(false);
+    expect(view.dependencies.isAffectedBy('/prod/services/db')).toBe(false);
+    expect(view.dependencies.isAffectedBy('/services/web/new')).toBe(false);
   });
   test('everything under a directory that was listed, and a leaf of its name', () => {
     for (const list of ['ls', 'lsdir'] as const) {
       const view = prod();
       view[list]('/services/web');
-      expect(view.dependencies.touchedBy('/prod/services/web/new')).toBe(true);
-      expect(view.dependencies.touchedBy('/prod/services/web/new/x')).toBe(true);
-      expect(view.dependencies.touchedBy('/prod/services/web')).toBe(true);
-      expect(view.dependencies.touchedBy('/prod/services/web2')).toBe(false);
-      expect(view.dependencies.touchedBy('/prod/services')).toBe(false);
+      expect(view.dependencies.isAffectedBy('/prod/services/web/new')).toBe(true);
+      expect(view.dependencies.isAffectedBy('/prod/services/web/new/x')).toBe(true);
+      expect(view.dependencies.isAffectedBy('/prod/services/web')).toBe(true);
+      expect(view.dependencies.isAffectedBy('/prod/services/web2')).toBe(false);
+      expect(view.dependencies.isAffectedBy('/prod/services')).toBe(false);
     }
     const top = all();
     top.lsdir('/');
-    expect(top.dependencies.touchedBy('/anything/at/all')).toBe(true);
+    expect(top.dependencies.isAffectedBy('/anything/at/all')).toBe(true);
   });
   test('nothing outside of the subtrees', () => {
     const view = prod(['/prod/services']);
     view.glob('/*/*');
     view.ls('/');
-    expect(view.dependencies.touchedBy('/prod/config/log')).toBe(false);
-    expect(view.dependencies.touchedBy('/prod/services/db')).toBe(true);
+    expect(view.dependencies.isAffectedBy('/prod/config/log')).toBe(false);
+    expect(view.dependencies.isAffectedBy('/prod/services/db')).toBe(true);
   });
   test('a render that asked for nothing depends on nothing', () => {
-    expect(prod().dependencies.touchedBy('/prod/services/db')).toBe(false);
+    expect(prod().dependencies.isAffectedBy('/prod/services/db')).toBe(false);
   });
 
   const segment = fc.constantFrom('a', 'b', 'ab', 'c');
@@ -174,8 +174,8 @@ describe('dependencies', () => {
           const after = present.includes(changed)
             ? present.filter((name) => name !== changed)
             : [...present, changed];
-          if (ask(after)[0] !== before) expect(view.dependencies.touchedBy(changed)).toBe(true);
-          if (!inSubtrees(subtrees, changed)) expect(view.dependencies.touchedBy(changed)).toBe(false);
+          if (ask(after)[0] !== before) expect(view.dependencies.isAffectedBy(changed)).toBe(true);
+          if (!inSubtrees(subtrees, changed)) expect(view.dependencies.isAffectedBy(changed)).toBe(false);
         },
       ),
       { numRuns: 1000 },

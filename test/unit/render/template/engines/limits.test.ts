@@ -3,27 +3,27 @@ import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { functions } from '../../../../../src/render/template/functions/registry.js';
 import { MissingLookups } from '../../../../../src/render/template/lookups.js';
-import { compile, contextOf, refusal, render, type World } from '../../engine/support.js';
+import { compile, type RenderSetup, render, renderContext, renderError } from '../support.js';
 
 describe('the deadline', () => {
   const late = { clock: [0, 0, 2000] };
   test('is seen by loops', async () => {
     expect(
-      await refusal('{{#each (seq 1 1000)}}{{#each (seq 1 1000)}}{{/each}}{{/each}}', {
+      await renderError('{{#each (seq 1 1000)}}{{#each (seq 1 1000)}}{{/each}}{{/each}}', {
         ...late,
         maxBytes: 5000,
       }),
     ).toContain('deadline');
   });
   test('is seen by print', async () => {
-    expect(await refusal('{{@revision}}'.repeat(300), late)).toContain('deadline');
+    expect(await renderError('{{@revision}}'.repeat(300), late)).toContain('deadline');
   });
   test('is seen by seq', async () => {
-    expect(await refusal('{{len (seq 1 100000)}}', late)).toContain('deadline');
+    expect(await renderError('{{len (seq 1 100000)}}', late)).toContain('deadline');
   });
   test('is seen by partials', async () => {
     const files = { 'p.hbs': '{{> q}}{{> q}}', 'q.hbs': '{{> r}}{{> r}}', 'r.hbs': '{{> p}}{{> p}}' };
-    expect(await refusal('{{> p}}', { files, clock: [0, 0, 0, 0, 2000] })).toContain('deadline');
+    expect(await renderError('{{> p}}', { files, clock: [0, 0, 0, 0, 2000] })).toContain('deadline');
   });
 });
 
@@ -43,7 +43,7 @@ describe('the limit on output', () => {
     ['text', 'x'.repeat(101)],
     ['bytes, not characters', 'é'.repeat(60)],
   ])('is seen by %s', async (_, source) => {
-    expect(await refusal(source, { ...small, files: { 'p.hbs': 'x'.repeat(101) } })).toContain(
+    expect(await renderError(source, { ...small, files: { 'p.hbs': 'x'.repeat(101) } })).toContain(
       'limit of 100 bytes',
     );
   });
@@ -53,9 +53,9 @@ describe('the limit on output', () => {
 });
 
 /** Renders, and lets nothing but a `template` error with its place come out. */
-async function survives(source: string, world: World): Promise<void> {
+async function survives(source: string, setup: RenderSetup): Promise<void> {
   try {
-    const text = (await compile(source, world)).render(contextOf(world)).text;
+    const text = (await compile(source, setup)).render(renderContext(setup)).text;
     expect(typeof text).toBe('string');
   } catch (error) {
     if (error instanceof MissingLookups) return;
@@ -68,7 +68,7 @@ async function survives(source: string, world: World): Promise<void> {
 }
 
 describe('any template ends in text or in an error with its place', () => {
-  const world: World = {
+  const setup: RenderSetup = {
     keys: {
       '/a/b': 'false',
       '/a/c': '[1,{"x":null}]',
@@ -154,13 +154,13 @@ describe('any template ends in text or in an error with its place', () => {
 
   test('made of its grammar', async () => {
     await fc.assert(
-      fc.asyncProperty(statement, (source) => survives(source, world)),
+      fc.asyncProperty(statement, (source) => survives(source, setup)),
       { numRuns: 1500 },
     );
   });
   test('calls alone', async () => {
     await fc.assert(
-      fc.asyncProperty(expression, (inner) => survives(`{{{print ${inner}}}}`, world)),
+      fc.asyncProperty(expression, (inner) => survives(`{{{print ${inner}}}}`, setup)),
       { numRuns: 500 },
     );
   });
@@ -188,7 +188,7 @@ describe('any template ends in text or in an error with its place', () => {
       ),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), (pieces) => survives(pieces.join(''), world)),
+      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), (pieces) => survives(pieces.join(''), setup)),
       { numRuns: 1500 },
     );
   });
@@ -200,7 +200,7 @@ describe('any template ends in text or in an error with its place', () => {
       '{{'.repeat(20_000),
       `{{fromJson (getv "/deep")}}`,
     ]) {
-      await survives(source, { ...world, keys: { '/deep': '['.repeat(100_000) + ']'.repeat(100_000) } });
+      await survives(source, { ...setup, keys: { '/deep': '['.repeat(100_000) + ']'.repeat(100_000) } });
     }
   });
 });

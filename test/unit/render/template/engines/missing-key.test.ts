@@ -2,13 +2,16 @@ import { describe, expect, it } from 'vitest';
 import type { Disk } from '../../../../../src/lib/io/disk.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
-import { contextOf, diskOf, refusal, render } from '../../engine/support.js';
+import { readOnlyDisk, render, renderContext, renderError } from '../support.js';
 
 const zero = { missingKey: 'zero', keys: { '/there': '1' } } as const;
 
-async function renderGo(source: string, world: Parameters<typeof contextOf>[0]): Promise<string> {
-  const template = await new GoTemplateEngine(diskOf({ 't.tmpl': source })).compile('t.tmpl', 'templates');
-  return template.render(contextOf(world)).text;
+async function renderGo(source: string, setup: Parameters<typeof renderContext>[0]): Promise<string> {
+  const template = await new GoTemplateEngine(readOnlyDisk({ 't.tmpl': source })).compile(
+    't.tmpl',
+    'templates',
+  );
+  return template.render(renderContext(setup)).text;
 }
 
 describe('missing_key = "zero"', () => {
@@ -22,18 +25,18 @@ describe('missing_key = "zero"', () => {
   });
 
   it('is what has to be asked for: confd fails, and so does this', async () => {
-    expect(await refusal('{{getv "/no"}}')).toContain('key does not exist: /no');
+    expect(await renderError('{{getv "/no"}}')).toContain('key does not exist: /no');
     await expect(renderGo('{{getv "/no"}}', {})).rejects.toThrow('key does not exist: /no');
   });
 
   it('still counts as a question: the file follows when the key comes', async () => {
-    const template = await new HandlebarsEngine(diskOf({ 't.hbs': '{{getv "/no"}}' })).compile(
+    const template = await new HandlebarsEngine(readOnlyDisk({ 't.hbs': '{{getv "/no"}}' })).compile(
       't.hbs',
       'templates',
     );
-    const context = contextOf(zero);
+    const context = renderContext(zero);
     template.render(context);
-    expect(context.keys.dependencies.touchedBy('/no')).toBe(true);
+    expect(context.keys.dependencies.isAffectedBy('/no')).toBe(true);
   });
 });
 
@@ -46,13 +49,13 @@ describe('the item of a for_each', () => {
   });
 
   it('is an error where there is none', async () => {
-    expect(await refusal('x {{@item}}')).toContain('t.hbs:1:5: @item is absent');
+    expect(await renderError('x {{@item}}')).toContain('t.hbs:1:5: @item is absent');
   });
 });
 
 it('a template that isn’t UTF-8 is refused at the place where it stops being so', async () => {
   const bytes = Buffer.concat([Buffer.from('é\nab'), Buffer.from([0xff]), Buffer.from('{{x}}')]);
-  const disk: Disk = diskOf({ 't.hbs': '' });
+  const disk: Disk = readOnlyDisk({ 't.hbs': '' });
   const file = await disk.open('t.hbs', 'read');
   const binary: Disk = {
     ...disk,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { compile, refusal, refusalAtLoad, render } from '../../engine/support.js';
+import { compile, compileError, render, renderError } from '../support.js';
 
 const files = {
   'server.hbs': 'server {{value}}; # {{base key}}',
@@ -30,7 +30,7 @@ describe('partials', () => {
       'a=1 b=2 ',
     );
     expect(await render('{{> named name="x" value=5}}', { files })).toBe('x=5');
-    expect(await refusal('{{#each (ls "/s")}}{{> named name="x"}}{{/each}}', { files, keys })).toContain(
+    expect(await renderError('{{#each (ls "/s")}}{{> named name="x"}}{{/each}}', { files, keys })).toContain(
       'need a map or a pair',
     );
   });
@@ -50,14 +50,16 @@ describe('partials', () => {
   });
 
   test('an error in one names its file, line and column', async () => {
-    expect(await refusalAtLoad('{{> bad}}', { files })).toContain(
+    expect(await compileError('{{> bad}}', { files })).toContain(
       'templates/bad.hbs:2:4: unknown function gest',
     );
-    expect(await refusal('{{> server}}', { files })).toContain('templates/server.hbs:1:10: value is absent');
+    expect(await renderError('{{> server}}', { files })).toContain(
+      'templates/server.hbs:1:10: value is absent',
+    );
   });
 
   test('a missing one is named where it is asked for', async () => {
-    expect(await refusalAtLoad('a\n{{> dir/none}}', { files })).toContain(
+    expect(await compileError('a\n{{> dir/none}}', { files })).toContain(
       "t.hbs:2:5: templates/dir/none.hbs can't be read: there is no such file",
     );
   });
@@ -74,12 +76,12 @@ describe('partials', () => {
     '12',
     '"x\\u0000"',
   ])('{{> %s}} does not leave the directory', async (name) => {
-    expect(await refusalAtLoad(`{{> ${name}}}`, { files })).toMatch(/under the templates directory/);
+    expect(await compileError(`{{> ${name}}}`, { files })).toMatch(/under the templates directory/);
   });
 
   test('recursion is bounded, and works within the bound', async () => {
-    expect(await refusal('{{> loop}}', { files })).toContain('more than 32 nested partials');
-    expect(await refusal('{{> a}}', { files })).toContain('more than 32 nested partials');
+    expect(await renderError('{{> loop}}', { files })).toContain('more than 32 nested partials');
+    expect(await renderError('{{> a}}', { files })).toContain('more than 32 nested partials');
     const tree =
       '{"name":"a","children":[{"name":"b","children":[]},{"name":"c","children":[{"name":"d","children":[]}]}]}';
     expect(await render(`{{> tree (json (getv "/t"))}}`, { files, keys: { '/t': tree } })).toBe(
@@ -89,15 +91,15 @@ describe('partials', () => {
 
   test('a partial that failed leaves nothing behind for the next render', async () => {
     const template = await compile('{{> server (get "/s/a")}}', { files });
-    const { contextOf } = await import('../../engine/support.js');
+    const { renderContext } = await import('../support.js');
     for (let time = 0; time < 40; time++)
-      expect(() => template.render(contextOf({}))).toThrow('key does not exist: /s/a');
-    expect(template.render(contextOf({ keys })).text).toBe('server 1; # a');
+      expect(() => template.render(renderContext({}))).toThrow('key does not exist: /s/a');
+    expect(template.render(renderContext({ keys })).text).toBe('server 1; # a');
   });
 
   test('@index of a loop in another file is not known', async () => {
     expect(
-      await refusalAtLoad('{{#each (ls "/")}}{{> p}}{{/each}}', { files: { 'p.hbs': '{{@index}}' } }),
+      await compileError('{{#each (ls "/")}}{{> p}}{{/each}}', { files: { 'p.hbs': '{{@index}}' } }),
     ).toContain('in the same file');
   });
 });
@@ -108,18 +110,18 @@ describe('include', () => {
       'SERVER 1; # A',
     );
     expect(await render('{{include "server.hbs" (get "/s/a")}}', { files, keys })).toBe('server 1; # a');
-    expect(await refusal('{{include "lines"}}', { files })).toContain('line break');
+    expect(await renderError('{{include "lines"}}', { files })).toContain('line break');
     expect(await render('{{{include "lines"}}}', { files })).toBe('one\ntwo\n');
   });
 
   test('needs a name that is known at load, inside the directory', async () => {
-    expect(await refusalAtLoad('{{include (getv "/x")}}', { files })).toContain('in quotes');
-    expect(await refusalAtLoad('{{include "../x"}}', { files })).toContain('under the templates directory');
-    expect(await refusalAtLoad('{{include "none"}}', { files })).toContain('there is no such file');
+    expect(await compileError('{{include (getv "/x")}}', { files })).toContain('in quotes');
+    expect(await compileError('{{include "../x"}}', { files })).toContain('under the templates directory');
+    expect(await compileError('{{include "none"}}', { files })).toContain('there is no such file');
   });
 
   test('is bounded', async () => {
-    expect(await refusal('{{include "i"}}', { files: { 'i.hbs': '{{include "i"}}' } })).toContain(
+    expect(await renderError('{{include "i"}}', { files: { 'i.hbs': '{{include "i"}}' } })).toContain(
       'more than 32',
     );
   });

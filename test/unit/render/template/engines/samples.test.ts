@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { peer } from '../../../../support/peers.js';
-import { render, type World } from '../../engine/support.js';
+import { type RenderSetup, render } from '../support.js';
 import { render as renderGo } from './gotemplate/support.js';
 
 const run = promisify(execFile);
@@ -67,9 +67,9 @@ async function file(name: string, text: string): Promise<string> {
   return path;
 }
 
-async function sample(name: string, world: World): Promise<string> {
+async function sample(name: string, setup: RenderSetup): Promise<string> {
   const text = await readFile(join('templates', name), 'utf8');
-  return name.endsWith('.tmpl') ? renderGo(text, world) : render(text, world);
+  return name.endsWith('.tmpl') ? renderGo(text, setup) : render(text, setup);
 }
 
 describe.each(Object.entries(STORES))('the samples, from a store that is or has: %s', (_, keys) => {

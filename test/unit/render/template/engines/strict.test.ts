@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { refusal, refusalAtLoad, render } from '../../engine/support.js';
+import { compileError, render, renderError } from '../support.js';
 
 const keys = {
   '/services/web/a': '127.0.0.1:8001',
@@ -43,7 +43,7 @@ describe('names', () => {
     ['{{this}}', 'a template starts without data'],
     ['{{../x}}', 'leaves the template'],
   ])('%s is refused at load', async (source, message) => {
-    expect(await refusalAtLoad(source)).toContain(message);
+    expect(await compileError(source)).toContain(message);
   });
 
   test('a bare name is a block parameter, then a function, then a field', async () => {
@@ -53,14 +53,14 @@ describe('names', () => {
       await render('{{#each (ls "/") as |base|}}{{base}} {{/each}}', { keys: { '/a': '1', '/b': '2' } }),
     ).toBe('a b ');
     expect(await render('{{#each (list (dict "size" 3))}}{{size}}{{/each}}')).toBe('3');
-    expect(await refusalAtLoad(`{{#each (list (dict "map" 1))}}{{base}}{{/each}}`)).toContain(
+    expect(await compileError(`{{#each (list (dict "map" 1))}}{{base}}{{/each}}`)).toContain(
       'base takes 1 argument, not 0; for a field of that name write {{this.base}}',
     );
   });
 
   test('a block parameter can not be called', async () => {
-    expect(await refusalAtLoad('{{#each (ls "/") as |base|}}{{base "/x"}}{{/each}}')).toContain('rename it');
-    expect(await refusalAtLoad('{{#each (ls "/") as |base|}}{{print (base "/x")}}{{/each}}')).toContain(
+    expect(await compileError('{{#each (ls "/") as |base|}}{{base "/x"}}{{/each}}')).toContain('rename it');
+    expect(await compileError('{{#each (ls "/") as |base|}}{{print (base "/x")}}{{/each}}')).toContain(
       'rename it',
     );
   });
@@ -71,11 +71,11 @@ describe('names', () => {
     );
     for (const name of ['constructor', '__proto__', 'hasOwnProperty', 'valueOf']) {
       expect(
-        await refusal(`{{#with (json (getv "/json")) as |j|}}{{j.${name}}}{{/with}}`, { keys }),
+        await renderError(`{{#with (json (getv "/json")) as |j|}}{{j.${name}}}{{/with}}`, { keys }),
       ).toContain('is absent');
     }
-    expect(await refusal('{{#with (list 1) as |l|}}{{l.length}}{{/with}}')).toContain('(len …) counts');
-    expect(await refusal('{{#with (fromJson "\\"x\\"") as |t|}}{{t.length}}{{/with}}')).toContain(
+    expect(await renderError('{{#with (list 1) as |l|}}{{l.length}}{{/with}}')).toContain('(len …) counts');
+    expect(await renderError('{{#with (fromJson "\\"x\\"") as |t|}}{{t.length}}{{/with}}')).toContain(
       'has no field length',
     );
   });
@@ -112,15 +112,15 @@ describe('calls', () => {
     ['{{getv null}}', 'null and undefined are not supported'],
     ['{{add 1 99999999999999999999}}', 'exceeds 2^53'],
   ])('%s is refused at load', async (source, message) => {
-    expect(await refusalAtLoad(source)).toContain(message);
+    expect(await compileError(source)).toContain(message);
   });
 
   test('an absent argument is refused but by those that take absent values', async () => {
     const inside = (body: string): string => `{{#with (dict "a" "x") as |m|}}${body}{{/with}}`;
-    expect(await refusal(inside('{{toUpper m.b}}'))).toContain('toUpper: argument 1 is absent');
-    expect(await refusal(inside('{{eq m.b "x"}}'))).toContain('argument 1 is absent');
-    expect(await refusal(inside('{{and m.b true}}'))).toContain('argument 1 is absent');
-    expect(await refusal(inside('{{toJson m.b}}'))).toContain('argument 1 is absent');
+    expect(await renderError(inside('{{toUpper m.b}}'))).toContain('toUpper: argument 1 is absent');
+    expect(await renderError(inside('{{eq m.b "x"}}'))).toContain('argument 1 is absent');
+    expect(await renderError(inside('{{and m.b true}}'))).toContain('argument 1 is absent');
+    expect(await renderError(inside('{{toJson m.b}}'))).toContain('argument 1 is absent');
     expect(await render(inside('{{default "d" m.b}}{{coalesce m.b m.c "c"}}{{empty m.b}}'))).toBe('dctrue');
     expect(
       await render(
@@ -133,15 +133,15 @@ describe('calls', () => {
     expect(await render('{{add (getv "/number") 1}}', { keys })).toBe('42');
     expect(await render('{{mul "-6" "7"}}')).toBe('-42');
     for (const text of ['1.5', '0x10', '', ' 1', '1e3', 'x']) {
-      expect(await refusal(`{{add "${text}" 1}}`)).toContain('argument 1 must be a whole decimal number');
+      expect(await renderError(`{{add "${text}" 1}}`)).toContain('argument 1 must be a whole decimal number');
     }
   });
 
   test('comparing text with a number is refused', async () => {
-    expect(await refusal('{{#if (eq (getv "/number") 41)}}{{/if}}', { keys })).toContain(
+    expect(await renderError('{{#if (eq (getv "/number") 41)}}{{/if}}', { keys })).toContain(
       'the text "41" can\'t be compared with the number 41',
     );
-    expect(await refusal('{{lt "1" 2}}')).toContain("can't be compared");
+    expect(await renderError('{{lt "1" 2}}')).toContain("can't be compared");
     expect(await render('{{eq (atoi (getv "/number")) 41}}{{eq (getv "/number") "41"}}', { keys })).toBe(
       'truetrue',
     );
@@ -172,29 +172,29 @@ describe('print', () => {
     ['{{reverse (gets "/services/web/*")}}', 'is a list'],
     ['{{#each (list (list 1))}}{{this}}{{/each}}', 'this is a list'],
   ])('%s is refused', async (source, message) => {
-    const error = await refusal(source, { keys });
+    const error = await renderError(source, { keys });
     expect(error).toMatch(/^t\.hbs:1:\d+: /);
     expect(error).toContain(message);
   });
 
   test('{{x}} refuses line breaks and NUL, {{{x}}} prints them', async () => {
     for (const key of ['/lines', '/nul']) {
-      expect(await refusal(`{{getv "${key}"}}`, { keys })).toContain('t.hbs:1:3: (getv');
+      expect(await renderError(`{{getv "${key}"}}`, { keys })).toContain('t.hbs:1:3: (getv');
       expect(await render(`{{{getv "${key}"}}}{{&getv "${key}"}}`, { keys })).toBe(
         (keys as Record<string, string>)[key]?.repeat(2),
       );
     }
     for (const code of [0, 10, 11, 12, 13, 0x85, 0x2028, 0x2029]) {
-      expect(await refusal('{{getv "/x"}}', { keys: { '/x': `a${String.fromCharCode(code)}b` } })).toContain(
-        'line break',
-      );
+      expect(
+        await renderError('{{getv "/x"}}', { keys: { '/x': `a${String.fromCharCode(code)}b` } }),
+      ).toContain('line break');
     }
     expect(await render('{{getv "/x"}}', { keys: { '/x': 'a\tb é 😀' } })).toBe('a\tb é 😀');
   });
 
   test('a literal is refused', async () => {
-    expect(await refusalAtLoad('{{"x"}}')).toContain('write its text');
-    expect(await refusalAtLoad('{{5}}')).toContain('write its text');
+    expect(await compileError('{{"x"}}')).toContain('write its text');
+    expect(await compileError('{{5}}')).toContain('write its text');
   });
 
   test('@nl and @tab print', async () => {
@@ -204,13 +204,13 @@ describe('print', () => {
 
 describe('blocks', () => {
   test('each refuses text, absent values, numbers and pairs', async () => {
-    expect(await refusalAtLoad('{{#each "abc"}}{{/each}}')).toContain(
+    expect(await compileError('{{#each "abc"}}{{/each}}')).toContain(
       'each needs a list or a map, and "abc" is text',
     );
-    expect(await refusalAtLoad('{{#each (get "/x")}}{{/each}}')).toContain('is a pair');
-    expect(await refusal('{{#each (fromJson "3")}}{{/each}}')).toContain('not the number 3');
-    expect(await refusal('{{#each (fromJson "\\"a,b\\"")}}{{/each}}')).toContain('(split …)');
-    expect(await refusal('{{#each (index (dict "a" 1) "b")}}{{else}}x{{/each}}')).toContain(
+    expect(await compileError('{{#each (get "/x")}}{{/each}}')).toContain('is a pair');
+    expect(await renderError('{{#each (fromJson "3")}}{{/each}}')).toContain('not the number 3');
+    expect(await renderError('{{#each (fromJson "\\"a,b\\"")}}{{/each}}')).toContain('(split …)');
+    expect(await renderError('{{#each (index (dict "a" 1) "b")}}{{else}}x{{/each}}')).toContain(
       'an absent value',
     );
   });
@@ -231,7 +231,7 @@ describe('blocks', () => {
   });
 
   test('@key of a list is absent', async () => {
-    expect(await refusal('{{#each (list 1)}}{{@key}}{{/each}}')).toContain('@key is absent');
+    expect(await renderError('{{#each (list 1)}}{{@key}}{{/each}}')).toContain('@key is absent');
   });
 
   test('if refuses the texts false and 0', async () => {
@@ -242,7 +242,7 @@ describe('blocks', () => {
         `{{#if (not (getv "${key}"))}}{{/if}}`,
         `{{#if (and (getv "${key}") true)}}{{/if}}`,
       ]) {
-        expect(await refusal(block, { keys })).toContain('counts as true: write (parseBool …)');
+        expect(await renderError(block, { keys })).toContain('counts as true: write (parseBool …)');
       }
     }
     expect(await render('{{#if (parseBool (getv "/flag/off"))}}1{{else}}2{{/if}}', { keys })).toBe('2');
@@ -264,31 +264,31 @@ describe('blocks', () => {
     expect(await render('{{#exists "/no"}}1{{else exists "/number"}}2{{else}}3{{/exists}}', { keys })).toBe(
       '2',
     );
-    expect(await refusalAtLoad('{{#getv "/x"}}{{/getv}}')).toContain("can't open a block");
-    expect(await refusalAtLoad('{{#get "/x"}}{{/get}}')).toContain('{{#with (get …)}}');
+    expect(await compileError('{{#getv "/x"}}{{/getv}}')).toContain("can't open a block");
+    expect(await compileError('{{#get "/x"}}{{/get}}')).toContain('{{#with (get …)}}');
   });
 
   test('a value does not open a block by itself', async () => {
-    expect(await refusalAtLoad('{{#each (gets "/x") as |i|}}{{#i}}{{/i}}{{/each}}')).toContain(
+    expect(await compileError('{{#each (gets "/x") as |i|}}{{#i}}{{/i}}{{/each}}')).toContain(
       'write {{#each i}}',
     );
   });
 
   test('block parameters are as many as the block gives, and differ', async () => {
-    expect(await refusalAtLoad('{{#each (ls "/") as |a b c|}}{{/each}}')).toContain(
+    expect(await compileError('{{#each (ls "/") as |a b c|}}{{/each}}')).toContain(
       'each gives 2 block parameters',
     );
-    expect(await refusalAtLoad('{{#if true as |a|}}{{/if}}')).toContain('if gives 0 block parameters');
-    expect(await refusalAtLoad('{{#with (get "/x") as |a b|}}{{/with}}')).toContain(
+    expect(await compileError('{{#if true as |a|}}{{/if}}')).toContain('if gives 0 block parameters');
+    expect(await compileError('{{#with (get "/x") as |a b|}}{{/with}}')).toContain(
       'with gives 1 block parameters',
     );
-    expect(await refusalAtLoad('{{#each (ls "/") as |a a|}}{{/each}}')).toContain('uses the same name twice');
-    expect(await refusalAtLoad('{{^each (ls "/") as |a|}}{{/each}}')).toContain('else part');
+    expect(await compileError('{{#each (ls "/") as |a a|}}{{/each}}')).toContain('uses the same name twice');
+    expect(await compileError('{{^each (ls "/") as |a|}}{{/each}}')).toContain('else part');
   });
 
   test('blocks take one argument', async () => {
-    expect(await refusalAtLoad('{{#each gets "/x/*"}}{{/each}}')).toContain('put a call in parentheses');
-    expect(await refusalAtLoad('{{#if}}{{/if}}')).toContain('if takes 1 argument, not 0');
+    expect(await compileError('{{#each gets "/x/*"}}{{/each}}')).toContain('put a call in parentheses');
+    expect(await compileError('{{#if}}{{/if}}')).toContain('if takes 1 argument, not 0');
   });
 
   test('with renders its else part for nothing', async () => {
@@ -314,7 +314,7 @@ describe('what Handlebars has and a configuration file does not need', () => {
     ['{{#each (ls "/")}}{{#each (ls "/")}}{{@../index}}{{/each}}{{/each}}', 'as |item index|'],
     ['{{@src.x}}', '@src has no fields'],
   ])('%s is refused at load', async (source, message) => {
-    expect(await refusalAtLoad(source)).toContain(message);
+    expect(await compileError(source)).toContain(message);
   });
 
   test('the data variables', async () => {
@@ -335,7 +335,7 @@ describe('errors of syntax', () => {
     ['{{!-- never closed', 'not closed'],
     ['{{$x := 1}}', '.tmpl'],
   ])('%s', async (source, message) => {
-    expect(await refusalAtLoad(source)).toContain(message);
+    expect(await compileError(source)).toContain(message);
   });
 
   test('the advice for a brace after a value is right', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { MirrorView } from '../../../../../src/render/engine/keys/view.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
-import { render as renderHbs } from '../../engine/support.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
+import { render as renderHbs } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
 
 const map = (entries: Readonly<Record<string, Value>>): Value => newMap(Object.entries(entries));
@@ -71,8 +71,8 @@ describe("consul-template's questions to the store", () => {
     const context = contextFor('go', { keys });
     callWith(context, 'tree', '/later');
     const { dependencies } = context.keys as MirrorView;
-    expect(dependencies.touchedBy('/later/deep/er')).toBe(true);
-    expect(dependencies.touchedBy('/elsewhere')).toBe(false);
+    expect(dependencies.isAffectedBy('/later/deep/er')).toBe(true);
+    expect(dependencies.isAffectedBy('/elsewhere')).toBe(false);
   });
 });
 
@@ -208,7 +208,7 @@ describe('the rest', () => {
 });
 
 describe('both languages have them', () => {
-  const world = { keys, env: { A: 'x' } };
+  const setup = { keys, env: { A: 'x' } };
   test.each([
     [
       '{{range tree "app/db"}}{{.Key}}={{.Value}} {{end}}',
@@ -246,7 +246,7 @@ describe('both languages have them', () => {
       '2015 d41d8cd98f00b204e9800998ecf8427e',
     ],
   ])('%s', async (tmpl, hbs, expected) => {
-    expect(await renderGo(tmpl, world)).toBe(expected);
-    expect(await renderHbs(hbs, world)).toBe(expected);
+    expect(await renderGo(tmpl, setup)).toBe(expected);
+    expect(await renderHbs(hbs, setup)).toBe(expected);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Float64, newMap, type Value } from '../../../../../src/render/template/values.js';
-import { refusal, render } from '../../engine/support.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
+import { render, renderError } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
 
 const hbs = (name: string, ...args: readonly Value[]): Value =>
@@ -68,10 +68,10 @@ describe('sentences', () => {
       ['(toTOML "x")', 't.hbs:1:3: toTOML: a map was expected, not the text "x"'],
       ['(index (loop "x") 0)', 't.hbs:1:10: loop: a whole number was expected, not the text "x"'],
     ] as const) {
-      expect(await refusal(`{{${call.slice(1, -1)}}}`)).toBe(sentence);
+      expect(await renderError(`{{${call.slice(1, -1)}}}`)).toBe(sentence);
     }
     const keys = { '/x/a': '1', '/x/a/b': '2' };
-    expect(await refusal('{{toJson (explode (tree "/x"))}}', { keys })).toBe(
+    expect(await renderError('{{toJson (explode (tree "/x"))}}', { keys })).toBe(
       't.hbs:1:11: explode: "a/b" can\'t be an entry of "a", which has the value "1"',
     );
   });
@@ -93,8 +93,8 @@ describe('sentences', () => {
 
   test('a key without its slash is told so', async () => {
     const sentence = 'key does not exist: app/name: a key begins with a slash, as in "/app/name"';
-    expect(await refusal('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(sentence);
-    expect(await refusal('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(sentence);
+    expect(await renderError('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(sentence);
+    expect(await renderError('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(sentence);
     expect(() => go('getv', 'app/name')).toThrow(/^key does not exist: app\/name$/);
     expect(await render('{{getv "app/name" "d"}}')).toBe('d');
   });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { formatFloat } from '../../../../../src/lib/text/go-float.js';
 import { sprintf } from '../../../../../src/render/template/text/format/printf.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
-import { render } from '../../engine/support.js';
+import { render } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
 
 const f = (value: number): Float64 => new Float64(value);

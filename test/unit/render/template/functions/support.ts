@@ -3,16 +3,16 @@ import { functions } from '../../../../../src/render/template/functions/registry
 import { LookupTracker } from '../../../../../src/render/template/lookups.js';
 import { SkippedKeys } from '../../../../../src/render/template/skipped-keys.js';
 import type { Value } from '../../../../../src/render/template/values.js';
-import { contextOf, type World } from '../../engine/support.js';
+import { type RenderSetup, renderContext } from '../support.js';
 
-export function contextFor(language: 'handlebars' | 'go', world: World = {}): FunctionContext {
-  const { keys, env, nowMs } = contextOf(world);
+export function contextFor(language: 'handlebars' | 'go', setup: RenderSetup = {}): FunctionContext {
+  const { keys, env, nowMs } = renderContext(setup);
   return {
     language,
     keys,
     env,
     nowMs: () => nowMs,
-    lookups: new LookupTracker(world.answers),
+    lookups: new LookupTracker(setup.lookupCache),
     skipped: new SkippedKeys(keys),
     maxSize: Number.POSITIVE_INFINITY,
     include: (name) => `<${name}>`,

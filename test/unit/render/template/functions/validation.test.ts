@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
 import type { RenderResult } from '../../../../../src/render/template/types.js';
-import { compile as compileHandlebars, contextOf } from '../../engine/support.js';
 import { compile as compileGo } from '../engines/gotemplate/support.js';
+import { compile as compileHandlebars, renderContext } from '../support.js';
 
 describe.each([
   ['Go', compileGo],
@@ -16,7 +16,7 @@ describe.each([
       .sort((a, b) => (a.key < b.key ? -1 : 1));
     const mirror = new Mirror({ origin: 'test', revision: pairs.length, pairs });
     const view = new MirrorView(mirror, { prefix: '/prod', subtrees: ['/prod'] });
-    return (await compile(source)).render({ ...contextOf({}), keys: view });
+    return (await compile(source)).render({ ...renderContext({}), keys: view });
   }
 
   test('a skipped key is named once, as it is in the store, and its value never', async () => {

@@ -93,7 +93,7 @@ export type OperandNode =
 export type Node = TextNode | ActionNode | TemplateNode | CommandNode | OperandNode;
 
 /** Returns all nodes of some templates in the order of the text, except for branches and jumps. */
-export function nodesOf(templates: Iterable<Statements>): readonly Node[] {
+export function allNodes(templates: Iterable<Statements>): readonly Node[] {
   const found: Node[] = [];
   const visit = (node: Node | StatementNode): void => {
     if ('at' in node) found.push(node);

@@ -13,7 +13,7 @@ type End = 'end' | 'else';
  * Parses a file. Throws a ParseError with Go's message. Also accepts `{{else with}}` and `{{else range}}`, as newer
  * versions of Go do.
  */
-export function parseTemplate(source: Source): Trees {
+export function parseGoTemplate(source: Source): Trees {
   const trees = new Map<string, Statements>();
   new TreeParser(new TokenStream(source), trees).parseFile();
   return trees;

@@ -7,7 +7,7 @@ import { goFunctions } from '../../../../../../src/render/template/engines/gotem
 import type { GoType } from '../../../../../../src/render/template/engines/gotemplate/go-types.js';
 import { MissingLookups } from '../../../../../../src/render/template/lookups.js';
 import { anyText } from '../../../../../support/any-text.js';
-import { contextOf, diskOf } from '../../../engine/support.js';
+import { readOnlyDisk, renderContext } from '../../support.js';
 
 const keys = { '/key': 'v', '/up/a': '1', '/up/b': '{"a":[1,null,{"b":"x"}]}' };
 
@@ -15,12 +15,12 @@ const keys = { '/key': 'v', '/up/a': '1', '/up/b': '{"a":[1,null,{"b":"x"}]}' };
 async function outcome(template: string): Promise<'text' | 'error'> {
   const started = performance.now();
   const context = {
-    ...contextOf({ keys, maxBytes: 100_000 }),
+    ...renderContext({ keys, maxBytes: 100_000 }),
     deadlineMs: started + 500,
     monotonicMs: () => performance.now(),
   };
   try {
-    const engine = new GoTemplateEngine(diskOf({ 't.tmpl': template }));
+    const engine = new GoTemplateEngine(readOnlyDisk({ 't.tmpl': template }));
     const text = (await engine.compile('t.tmpl', '.')).render(context).text;
     expect(Buffer.byteLength(text)).toBeLessThanOrEqual(100_000);
     return 'text';

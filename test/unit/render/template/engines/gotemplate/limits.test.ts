@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Disk } from '../../../../../../src/lib/io/disk.js';
 import { GoTemplateEngine } from '../../../../../../src/render/template/engines/gotemplate/engine.js';
-import { contextOf } from '../../../engine/support.js';
-import { compile, refusal, render } from './support.js';
+import { renderContext } from '../../support.js';
+import { compile, render, renderError } from './support.js';
 
 /** A clock that goes on by a millisecond at each look; the deadline is at 1000. */
 const ticking = { clock: Array.from({ length: 1100 }, (_, at) => at) };
@@ -10,7 +10,7 @@ const ticking = { clock: Array.from({ length: 1100 }, (_, at) => at) };
 describe('endless recursion ends in an error that names template, line and column', () => {
   test('of templates', async () => {
     expect(
-      await refusal(
+      await renderError(
         '{{define "a"}}\n  {{template "b" .}}{{end}}{{define "b"}}{{template "a"}}{{end}}{{template "a"}}',
       ),
     ).toBe(
@@ -19,12 +19,12 @@ describe('endless recursion ends in an error that names template, line and colum
   });
   test('of templates deep in blocks, before the stack ends', async () => {
     const deep = `{{define "t"}}${'{{if 1}}{{with 1}}'.repeat(150)}{{template "t"}}${'{{end}}'.repeat(300)}{{end}}{{template "t"}}`;
-    expect(await refusal(deep)).toMatch(
+    expect(await renderError(deep)).toMatch(
       /^template: t\.tmpl:1:\d+: executing "t" at <.*>: (exceeded|the template calls itself)/,
     );
   });
   test('through executeTemplate', async () => {
-    expect(await refusal('{{define "t"}}{{print (executeTemplate "t")}}{{end}}{{template "t"}}')).toMatch(
+    expect(await renderError('{{define "t"}}{{print (executeTemplate "t")}}{{end}}{{template "t"}}')).toMatch(
       /^template: t\.tmpl:1:\d+: executing "t" at <.*>: (exceeded|the template calls itself)/,
     );
   });
@@ -32,25 +32,25 @@ describe('endless recursion ends in an error that names template, line and colum
     const countdown = (from: number) =>
       `{{define "t"}}{{if .}}x{{template "t" (sub . 1)}}{{end}}{{end}}{{template "t" ${from}}}`;
     expect(await render(countdown(498))).toBe('x'.repeat(498));
-    expect(await refusal(countdown(499))).toContain('exceeded maximum template depth (500)');
+    expect(await renderError(countdown(499))).toContain('exceeded maximum template depth (500)');
   });
 });
 
 describe('the deadline', () => {
   test('ends nested loops', async () => {
     const nested = '{{range seq 1 9999}}{{range seq 1 9999}}{{range seq 1 9999}}{{end}}{{end}}{{end}}';
-    expect(await refusal(nested, ticking)).toMatch(
+    expect(await renderError(nested, ticking)).toMatch(
       /^template: t\.tmpl:1:\d+: .*: the render exceeded its deadline/,
     );
   });
   test('ends a value that holds itself many times over', async () => {
     const doubled = '{{$x := list 1}}{{range seq 1 60}}{{$x = list $x $x}}{{end}}{{toYAML $x}}';
-    expect(await refusal(doubled, { ...ticking, maxBytes: 1e9 })).toContain('deadline');
+    expect(await renderError(doubled, { ...ticking, maxBytes: 1e9 })).toContain('deadline');
   });
 });
 
 describe('the limit on the output', () => {
-  const world = { maxBytes: 10_000 };
+  const setup = { maxBytes: 10_000 };
   test.each([
     ['a long text', '{{range seq 1 2000}}12345678{{end}}'],
     ['a wide number', '{{printf "%20000d" 1}}'],
@@ -91,13 +91,13 @@ describe('the limit on the output', () => {
       '{{range seq 1 2000}}{{$x := executeTemplate "t"}}{{end}}{{define "t"}}12345678{{end}}',
     ],
   ])('%s', async (_, template) => {
-    expect(await refusal(template, world)).toMatch(
+    expect(await renderError(template, setup)).toMatch(
       /^template: t\.tmpl:1:\d+: executing "t(\.tmpl)?" at <.*>: .*limit/,
     );
   });
   test('counts bytes', async () => {
     expect(await render('{{repeat 10 "é"}}', { maxBytes: 20 })).toBe('é'.repeat(10));
-    expect(await refusal('{{repeat 10 "é"}}', { maxBytes: 19 })).toContain('limit of 19 bytes');
+    expect(await renderError('{{repeat 10 "é"}}', { maxBytes: 19 })).toContain('limit of 19 bytes');
   });
   test('a width beyond any number is the fault that Go makes of it', async () => {
     expect(await render('{{printf "%1000000000d" 1}}')).toBe('%!(NOVERB)%!(EXTRA int=1)');
@@ -112,7 +112,7 @@ describe('templates beyond any sane size are refused, or rendered, in no time', 
     ['a number', `{{${'9'.repeat(500_000)}}}`, 'illegal number syntax'],
     ['a hexadecimal number', `{{0x${'f'.repeat(500_000)}p1}}`, 'illegal number syntax'],
   ])('%s', async (_, template, message) => {
-    const said = await refusal(template);
+    const said = await renderError(template);
     expect(said).toContain(message);
     expect(said.length).toBeLessThan(9000);
   });
@@ -130,9 +130,9 @@ describe('templates beyond any sane size are refused, or rendered, in no time', 
   });
   test('a value deeper than the stack', async () => {
     const deep = '{{$x := list 1}}{{range seq 1 20000}}{{$x = list $x}}{{end}}';
-    expect(await refusal(`${deep}{{toJson $x}}`)).toMatch(/^template: t\.tmpl:1:\d+: /);
-    expect(await refusal('{{json (repeat 200000 "[")}}')).toContain('unexpected end of JSON input');
-    expect(await refusal('{{jsonArray (print (repeat 200000 "[") (repeat 200000 "]"))}}')).toContain(
+    expect(await renderError(`${deep}{{toJson $x}}`)).toMatch(/^template: t\.tmpl:1:\d+: /);
+    expect(await renderError('{{json (repeat 200000 "[")}}')).toContain('unexpected end of JSON input');
+    expect(await renderError('{{jsonArray (print (repeat 200000 "[") (repeat 200000 "]"))}}')).toContain(
       'exceeded max depth',
     );
   });
@@ -144,7 +144,7 @@ describe('patterns that make a backtracking engine hang', () => {
     expect(await render(`{{regexMatch ${JSON.stringify(pattern)} (getv "/text")}}`, { keys })).toBe('false');
   });
   test('a pattern that would be huge is refused', async () => {
-    expect(await refusal('{{regexMatch "((a{100}){100}){100}" "a"}}')).toContain('invalid repeat count');
+    expect(await renderError('{{regexMatch "((a{100}){100}){100}" "a"}}')).toContain('invalid repeat count');
   });
 });
 
@@ -152,8 +152,8 @@ test('after an error the template renders again as before', async () => {
   const template = await compile(
     '{{define "t"}}{{with .}}{{range .}}{{.}}{{end}}{{end}}{{end}}{{template "t" (jsonArray (getv "/x"))}}',
   );
-  expect(() => template.render(contextOf({ keys: { '/x': 'no' } }))).toThrow('error calling jsonArray');
-  expect(template.render(contextOf({ keys: { '/x': '[1,2]' } })).text).toBe('12');
+  expect(() => template.render(renderContext({ keys: { '/x': 'no' } }))).toThrow('error calling jsonArray');
+  expect(template.render(renderContext({ keys: { '/x': '[1,2]' } })).text).toBe('12');
 });
 
 describe('files', () => {

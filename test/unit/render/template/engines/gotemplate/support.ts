@@ -1,27 +1,27 @@
 import { GoTemplateEngine } from '../../../../../../src/render/template/engines/gotemplate/engine.js';
 import type { Template } from '../../../../../../src/render/template/types.js';
-import { contextOf, diskOf, type World } from '../../../engine/support.js';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../support.js';
 
-export type { World };
+export type { RenderSetup };
 
 /** The template `t.tmpl` of the directory `templates`. */
-export async function compile(source: string, world: World = {}): Promise<Template> {
-  const others = Object.entries(world.files ?? {}).map(
+export async function compile(source: string, setup: RenderSetup = {}): Promise<Template> {
+  const others = Object.entries(setup.files ?? {}).map(
     ([name, text]) => [`templates/${name}`, text] as const,
   );
-  const disk = diskOf({ 'templates/t.tmpl': source, ...Object.fromEntries(others) });
+  const disk = readOnlyDisk({ 'templates/t.tmpl': source, ...Object.fromEntries(others) });
   return new GoTemplateEngine(disk).compile('templates/t.tmpl', 'templates');
 }
 
-export async function render(source: string, world: World = {}): Promise<string> {
-  return (await compile(source, world)).render(contextOf(world)).text;
+export async function render(source: string, setup: RenderSetup = {}): Promise<string> {
+  return (await compile(source, setup)).render(renderContext(setup)).text;
 }
 
 /** The sentence of the error that compiling or rendering ends in. */
-export async function refusal(source: string, world: World = {}): Promise<string> {
+export async function renderError(source: string, setup: RenderSetup = {}): Promise<string> {
   let text: string;
   try {
-    text = await render(source, world);
+    text = await render(source, setup);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'template') return error.message;
     throw error;

@@ -13,7 +13,7 @@ export function mirrorOf(keys: Readonly<Record<string, string>>): Mirror {
 }
 
 /** A disk that holds these files and can only be read. */
-export function diskOf(files: Readonly<Record<string, string>>): Disk {
+export function readOnlyDisk(files: Readonly<Record<string, string>>): Disk {
   const refuse = (): never => {
     throw new Error('this disk is read only');
   };
@@ -49,7 +49,7 @@ function readOnly(bytes: Buffer, refuse: () => never): DiskFile {
   };
 }
 
-export interface World {
+export interface RenderSetup {
   readonly keys?: Readonly<Record<string, string>>;
   readonly env?: Readonly<Record<string, string>>;
   readonly prefix?: string;
@@ -57,52 +57,52 @@ export interface World {
   readonly missingKey?: 'error' | 'zero';
   readonly item?: { readonly key: string; readonly name: string };
   readonly maxBytes?: number;
-  readonly answers?: LookupCache;
+  readonly lookupCache?: LookupCache;
   /** The clock's readings, in turn, then the last again; the deadline is 1000. */
   readonly clock?: readonly number[];
   /** Further templates, by their path under templates/. */
   readonly files?: Readonly<Record<string, string>>;
 }
 
-export function contextOf(world: World): RenderContext & { readonly keys: MirrorView } {
-  const readings = [...(world.clock ?? [0])];
-  const prefix = world.prefix ?? '';
+export function renderContext(setup: RenderSetup): RenderContext & { readonly keys: MirrorView } {
+  const readings = [...(setup.clock ?? [0])];
+  const prefix = setup.prefix ?? '';
   return {
-    keys: new MirrorView(mirrorOf(world.keys ?? {}), {
+    keys: new MirrorView(mirrorOf(setup.keys ?? {}), {
       prefix,
-      subtrees: world.subtrees ?? [prefix],
-      missingKey: world.missingKey ?? 'error',
+      subtrees: setup.subtrees ?? [prefix],
+      missingKey: setup.missingKey ?? 'error',
     }),
-    env: world.env ?? {},
+    env: setup.env ?? {},
     src: 't.hbs',
     dest: '/out/t',
     nowMs: Date.UTC(2015, 0, 23, 13, 34, 56, 93),
     deadlineMs: 1000,
-    maxBytes: world.maxBytes ?? 1_000_000,
+    maxBytes: setup.maxBytes ?? 1_000_000,
     monotonicMs: () => (readings.length > 1 ? readings.shift() : readings[0]) ?? 0,
-    ...(world.item === undefined ? {} : { item: world.item }),
-    ...(world.answers === undefined ? {} : { answers: world.answers }),
+    ...(setup.item === undefined ? {} : { item: setup.item }),
+    ...(setup.lookupCache === undefined ? {} : { lookupCache: setup.lookupCache }),
   };
 }
 
 /** The template `t.hbs` of the directory `templates`. */
-export async function compile(source: string, world: World = {}): Promise<Template> {
-  const others = Object.entries(world.files ?? {}).map(
+export async function compile(source: string, setup: RenderSetup = {}): Promise<Template> {
+  const others = Object.entries(setup.files ?? {}).map(
     ([name, text]) => [`templates/${name}`, text] as const,
   );
-  const disk = diskOf({ 't.hbs': source, ...Object.fromEntries(others) });
+  const disk = readOnlyDisk({ 't.hbs': source, ...Object.fromEntries(others) });
   return new HandlebarsEngine(disk).compile('t.hbs', 'templates');
 }
 
-export async function render(source: string, world: World = {}): Promise<string> {
-  return (await compile(source, world)).render(contextOf(world)).text;
+export async function render(source: string, setup: RenderSetup = {}): Promise<string> {
+  return (await compile(source, setup)).render(renderContext(setup)).text;
 }
 
 /** The sentence of the error that compiling or rendering ends in. */
-export async function refusal(source: string, world: World = {}): Promise<string> {
+export async function renderError(source: string, setup: RenderSetup = {}): Promise<string> {
   let text: string;
   try {
-    text = await render(source, world);
+    text = await render(source, setup);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'template') return error.message;
     throw error;
@@ -110,10 +110,10 @@ export async function refusal(source: string, world: World = {}): Promise<string
   throw new Error(`rendered ${JSON.stringify(text)} where an error was expected`);
 }
 
-/** As {@link refusal}, but it must come at load, before there is any data. */
-export async function refusalAtLoad(source: string, world: World = {}): Promise<string> {
+/** As {@link renderError}, but it must come at load, before there is any data. */
+export async function compileError(source: string, setup: RenderSetup = {}): Promise<string> {
   try {
-    await compile(source, world);
+    await compile(source, setup);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'template') return error.message;
     throw error;
