@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { framed } from '../src/lib/grpc-framing.js';
-import { FrameReader } from '../src/server/http2/frame-reader.js';
 import {
   DEFAULT_WINDOW,
   FLAG,
   FRAME,
+  FrameReader,
   FrameWriter,
   MAX_FRAME_BYTES,
   MAX_WINDOW,

@@ -1,28 +1,27 @@
 import type { Log } from '../lib/io/index.js';
-import { AccountGate } from './accounts/account-gate.js';
-import type { AdminGroup } from './accounts/admin-group.js';
-import { gatewayRoutes } from './gateway/routes.js';
-import type { StreamContext } from './grpc/context.js';
+import type { AdminGroup } from './authorization/admin-group.js';
+import { AdminGroupGate } from './authorization/admin-group-gate.js';
+import type { StreamContext } from './grpc/call.js';
 import { grpcServer } from './grpc/server.js';
-import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
-import { type PageFiles, pageRoutes } from './http/page.js';
-import { pathRoutes } from './http/path-routes.js';
+import { grpcServices } from './grpc/services/handlers.js';
+import { reflection } from './grpc/services/reflection.js';
+import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
+import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
-import { PATH_WORDS } from './http/words.js';
+import { type PageFiles, pageRoutes } from './http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
+import { gatewayRoutes } from './json-gateway/routes.js';
+import { Listener, type ListenerLimits } from './listener/listener.js';
+import { RequestBudget } from './listener/request-budget.js';
+import type { ListenerTls } from './listener/tls-files.js';
 import { maxReceiveBytes } from './methods/limits.js';
-import { type MethodParts, type Methods, methodsOf } from './methods/methods.js';
-import { CallCounts } from './metrics/calls.js';
+import { createMethodTable, type MethodTable, type MethodTableParts } from './methods/table.js';
+import { CallCounts } from './metrics/grpc-calls.js';
 import { registerClientTraffic } from './metrics/traffic.js';
-import { ClientListener, type ListenerLimits } from './port/listener.js';
-import { RequestBudget } from './port/request-budget.js';
-import type { ListenerTls } from './port/tls.js';
-import { v2Routes } from './v2/routes.js';
-import { reflection } from './v3/reflection.js';
-import { grpcServices } from './v3/services.js';
+import { v2Routes } from './v2-http/routes.js';
 
-export interface ClientApiOptions extends MethodParts, Partial<Http2Limits> {
+export interface ClientApiOptions extends MethodTableParts, Partial<Http2Limits> {
   readonly log: Log;
   readonly listener?: Partial<ListenerLimits>;
   /** For https:// URLs. */
@@ -42,18 +41,18 @@ export interface ClientApiOptions extends MethodParts, Partial<Http2Limits> {
 }
 
 /** The API for clients: the v3 services, also as JSON, and the HTTP paths, on any number of addresses. */
-export class ClientApi extends ClientListener {
-  readonly #methods: Methods;
+export class ClientApi extends Listener {
+  readonly #methods: MethodTable;
 
   /** All requests are handled by `methods`. */
-  constructor(options: ClientApiOptions, methods = methodsOf(options)) {
+  constructor(options: ClientApiOptions, methods = createMethodTable(options)) {
     const { clock, log, registry } = options;
     const context: StreamContext = { headers: methods.headers, limits: methods.limits, clock, log };
     const services = grpcServices(methods, context, options);
     const served = Object.values(services).filter((service) => service !== undefined);
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
     const ports = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
-    const accounts = new AccountGate(options.adminGroup, options.member.rules);
+    const accounts = new AdminGroupGate(options.adminGroup, options.member.rules);
     const requests = new RequestBudget(options.requestBudgetBytes);
     const grpc = new Http2Server({
       requests,
@@ -66,14 +65,14 @@ export class ClientApi extends ClientListener {
       options.servesJson === false ? [] : gatewayRoutes(services, context, counts, options.versions);
     const v2 = options.servesV2 === false ? [] : v2Routes(methods, clock);
     const page = options.page === undefined ? [] : pageRoutes(options.page);
-    const http = httpRouter([...pathRoutes(methods.paths, PATH_WORDS), ...gateway, ...v2, ...page], {
+    const http = httpRouter([...pathRoutes(methods.paths, PATH_FORMATTERS), ...gateway, ...v2, ...page], {
       maxBodyBytes: methods.limits.maxRequestBytes,
       requests,
       log,
     });
     super({
       grpc,
-      http: guardBrowsers(accounts.http(http), options.browsers),
+      http: enforceBrowserPolicy(accounts.http(http), options.browsers),
       admit: accounts.admit,
       clock,
       log,

@@ -3,16 +3,15 @@ import type { Socket } from 'node:net';
 import type { Clock, Log } from '../lib/io/index.js';
 import { sparingLog } from '../lib/io/index.js';
 import type { MemberService } from '../store/index.js';
-import type { AdminGroup } from './accounts/admin-group.js';
-import { send, text } from './http/answer.js';
-import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
-import { pathRoutes } from './http/path-routes.js';
+import type { AdminGroup } from './authorization/admin-group.js';
+import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
+import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
+import { send, text } from './http/response.js';
 import { httpRouter } from './http/router.js';
-import { PATH_WORDS } from './http/words.js';
-import { peerPaths } from './methods/paths.js';
+import { type Http2Service, Listener, type ListenerLimits, type Upgrade } from './listener/listener.js';
+import type { ListenerTls } from './listener/tls-files.js';
+import { peerPaths } from './methods/http-paths.js';
 import type { ApiVersions } from './methods/versions.js';
-import { ClientListener, type Http2Service, type ListenerLimits, type Upgrade } from './port/listener.js';
-import type { ListenerTls } from './port/tls.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 
@@ -37,7 +36,7 @@ export interface PeerApiOptions {
  * The API for other members: their gRPC service, the member list and the version of this member. It listens before the
  * member exists, because members query each other before they start. A lone member refuses all requests.
  */
-export class PeerApi extends ClientListener {
+export class PeerApi extends Listener {
   readonly #attached: { member?: MemberService };
 
   constructor({
@@ -52,12 +51,12 @@ export class PeerApi extends ClientListener {
   }: PeerApiOptions) {
     const attached: { member?: MemberService } = {};
     const paths = peerPaths(versions, () => attached.member);
-    const router = httpRouter(pathRoutes(paths, PATH_WORDS), { maxBodyBytes: MAX_BODY_BYTES, log });
+    const router = httpRouter(pathRoutes(paths, PATH_FORMATTERS), { maxBodyBytes: MAX_BODY_BYTES, log });
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
       admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
-      http: guardBrowsers((request, response) => {
+      http: enforceBrowserPolicy((request, response) => {
         const clientUrls = attached.member?.singleMemberClientUrls;
         if (clientUrls === undefined) router(request, response);
         else refuseAsLoneMember(response, clientUrls);

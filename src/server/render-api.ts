@@ -1,24 +1,23 @@
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import type { Clock, Log } from '../lib/io/index.js';
 import { RenderService } from '../proto/generated/render.js';
-import { AccountGate } from './accounts/account-gate.js';
-import type { AdminGroup } from './accounts/admin-group.js';
+import type { AdminGroup } from './authorization/admin-group.js';
+import { AdminGroupGate } from './authorization/admin-group-gate.js';
+import { localRenderAuthorizer } from './authorization/render-authorizer.js';
 import { grpcServer } from './grpc/server.js';
-import { type BrowserPolicy, guardBrowsers } from './http/browsers.js';
-import { noPageRoutes } from './http/page.js';
-import { pathRoutes } from './http/path-routes.js';
+import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
+import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
-import { PATH_WORDS } from './http/words.js';
+import { noPageRoutes } from './http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
-import { renderPaths } from './methods/paths.js';
-import { renderMethods } from './methods/renderer/render.js';
-import type { RenderControl } from './methods/renderer/render-control.js';
-import { localRenderGate } from './methods/renderer/render-gates.js';
-import { registerRenderMetrics } from './metrics/render-metrics.js';
-import { ClientListener } from './port/listener.js';
-import { RequestBudget } from './port/request-budget.js';
-import type { ListenerTls } from './port/tls.js';
+import { Listener } from './listener/listener.js';
+import { RequestBudget } from './listener/request-budget.js';
+import type { ListenerTls } from './listener/tls-files.js';
+import { renderPaths } from './methods/http-paths.js';
+import { renderMethods } from './methods/render.js';
+import type { RenderControl } from './methods/render-control.js';
+import { registerRenderMetrics } from './metrics/render.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 
@@ -27,7 +26,7 @@ export interface RenderApiOptions {
   /** Client URLs of the store that the keys come from, which may have a web page; empty if it can't have one. */
   readonly stores?: readonly string[];
   readonly browsers?: BrowserPolicy | undefined;
-  /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
+  /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
@@ -38,17 +37,17 @@ export interface RenderApiOptions {
 }
 
 /** The API of a daemon without a member: the state of its renderer. */
-export class RenderApi extends ClientListener {
+export class RenderApi extends Listener {
   constructor({ render, stores = [], browsers, logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
-    const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
+    const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
     const service = { definition: RenderService, handlers };
-    const accounts = new AccountGate(adminGroup);
+    const accounts = new AdminGroupGate(adminGroup);
     const serve = accounts.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
     const paths = renderPaths(render, registry, clock, logsIn || adminGroup !== undefined);
-    const routes = [...pathRoutes(paths, PATH_WORDS), ...noPageRoutes(() => hintFor(stores))];
+    const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => hintFor(stores))];
     super({
       grpc: new Http2Server({
         serve,
@@ -57,7 +56,10 @@ export class RenderApi extends ClientListener {
         clock,
         log,
       }),
-      http: guardBrowsers(accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })), browsers),
+      http: enforceBrowserPolicy(
+        accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })),
+        browsers,
+      ),
       admit: accounts.admit,
       clock,
       log,

@@ -2,7 +2,12 @@ import { createServer } from 'node:net';
 import { ConfetdError, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
-import { hostPort, parseListenUrl, type WantedAddress, whyAddressIsMissing } from '../../server/index.js';
+import {
+  type ConfiguredAddress,
+  hostPort,
+  parseListenUrl,
+  unavailableAddressReason,
+} from '../../server/index.js';
 import type { Config } from '../flags/config.js';
 
 const POLL_MS = 500;
@@ -20,7 +25,7 @@ export interface AddressPorts {
 export async function wantedAddresses(
   { flags, listens }: Config,
   isProxy: boolean,
-): Promise<WantedAddress[]> {
+): Promise<ConfiguredAddress[]> {
   const of = (flag: 'listen-client-urls' | 'listen-peer-urls') =>
     flags[flag].map((url) => ({ flag: `--${flag}`, ...parseListenUrl(url) }));
   const isMember = flags.backend === 'embedded' && !isProxy;
@@ -38,7 +43,7 @@ export async function wantedAddresses(
  * the member starts: leases would expire while their clients can't reach it. Fails with `unavailable` after two minutes.
  */
 export async function waitForAddresses(
-  addresses: readonly WantedAddress[],
+  addresses: readonly ConfiguredAddress[],
   { clock, log, probe }: AddressPorts,
   signal: AbortSignal,
 ): Promise<void> {
@@ -48,7 +53,7 @@ export async function waitForAddresses(
     if (['', '0.0.0.0', '127.0.0.1'].includes(wanted.host)) continue;
     const address = hostPort(wanted);
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const reason = whyAddressIsMissing(await probe(wanted.host));
+      const reason = unavailableAddressReason(await probe(wanted.host));
       if (reason === undefined) {
         if (attempt > 0) log.info({ address }, 'the address to listen on is available now');
         break;

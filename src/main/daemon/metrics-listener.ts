@@ -9,28 +9,28 @@ import { type Clock, within } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { ListenerTls, RenderControl, Route } from '../../server/index.js';
 import {
+  type ConfiguredAddress,
   checkPaths,
-  forAnyone,
-  guard,
+  HandshakeErrorLog,
   hostPort,
   httpRouter,
   json,
   livez,
+  manageCertificates,
   memberHealth,
   method,
   metrics,
-  PATH_WORDS,
-  type PathAnswers,
+  PATH_FORMATTERS,
+  type PathFormatters,
   type PathMethods,
+  type PathResults,
   pathRoutes,
+  publicStatus,
   registerRenderMetrics,
   renderReadiness,
-  TlsRefusals,
   text,
   tlsServerOptions,
-  type WantedAddress,
-  type Words,
-  whyAddressIsMissing,
+  unavailableAddressReason,
 } from '../../server/index.js';
 import type { MemberService } from '../../store/index.js';
 
@@ -91,7 +91,7 @@ export async function openListeners(
 }
 
 /** The addresses that {@link openListeners} listens on. Fails with `usage`. */
-export function metricsAddresses(address: string, urls: readonly string[]): WantedAddress[] {
+export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
   return [
     ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseAddress(address) }]),
     ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseAddress(addressOf(url)) })),
@@ -111,7 +111,7 @@ export async function openListener(
   const server =
     tls === undefined
       ? http.createServer(LIMITS, router)
-      : await secureServer(tls, router, new TlsRefusals(clock, log));
+      : await secureServer(tls, router, new HandshakeErrorLog(clock, log));
   server.maxConnections = MAX_CONNECTIONS;
   server.listen({ port, ...(host === '' ? {} : { host }) });
   await once(server, 'listening').catch((error) => {
@@ -132,12 +132,12 @@ export async function openListener(
 async function secureServer(
   latest: () => Promise<ListenerTls>,
   router: http.RequestListener,
-  refusals: TlsRefusals,
+  refusals: HandshakeErrorLog,
 ): Promise<https.Server> {
   const tls = await latest();
   const options = { ...LIMITS, ...tlsServerOptions(tls, LIMITS.headersTimeout), ALPNProtocols: ['http/1.1'] };
   const server = https.createServer(options, router);
-  guard(server, tls, latest, refusals);
+  manageCertificates(server, tls, latest, refusals);
   return server;
 }
 
@@ -170,7 +170,7 @@ function addressOf(url: string): string {
 
 /** `setting`: the flag and its value. */
 function refusal(setting: string, error: Error): ConfetdError {
-  const missing = whyAddressIsMissing(systemCode(error));
+  const missing = unavailableAddressReason(systemCode(error));
   if (missing !== undefined)
     return new ConfetdError('unavailable', `${setting}: ${missing}`, { cause: error });
   if (systemCode(error) !== 'EADDRINUSE')
@@ -182,14 +182,14 @@ function refusal(setting: string, error: Error): ConfetdError {
   );
 }
 
-interface Answers extends Pick<PathAnswers, '/metrics' | '/readyz/render'> {
+interface Answers extends Pick<PathResults, '/metrics' | '/readyz/render'> {
   readonly '/health': unknown;
   readonly '/ready': Health | undefined;
   readonly '/ready/detailed': Health;
 }
 
-const WORDS: Words<Answers> = {
-  '/metrics': PATH_WORDS['/metrics'],
+const WORDS: PathFormatters<Answers> = {
+  '/metrics': PATH_FORMATTERS['/metrics'],
   '/health': () => text(200, 'ok'),
   // If nothing is watched, there is no backend that could be unhealthy.
   '/ready': (health) =>
@@ -197,7 +197,7 @@ const WORDS: Words<Answers> = {
       ? text(200, 'ok')
       : text(503, `backend unhealthy: ${health.message}`),
   '/ready/detailed': (health) => json(health.healthy ? 200 : 503, { ...health }),
-  '/readyz/render': PATH_WORDS['/readyz/render'],
+  '/readyz/render': PATH_FORMATTERS['/readyz/render'],
 };
 
 /** As in etcd, --listen-metrics-urls also serves the probes that say whether the member serves reads and writes. */
@@ -207,7 +207,7 @@ function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
   if (flag === '--metrics-addr' || member === undefined) return routes;
   const health = pathRoutes(
     { '/health': memberHealth(member, clock), ...checkPaths(member, clock) },
-    PATH_WORDS,
+    PATH_FORMATTERS,
   );
   return [...routes.filter(({ path }) => path !== '/health'), ...health];
 }
@@ -224,7 +224,10 @@ function methodsOf({
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
   const hidesReasons = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
-  const health = method({ permission: 'none', run: () => healthOf(forAnyone(render, hidesReasons), clock) });
+  const health = method({
+    permission: 'none',
+    run: () => healthOf(publicStatus(render, hidesReasons), clock),
+  });
   return {
     ...always,
     '/ready': health,

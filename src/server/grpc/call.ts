@@ -1,6 +1,9 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import type { Eventual } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
 import type { Caller } from '../../store/auth/index.js';
+import type { ApiLimits } from '../methods/limits.js';
+import type { ResponseHeaders } from '../methods/response-headers.js';
 import type { GrpcStatus } from './status.js';
 
 /** A streaming call as its handler sees it, whatever protocol the client uses. */
@@ -50,4 +53,12 @@ export type Definition = MethodDefinition<unknown, unknown>;
 
 export function isStreaming({ requestStream, responseStream }: Definition): boolean {
   return requestStream || responseStream;
+}
+
+/** What a stream handler needs besides its method. */
+export interface StreamContext {
+  readonly headers: ResponseHeaders;
+  readonly limits: ApiLimits;
+  readonly clock: Clock;
+  readonly log: Log;
 }

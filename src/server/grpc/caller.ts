@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
 import { commonNameOf } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
 

@@ -2,12 +2,11 @@ import { unzip } from 'node:zlib';
 import { ConfetdError, framed, MessageReader, messageOf, systemCode, tooLarge } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
-import type { MethodCounts } from '../metrics/calls.js';
+import type { MethodCounts } from '../metrics/grpc-calls.js';
 import type { Definition, OpenStream, StreamCall, StreamHandler } from './call.js';
 import { GrpcCaller } from './caller.js';
-import { toGrpcStatus } from './errors.js';
 import { begin, fail, succeed } from './response.js';
-import { type GrpcStatus, Status } from './status.js';
+import { type GrpcStatus, Status, toGrpcStatus } from './status.js';
 
 /** What all calls of a server share. */
 export interface CallPorts {

@@ -1,10 +1,8 @@
 import { ConfetdError } from '../../lib/index.js';
 import { unlessAborted, within } from '../../lib/io/index.js';
-import type { StreamMethod } from '../methods/method.js';
-import type { Messages } from '../methods/service-methods.js';
-import type { OpenStream } from './call.js';
-import type { StreamContext } from './context.js';
-import { toGrpcStatus } from './errors.js';
+import type { Messages, StreamMethod } from '../methods/method.js';
+import type { OpenStream, StreamContext } from './call.js';
+import { toGrpcStatus } from './status.js';
 
 /**
  * A handler for a method that responds with a stream. The next message is made when the client has received the
@@ -31,7 +29,7 @@ export function serverStream<Request, Response>(
       };
       const admitted = method(call.caller, {
         end,
-        *judgeAgain(pace) {
+        *reauthorize(pace) {
           judge();
           if (pace.spent(1)) yield;
         },

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Http2Stream, ServeStream } from '../http2/stream.js';
-import type { CallCounts } from '../metrics/calls.js';
+import type { CallCounts } from '../metrics/grpc-calls.js';
 import {
   type Definition,
   type GrpcService,
@@ -8,9 +8,9 @@ import {
   type OpenStream,
   type UnaryHandler,
 } from './call.js';
-import { toGrpcStatus } from './errors.js';
 import { type CallPorts, IncomingCall, type ServedMethod } from './incoming-call.js';
 import { fail, refuse } from './response.js';
+import { toGrpcStatus } from './status.js';
 import { unary } from './unary.js';
 
 /** `grpc-timeout`: at most eight digits, and a unit. */

@@ -1,7 +1,6 @@
 import type { Log } from '../../lib/io/index.js';
 import type { OpenStream, StreamCall, StreamHandler, UnaryHandler } from './call.js';
-import { toGrpcStatus } from './errors.js';
-import { Status } from './status.js';
+import { Status, toGrpcStatus } from './status.js';
 
 /** Calls with one request and one response, as streams. */
 export function unary(method: UnaryHandler<unknown, unknown>, log: Log): OpenStream<unknown, unknown> {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
-import type { RequestBudget } from '../port/request-budget.js';
-import { json, send } from './answer.js';
+import type { RequestBudget } from '../listener/request-budget.js';
+import { json, send } from './response.js';
 
 /** What a chunk costs besides its bytes. It counts, because a client decides how small the chunks are. */
 const CHUNK_OVERHEAD_BYTES = 512;

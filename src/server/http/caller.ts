@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
-import type { HttpRequest } from './route.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
+import type { HttpRequest } from './router.js';
 
 /** The client of an HTTP request. */
 export class HttpCaller implements Caller {

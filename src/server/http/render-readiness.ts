@@ -1,6 +1,6 @@
 import { printable } from '../../lib/text/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
-import { type HttpAnswer, text } from './answer.js';
+import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
 const MAX_LINES = 1_000;
@@ -11,7 +11,7 @@ const MAX_LINES = 1_000;
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
  */
-export function readinessText(status: RenderStatusResponse | string, query: URLSearchParams): HttpAnswer {
+export function readinessText(status: RenderStatusResponse | string, query: URLSearchParams): Reply {
   const found = answer(status, query.get('dest'), isOn(query.get('verbose')));
   return text(
     found.status,

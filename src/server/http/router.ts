@@ -1,11 +1,12 @@
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { ByteString } from '../../lib/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import type { RequestBudget } from '../port/request-budget.js';
-import { json, NOT_FOUND, send, text } from './answer.js';
+import type { RequestBudget } from '../listener/request-budget.js';
 import { RequestBody } from './body.js';
-import type { Route, Verb } from './route.js';
-import { cleanPath, escapePath, parseTarget } from './target.js';
+import { cleanPath, escapePath, parseTarget } from './request-target.js';
+import type { Reply } from './response.js';
+import { json, NOT_FOUND, send, text } from './response.js';
 
 export interface RouterOptions {
   /** For routes that don't read the body. */
@@ -81,4 +82,31 @@ function fail(response: ServerResponse, error: unknown, path: string, log: Log):
   }
   log.error({ err: error, path }, 'unexpected error in an HTTP request');
   send(response, json(500, { error: "internal error; see the daemon's log for details" }));
+}
+
+export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
+
+export interface HttpRequest {
+  readonly verb: Verb;
+  /** Clean and without percent-encoding. */
+  readonly path: ByteString;
+  /** As sent, without the question mark. */
+  readonly query: string;
+  readonly headers: IncomingHttpHeaders;
+  /** Must be called in the turn in which the request arrived. Rejects if the body is too long or incomplete. */
+  readonly body: () => Promise<Buffer>;
+  /** For routes that respond themselves. */
+  readonly response: ServerResponse;
+}
+
+/** What is served at a path. */
+export interface Route {
+  /** With a '/' at the end, the route serves the directory and everything below; a single '/' only itself. */
+  readonly path: string;
+  /** Other verbs get status 405, with this list in the header Allow. GET includes HEAD. */
+  readonly verbs: readonly Verb[];
+  /** For routes that read the body. */
+  readonly maxBodyBytes?: number;
+  /** Returns the response, or undefined if the route responds itself. */
+  readonly serve: (request: HttpRequest) => Promise<Reply | undefined>;
 }

@@ -1,15 +1,28 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { KeepAlive } from '../../lib/io/index.js';
-import type { RequestBudget } from '../port/request-budget.js';
+import type { RequestBudget } from '../listener/request-budget.js';
 import { CODE, ConnectionError } from './errors.js';
-import { FrameBudget } from './frame-budget.js';
-import { FrameReader } from './frame-reader.js';
-import { DEFAULT_WINDOW, FLAG, FRAME, MAX_FRAME_BYTES, MAX_WINDOW, PREFACE, SETTING } from './frames.js';
+import {
+  DEFAULT_WINDOW,
+  FLAG,
+  FRAME,
+  FrameReader,
+  MAX_FRAME_BYTES,
+  MAX_WINDOW,
+  PREFACE,
+  SETTING,
+} from './frames.js';
 import { HeaderBlock, withoutPadding } from './header-block.js';
 import { HeaderDecoder, TABLE_BYTES } from './hpack/decoder.js';
-import { CONNECTION_WINDOW, type Http2Limits, MAX_ENDED_EARLY, MAX_HEADER_BYTES } from './limits.js';
-import type { Memory } from './memory.js';
+import type { Memory } from './limits.js';
+import {
+  CONNECTION_WINDOW,
+  FrameBudget,
+  type Http2Limits,
+  MAX_ENDED_EARLY,
+  MAX_HEADER_BYTES,
+} from './limits.js';
 import { Output } from './output.js';
 import { RequestHeaders } from './request-headers.js';
 import { Http2Stream, type ServeStream, type StreamPort } from './stream.js';

@@ -1,4 +1,6 @@
 import { totalmem } from 'node:os';
+import type { Clock } from '../../lib/io/index.js';
+import { CODE, ConnectionError } from './errors.js';
 import { MAX_FRAME_BYTES } from './frames.js';
 
 /** What clients may do. */
@@ -44,3 +46,59 @@ export const MAX_IN_SOCKET = 1024 * 1024;
 export const MAX_BUSY_BYTES = 32 * 1024 * 1024;
 /** Number of remembered streams that this side ended first: the client may still send something for them. */
 export const MAX_ENDED_EARLY = 1_000;
+
+const MAX_IDLE_FRAMES = 10_000;
+const IDLE_PERIOD_MS = 10_000;
+/** Go's client sends up to three frames for each that it receives: a ping and two window updates. */
+const FRAMES_PER_RESPONSE = 4;
+
+/**
+ * Limits the frames that cost time and lead to nothing, such as pings, settings, empty data and requests that are reset
+ * at once. Clients need some of them, in proportion to what they receive.
+ */
+export class FrameBudget {
+  readonly #clock: Clock;
+  #frames = 0;
+  #sinceMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#sinceMs = clock.monotonicMs();
+  }
+
+  /** Counts a frame that may lead to nothing; throws if there are too many. */
+  spend(): void {
+    if (++this.#frames <= MAX_IDLE_FRAMES) return;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#sinceMs < IDLE_PERIOD_MS)
+      throw new ConnectionError(CODE.enhanceYourCalm, 'too many frames without a request');
+    this.#frames = 0;
+    this.#sinceMs = nowMs;
+  }
+
+  /** A part of a response has been sent. */
+  earn(): void {
+    this.#frames = Math.max(0, this.#frames - FRAMES_PER_RESPONSE);
+  }
+}
+
+/** Counts what the connections of a server hold for their clients: parts of requests, and responses that wait. */
+export class Memory {
+  readonly #maxBytes: number;
+  #bytes = 0;
+  connections = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /**
+   * Counts more bytes, or fewer if negative, for a connection that holds `ownBytes` now. Returns false if these are too
+   * many: then the stream must be reset. Even if others hold everything, each connection has an equal share.
+   */
+  hold(bytes: number, ownBytes: number): boolean {
+    const heldBefore = this.#bytes;
+    this.#bytes += bytes;
+    return bytes <= 0 || heldBefore <= this.#maxBytes || ownBytes <= this.#maxBytes / this.connections;
+  }
+}

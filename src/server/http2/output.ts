@@ -1,9 +1,8 @@
 import type { Duplex } from 'node:stream';
-import type { FrameBudget } from './frame-budget.js';
 import { DEFAULT_WINDOW, FRAME, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
 import { NO_TABLE } from './hpack/encoder.js';
+import type { FrameBudget, Memory } from './limits.js';
 import { MAX_BUSY_BYTES, MAX_DATA_IN_SOCKET, MAX_IN_SOCKET } from './limits.js';
-import type { Memory } from './memory.js';
 
 /** A stream with data that has to wait. */
 export interface WaitingStream {

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { Connection, type ConnectionPorts } from './connection.js';
-import { Memory } from './memory.js';
+import { Memory } from './limits.js';
 
 /** An HTTP/2 server for sockets that somebody else accepts. */
 export class Http2Server {

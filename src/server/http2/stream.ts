@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { RequestBudget } from '../port/request-budget.js';
+import type { RequestBudget } from '../listener/request-budget.js';
 import { CODE } from './errors.js';
 import { MAX_WINDOW } from './frames.js';
 import type { Output, WaitingStream } from './output.js';

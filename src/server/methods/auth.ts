@@ -1,8 +1,7 @@
 import type { AuthService } from '../../proto/generated/etcd_rpc.js';
 import { requirePermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import type { MemberGate } from './method.js';
-import type { ServiceMethods } from './service-methods.js';
+import type { MemberGate, ServiceMethods } from './method.js';
 
 export type AuthMethods = ServiceMethods<typeof AuthService>;
 
@@ -21,7 +20,7 @@ export function authMethods(
   return {
     authEnable: change('enable'),
     authDisable: change('disable'),
-    authStatus: gate.method({ permission: 'root', byLatestRules: true, run: () => users.status() }),
+    authStatus: gate.method({ permission: 'root', linearizableAuth: true, run: () => users.status() }),
     authenticate: gate.method({
       permission: 'none',
       run: (request, _author, { address }) => users.authenticate(request, address),
@@ -29,13 +28,13 @@ export function authMethods(
     userAdd: change('userAdd'),
     userGet: gate.method({
       permission: 'user',
-      byLatestRules: true,
+      linearizableAuth: true,
       run: ({ name }, { user }) => {
         if (user !== name) requirePermission(rules, user, 'root', undefined);
         return users.user(name);
       },
     }),
-    userList: gate.method({ permission: 'root', byLatestRules: true, run: () => users.users() }),
+    userList: gate.method({ permission: 'root', linearizableAuth: true, run: () => users.users() }),
     userDelete: change('userDelete'),
     userChangePassword: change('userChangePassword'),
     userGrantRole: change('userGrantRole'),
@@ -43,13 +42,13 @@ export function authMethods(
     roleAdd: change('roleAdd'),
     roleGet: gate.method({
       permission: 'user',
-      byLatestRules: true,
+      linearizableAuth: true,
       run: ({ role }, { user }) => {
         if (!rules.hasRole(user, role)) requirePermission(rules, user, 'root', undefined);
         return users.role(role);
       },
     }),
-    roleList: gate.method({ permission: 'root', byLatestRules: true, run: () => users.roles() }),
+    roleList: gate.method({ permission: 'root', linearizableAuth: true, run: () => users.roles() }),
     roleDelete: change('roleDelete'),
     roleGrantPermission: change('roleGrantPermission'),
     roleRevokePermission: change('roleRevokePermission'),

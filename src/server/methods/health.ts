@@ -9,8 +9,8 @@ import {
 import { BY_MEMBER } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { alarmName } from '../../store/index.js';
+import type { Messages } from './method.js';
 import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
-import type { Messages } from './service-methods.js';
 
 /** How long a check waits for a linearizable read; milliseconds. */
 const READ_INDEX_MS = 1_000;
@@ -28,7 +28,7 @@ export interface Health {
 }
 
 /** The result of one check. */
-export interface Checked {
+export interface CheckResult {
   readonly name: string;
   /** Undefined if the check was successful. */
   readonly failure: string | undefined;
@@ -59,7 +59,7 @@ const READYZ: readonly CheckName[] = [
   'linearizable_read',
 ];
 
-type CheckMethod = Method<URLSearchParams, readonly Checked[]>;
+type CheckMethod = Method<URLSearchParams, readonly CheckResult[]>;
 
 /** etcd's checks: all together, without those that `?exclude=` names, and each one on a path of its own. */
 export function checkPaths(member: MemberService, clock: Clock) {
@@ -104,7 +104,7 @@ export function memberHealth(member: MemberService, clock: Clock): Method<URLSea
   });
 }
 
-async function checked(name: CheckName, member: MemberService, clock: Clock): Promise<Checked> {
+async function checked(name: CheckName, member: MemberService, clock: Clock): Promise<CheckResult> {
   try {
     await CHECKS[name](member, clock);
     return { name, failure: undefined };

@@ -8,10 +8,9 @@ import type {
 import type { Accesses } from '../../store/auth/index.js';
 import { type Permission, requirePermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { checkLeaseGrant } from './checks/checks.js';
-import type { ResponseHeaders } from './header.js';
-import type { MemberGate } from './method.js';
-import type { ServiceMethods } from './service-methods.js';
+import type { MemberGate, ServiceMethods } from './method.js';
+import type { ResponseHeaders } from './response-headers.js';
+import { checkLeaseGrant } from './validation.js';
 
 /** Judging a lease reads some of its keys, which takes several microseconds. */
 const JUDGED_PER_TURN = 200;

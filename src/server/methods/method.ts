@@ -1,22 +1,32 @@
 import type { Eventual, Pace, Sliced } from '../../lib/index.js';
 import { ConfetdError, etcdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
+import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.js';
+import type {
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  RangeRequest,
+  RangeStreamResponse,
+  SnapshotRequest,
+  SnapshotResponse,
+} from '../../proto/generated/etcd_rpc.js';
+import type { Caller } from '../../store/auth/index.js';
 import {
   ANONYMOUS,
   type Author,
-  type Caller,
   NOBODY,
   type Permission,
   requirePermission,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { refuseRestricted } from '../accounts/restriction.js';
-import { Admission } from './admission.js';
+import type { Watcher, WatchSink, WatchSpec } from '../../store/mvcc/index.js';
+import { Authorizer } from '../authorization/authorizer.js';
+import { denyIfRestricted } from '../authorization/restricted-callers.js';
 import { LeaderLoss } from './leader-loss.js';
 import { OpenStreams } from './open-streams.js';
 
 /** The common part of every entry in the method table. */
-interface Row<Request, Run> {
+interface MethodSpec<Request, Run> {
   readonly permission: Permission<Request>;
   readonly run: Run;
 }
@@ -27,22 +37,22 @@ interface ServesGuests {
   readonly guest?: string;
 }
 
-export interface UnaryRow<Request, Response>
-  extends Row<Request, (request: Request, author: Author, caller: Caller) => Eventual<Response>> {
+export interface UnarySpec<Request, Response>
+  extends MethodSpec<Request, (request: Request, author: Author, caller: Caller) => Eventual<Response>> {
   /** Throws etcd's errors for requests that can be refused without any state. */
   readonly check?: (request: Request) => void;
   /**
    * Judges the caller by everything that the cluster has agreed on, even if this member lags behind. For requests that
    * neither pass through the log nor are judged again after a linearizable read, but concern the whole cluster.
    */
-  readonly byLatestRules?: boolean;
+  readonly linearizableAuth?: boolean;
 }
 
 /**
  * A method that may take any length of time. If the caller leaves or the method can't continue, `signal` is aborted,
  * with the error for the caller as its reason.
  */
-type WaitingRow<Request, Response> = Row<
+type BlockingSpec<Request, Response> = MethodSpec<
   Request,
   (request: Request, caller: Caller, signal: AbortSignal) => Promise<Response>
 >;
@@ -63,7 +73,7 @@ export interface Method<Request, Response> {
 
 /** A streaming method: opened once, then called with each message of the client. */
 export interface StreamMethod<Request, Ask> {
-  (caller: Caller, stream: StreamEvents): AdmittedStream<Request, Ask>;
+  (caller: Caller, stream: StreamEvents): AuthorizedStream<Request, Ask>;
   readonly permission: Permission<Request>;
 }
 
@@ -74,11 +84,11 @@ export interface StreamEvents {
    * password.
    */
   end(reason: ConfetdError): void;
-  /** Users or roles have changed: whatever {@link AdmittedStream.refusal} refuses now must end. */
-  judgeAgain?(pace: Pace): Sliced<void>;
+  /** Users or roles have changed: whatever {@link AuthorizedStream.refusal} refuses now must end. */
+  reauthorize?(pace: Pace): Sliced<void>;
 }
 
-export interface AdmittedStream<Request, Ask> {
+export interface AuthorizedStream<Request, Ask> {
   /**
    * Returns the function that makes this request, if the caller may make it. Throws or rejects with etcd's errors.
    * Returns a promise only if it must wait.
@@ -91,7 +101,7 @@ export interface AdmittedStream<Request, Ask> {
 }
 
 /** A method that is available in any state of the cluster. */
-export function method<Request, Response>(row: UnaryRow<Request, Response>): Method<Request, Response> {
+export function method<Request, Response>(row: UnarySpec<Request, Response>): Method<Request, Response> {
   const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
     row.check?.(request);
     return row.run(request, ANONYMOUS, caller);
@@ -104,31 +114,31 @@ type GateMember = Pick<MemberService, 'isLearner' | 'leader' | 'rules' | 'authen
 /** Creates methods whose availability depends on the member's role in the cluster, and on who calls them. */
 export class MemberGate {
   readonly #member: GateMember;
-  readonly #admission: Admission;
+  readonly #admission: Authorizer;
   readonly #leaderLoss: LeaderLoss;
   readonly #streams: OpenStreams;
   readonly #forgetRules: () => void;
 
   constructor(member: GateMember, clock: Clock, electionTimeoutMs: number) {
     this.#member = member;
-    this.#admission = new Admission(member);
+    this.#admission = new Authorizer(member);
     this.#leaderLoss = new LeaderLoss(member, clock, electionTimeoutMs);
     this.#streams = new OpenStreams(clock);
     this.#forgetRules = member.rules.onChange(() => {
-      if (member.rules.isEnabled) void this.#streams.judgeAgain();
+      if (member.rules.isEnabled) void this.#streams.reauthorize();
     });
   }
 
   /** Every put and range passes through here, so without authentication and TLS it allocates nothing. */
   method<Request, Response>(
-    row: UnaryRow<Request, Response> & LearnerServes<(request: Request) => boolean> & ServesGuests,
+    row: UnarySpec<Request, Response> & LearnerServes<(request: Request) => boolean> & ServesGuests,
   ): Method<Request, Response> {
-    const { permission, check = nothingToCheck, learner = never, guest = '', byLatestRules, run } = row;
+    const { permission, check = nothingToCheck, learner = never, guest = '', linearizableAuth, run } = row;
     const member = this.#member;
     const { rules } = member;
     const runAs = (request: Request, author: Author, caller: Caller): Eventual<Response> => {
       // As late as possible: authentication may have been disabled while the request was waiting.
-      if (!rules.isEnabled) refuseRestricted(caller);
+      if (!rules.isEnabled) denyIfRestricted(caller);
       return run(request, author, caller);
     };
     const admitted = (request: Request, caller: Caller): Eventual<Response> => {
@@ -146,14 +156,14 @@ export class MemberGate {
       if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
       if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
       check(request);
-      if (byLatestRules) return member.linearizable().then(async () => await admitted(request, caller));
+      if (linearizableAuth) return member.linearizable().then(async () => await admitted(request, caller));
       return admitted(request, caller);
     };
     return Object.assign(ask, { permission });
   }
 
   /** A method that may take any length of time. */
-  waiting<Request, Response>(row: WaitingRow<Request, Response>): Method<Request, Response> {
+  waiting<Request, Response>(row: BlockingSpec<Request, Response>): Method<Request, Response> {
     const open = this.stream(row);
     const ask = async (request: Request, caller = NOBODY): Promise<Response> => {
       const ending = new AbortController();
@@ -175,8 +185,8 @@ export class MemberGate {
     learner = false,
     guest = '',
     run,
-  }: Row<Request, Ask> & LearnerServes<boolean> & ServesGuests): StreamMethod<Request, Ask> {
-    const open = (caller: Caller, events: StreamEvents): AdmittedStream<Request, Ask> => {
+  }: MethodSpec<Request, Ask> & LearnerServes<boolean> & ServesGuests): StreamMethod<Request, Ask> {
+    const open = (caller: Caller, events: StreamEvents): AuthorizedStream<Request, Ask> => {
       const { requiresLeader } = caller;
       if (this.#member.isLearner && !learner) throw etcdError('learnerUnsupported');
       if (requiresLeader && this.#member.leader === 0n) throw etcdError('noLeader');
@@ -198,15 +208,15 @@ export class MemberGate {
       };
       const remove = this.#streams.add({
         end: () => events.end(etcdError('stopped')),
-        *judgeAgain(pace) {
+        *reauthorize(pace) {
           const user = userNow();
           const isKnown = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
           if (user !== '' && !isKnown) events.end(etcdError('invalidAuthToken'));
-          else if (events.judgeAgain !== undefined) yield* events.judgeAgain(pace);
+          else if (events.reauthorize !== undefined) yield* events.reauthorize(pace);
         },
       });
       const allowed = (): Ask => {
-        if (!rules.isEnabled && permission !== 'none') refuseRestricted(caller);
+        if (!rules.isEnabled && permission !== 'none') denyIfRestricted(caller);
         return run;
       };
       const admitted = (found: Author): Ask => {
@@ -255,4 +265,38 @@ function nothingToCheck(): void {}
 
 function never(): boolean {
   return false;
+}
+
+/**
+ * The methods of a generated service. A method added to the service causes a compile error until the table has an entry
+ * for it.
+ */
+export type ServiceMethods<Service> = {
+  readonly [Name in keyof Service]: Name extends keyof Streams
+    ? Streams[Name]
+    : Service[Name] extends {
+          requestDeserialize(bytes: Buffer): infer Request;
+          responseDeserialize(bytes: Buffer): infer Response;
+        }
+      ? Method<Request, Response>
+      : never;
+};
+
+/** Responds to one request with any number of messages. Throws the signal's reason when it is aborted. */
+export type Messages<Request, Response> = (
+  request: Request,
+  caller: Caller,
+  signal: AbortSignal,
+) => AsyncIterable<Response>;
+
+/** The streaming methods, with the type of their client messages. */
+export interface Streams {
+  readonly watch: StreamMethod<WatchSpec, (spec: WatchSpec, sink: WatchSink) => Watcher>;
+  readonly leaseKeepAlive: StreamMethod<
+    LeaseKeepAliveRequest,
+    (request: LeaseKeepAliveRequest) => Promise<LeaseKeepAliveResponse>
+  >;
+  readonly rangeStream: StreamMethod<RangeRequest, Messages<RangeRequest, RangeStreamResponse>>;
+  readonly snapshot: StreamMethod<SnapshotRequest, Messages<SnapshotRequest, SnapshotResponse>>;
+  readonly observe: StreamMethod<LeaderRequest, Messages<LeaderRequest, LeaderResponse>>;
 }

@@ -7,7 +7,7 @@ const JUDGED_PER_TURN = 1_000;
 export interface OpenStream {
   end(): void;
   /** Ends whatever isn't permitted any more. */
-  judgeAgain(pace: Pace): Sliced<void>;
+  reauthorize(pace: Pace): Sliced<void>;
 }
 
 /** Tracks streams that would otherwise never end, so that a shutdown or a change of permissions can end them. */
@@ -43,7 +43,7 @@ export class OpenStreams {
   }
 
   /** To be called when permissions have changed. Judges the first thousand watchers in this turn. */
-  async judgeAgain(): Promise<void> {
+  async reauthorize(): Promise<void> {
     this.#hasChanged = true;
     if (this.#isJudging) return;
     this.#isJudging = true;
@@ -57,7 +57,7 @@ export class OpenStreams {
   *#judgeAll(): Sliced<void> {
     const pace = new Pace(JUDGED_PER_TURN);
     for (const stream of this.#streams) {
-      yield* stream.judgeAgain(pace);
+      yield* stream.reauthorize(pace);
       if (pace.spent(1)) yield;
     }
   }

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { Gauge, type Registry } from 'prom-client';
-import type { ListenerTls } from '../port/tls.js';
+import type { ListenerTls } from '../listener/tls-files.js';
 
 type Latest = (() => Promise<ListenerTls>) | undefined;
 

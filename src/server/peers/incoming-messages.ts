@@ -3,11 +3,11 @@ import type { Duplex } from 'node:stream';
 import { ConfetdError, MessageReader, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';
+import { type Message, MessageType } from '../../proto/generated/raft.js';
 import type { PeerHost, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
 import { answerPing } from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
-import { checkMessages } from './check-messages.js';
 
 /** Size limit of the first batch, which contains only a hello. */
 const MAX_HELLO_BYTES = 64 * 1024;
@@ -148,4 +148,49 @@ export class IncomingMessages implements StreamHandler<Buffer> {
 
 function notAdmitted(): ConfetdError {
   return new ConfetdError('invalid_argument', 'messages before it was admitted');
+}
+
+/**
+ * Message types that members send each other in batches. A SNAP is sent with its state; the other types never leave a
+ * member.
+ */
+const SAID: ReadonlySet<MessageType> = new Set([
+  MessageType.PROP,
+  MessageType.APP,
+  MessageType.APP_RESP,
+  MessageType.VOTE,
+  MessageType.VOTE_RESP,
+  MessageType.HEARTBEAT,
+  MessageType.HEARTBEAT_RESP,
+  MessageType.TRANSFER_LEADER,
+  MessageType.TIMEOUT_NOW,
+  MessageType.READ_INDEX,
+  MessageType.READ_INDEX_RESP,
+  MessageType.PRE_VOTE,
+  MessageType.PRE_VOTE_RESP,
+]);
+
+/**
+ * Throws `invalid_argument` unless the decoded batch can be a valid one from member `from`. Damaged data that still
+ * decodes must not reach the log.
+ */
+export function checkMessages(messages: readonly Message[], from: bigint, to: bigint): void {
+  if (messages.length === 0) throw garbage('an empty batch');
+  for (const message of messages) {
+    if (message.from !== from || message.to !== to) throw garbage('a message between other members');
+    if (!SAID.has(message.type)) throw garbage(`a message of type ${message.type}`);
+    if (message.type === MessageType.APP) checkEntries(message);
+  }
+}
+
+/** The entries of an append must directly follow `index`, and none may have a later term than the leader. */
+function checkEntries({ entries, index, term }: Message): void {
+  let expected = index + 1;
+  for (const entry of entries) {
+    if (entry.index !== expected++ || entry.term > term) throw garbage(`entries with a gap after ${index}`);
+  }
+}
+
+function garbage(what: string): ConfetdError {
+  return new ConfetdError('invalid_argument', what);
 }

@@ -16,7 +16,7 @@ import type { StreamCall } from '../grpc/call.js';
 import { grpcServer } from '../grpc/server.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
-import type { Http2Service } from '../port/listener.js';
+import type { Http2Service } from '../listener/listener.js';
 import { type Admit, IncomingMessages, type IncomingPorts, type StreamTracker } from './incoming-messages.js';
 import { IncomingSnapshot } from './incoming-snapshot.js';
 

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { Readable } from 'node:stream';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
 import { fail } from '../grpc/response.js';
 import type { GrpcStatus } from '../grpc/status.js';
 import { HeaderEncoder } from '../http2/hpack/encoder.js';

@@ -3,10 +3,10 @@ import type { Socket } from 'node:net';
 import { etcdMessage, framed } from '../../lib/index.js';
 import { type Clock, type Timer, within } from '../../lib/io/index.js';
 import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { Authentication } from '../accounts/account-gate.js';
+import type { Authentication } from '../authorization/admin-group-gate.js';
 import { Status } from '../grpc/status.js';
-import type { Connections } from './connections.js';
 import type { Hops } from './headers.js';
+import type { Connections } from './member-connections.js';
 
 const POLL_MS = 1_000;
 const PROBE_TIMEOUT_MS = 1_000;

@@ -8,11 +8,11 @@ import { MessageReader, messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 import type { Http2Stream } from '../http2/stream.js';
-import { effectOf } from '../methods/checks/effects.js';
 import { ClientCall } from './client-call.js';
-import type { Connections, MemberConnection } from './connections.js';
 import type { Endpoints } from './endpoints.js';
 import type { Hops } from './headers.js';
+import type { Connections, MemberConnection } from './member-connections.js';
+import { effectOf } from './read-only.js';
 import { CIRCLE, READ_ONLY, STOPPING } from './words.js';
 
 export interface GrpcForwarderOptions {

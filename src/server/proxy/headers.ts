@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Random } from '../../lib/io/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../accounts/restriction.js';
+import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
 const HOP_BY_HOP = new Set([

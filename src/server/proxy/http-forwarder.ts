@@ -5,11 +5,11 @@ import type { Clock } from '../../lib/io/index.js';
 import { serverName } from '../../lib/node/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import { connectError, parsePeerUrl } from '../../store/transport/index.js';
-import { json, send } from '../http/answer.js';
 import { hasBody } from '../http/body.js';
+import { json, send } from '../http/response.js';
 import type { Endpoints } from './endpoints.js';
-import { Exchange, type HttpTimeouts } from './exchange.js';
 import { type Hops, requestHeaders } from './headers.js';
+import { Exchange, type HttpTimeouts } from './http-exchange.js';
 import { CIRCLE, READ_ONLY } from './words.js';
 
 export interface HttpForwarderOptions {

@@ -3,26 +3,25 @@ import type { Registry } from 'prom-client';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { GoJson } from '../../lib/text/index.js';
 import { RenderService } from '../../proto/generated/render.js';
-import { AccountGate, type Authentication } from '../accounts/account-gate.js';
-import type { AdminGroup } from '../accounts/admin-group.js';
+import type { AdminGroup } from '../authorization/admin-group.js';
+import { AdminGroupGate, type Authentication } from '../authorization/admin-group-gate.js';
+import { localRenderAuthorizer } from '../authorization/render-authorizer.js';
 import { grpcServer } from '../grpc/server.js';
-import { json } from '../http/answer.js';
-import { type BrowserPolicy, guardBrowsers } from '../http/browsers.js';
-import { noPageRoutes } from '../http/page.js';
-import { pathRoutes } from '../http/path-routes.js';
-import type { Route } from '../http/route.js';
+import { type BrowserPolicy, enforceBrowserPolicy } from '../http/browser-policy.js';
+import { PATH_FORMATTERS, pathRoutes } from '../http/path-routes.js';
+import { json } from '../http/response.js';
+import type { Route } from '../http/router.js';
 import { httpRouter } from '../http/router.js';
-import { PATH_WORDS } from '../http/words.js';
+import { noPageRoutes } from '../http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
 import type { ServeStream } from '../http2/stream.js';
-import { livez, metrics, renderReadiness } from '../methods/paths.js';
-import { renderMethods } from '../methods/renderer/render.js';
-import type { RenderControl } from '../methods/renderer/render-control.js';
-import { localRenderGate } from '../methods/renderer/render-gates.js';
-import { ClientListener } from '../port/listener.js';
-import { RequestBudget } from '../port/request-budget.js';
-import type { ListenerTls } from '../port/tls.js';
+import { Listener } from '../listener/listener.js';
+import { RequestBudget } from '../listener/request-budget.js';
+import type { ListenerTls } from '../listener/tls-files.js';
+import { livez, metrics, renderReadiness } from '../methods/http-paths.js';
+import { renderMethods } from '../methods/render.js';
+import type { RenderControl } from '../methods/render-control.js';
 import type { GrpcForwarder } from './grpc-forwarder.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
@@ -35,7 +34,7 @@ export interface ProxyApiOptions {
   readonly grpc: GrpcForwarder;
   readonly http: RequestListener;
   readonly browsers?: BrowserPolicy | undefined;
-  /** Whether this daemon needs credentials for its keys; see {@link localRenderGate}. */
+  /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
@@ -55,14 +54,14 @@ export interface ProxyApiOptions {
 export const SELF_PATH = '/v2/config/local/proxy';
 
 /** The client ports of a proxy. Requests that concern this host are handled here, all others are passed on. */
-export class ProxyApi extends ClientListener {
+export class ProxyApi extends Listener {
   constructor(options: ProxyApiOptions) {
     const { render, registry, grpc, http, browsers, logsIn, pagesAt, self, clock, log, tls } = options;
     const { adminGroup, authentication } = options;
-    const accounts = new AccountGate(adminGroup, authentication);
+    const accounts = new AdminGroupGate(adminGroup, authentication);
     let serve: ServeStream = (stream) => grpc.take(stream);
     if (render !== undefined) {
-      const handlers = { ...renderMethods(render, localRenderGate(logsIn)) };
+      const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
       const ports = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
       const own = grpcServer([{ definition: RenderService, handlers }], ports);
       serve = (stream) => (stream.headers.path.startsWith(RENDER_SERVICE) ? own(stream) : grpc.take(stream));
@@ -80,7 +79,7 @@ export class ProxyApi extends ClientListener {
             const [url = 'http://MEMBER:2379'] = pagesAt();
             return `This proxy is read-only. Open the web page on a member: ${url}/ui`;
           });
-    const routes = [...pathRoutes(paths, PATH_WORDS), describe, ...page];
+    const routes = [...pathRoutes(paths, PATH_FORMATTERS), describe, ...page];
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
     const own = new Set(routes.map(({ path }) => path));
     super({
@@ -92,7 +91,7 @@ export class ProxyApi extends ClientListener {
         clock,
         log,
       }),
-      http: guardBrowsers(
+      http: enforceBrowserPolicy(
         accounts.http((request: IncomingMessage, response: ServerResponse) => {
           const [path = ''] = (request.url ?? '').split('?');
           if (own.has(path)) router(request, response);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { PATHS } from '../../../src/server/gateway/paths.js';
+import { PATHS } from '../../../src/server/json-gateway/paths.js';
 import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 
 /*

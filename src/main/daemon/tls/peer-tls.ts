@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { openTls } from '../../../render/backends/index.js';
 import {
-  certificateRefusal,
+  certificateRejection,
   type ListenerTls,
   parseListenUrl,
   renewableTls,
@@ -88,7 +88,7 @@ async function presentedToPeers(flags: DaemonFlags, ports: TlsPorts) {
 
 /** A member accepts the same certificates from those it connects to as from those who connect to it. */
 function identityError(host: string, certificate: PeerCertificate, tls: ListenerTls): Error | undefined {
-  const refusal = certificateRefusal(new X509Certificate(certificate.raw), tls, "the member's");
+  const refusal = certificateRejection(new X509Certificate(certificate.raw), tls, "the member's");
   return refusal === undefined ? checkServerIdentity(host, certificate) : new Error(refusal);
 }
 

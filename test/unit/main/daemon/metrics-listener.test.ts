@@ -10,7 +10,7 @@ import {
   parseAddress,
 } from '../../../../src/main/daemon/metrics-listener.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
-import type { RenderControl } from '../../../../src/server/methods/renderer/render-control.js';
+import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { FakeMember } from '../../server/fake-member.js';
 
 const clock = new NodeClock();

@@ -10,7 +10,7 @@ import { HeaderEncoder } from '../../../../src/server/http2/hpack/encoder.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { Wire } from '../http2/wire.js';
+import { Wire } from '../http2/fake-socket.js';
 
 const same = (bytes: Buffer) => bytes;
 const CODEC = {

@@ -4,8 +4,7 @@ import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { serverStream } from '../../../../src/server/grpc/server-stream.js';
 import { type GrpcStatus, Status } from '../../../../src/server/grpc/status.js';
-import type { StreamMethod } from '../../../../src/server/methods/method.js';
-import type { Messages } from '../../../../src/server/methods/service-methods.js';
+import type { Messages, StreamMethod } from '../../../../src/server/methods/method.js';
 import { NOBODY } from '../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 

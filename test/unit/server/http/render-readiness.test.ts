@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { readinessText } from '../../../../src/server/http/render-readiness.js';
-import { renderReadiness } from '../../../../src/server/methods/paths.js';
+import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 const file = (dest: string, state: string, more: Partial<ResourceStatus> = {}) =>

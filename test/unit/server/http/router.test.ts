@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { text } from '../../../../src/server/http/answer.js';
-import { guardBrowsers } from '../../../../src/server/http/browsers.js';
-import type { HttpRequest, Route } from '../../../../src/server/http/route.js';
+import { enforceBrowserPolicy } from '../../../../src/server/http/browser-policy.js';
+import { text } from '../../../../src/server/http/response.js';
+import type { HttpRequest, Route } from '../../../../src/server/http/router.js';
 import { httpRouter } from '../../../../src/server/http/router.js';
 
 const echo = async ({ verb, path, query, body }: HttpRequest) =>
@@ -34,7 +34,7 @@ describe('the HTTP router', () => {
   let server: Server;
   let port: number;
   beforeEach(async () => {
-    server = createServer(guardBrowsers(router, { origins: ['*'] }));
+    server = createServer(enforceBrowserPolicy(router, { origins: ['*'] }));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     port = (server.address() as AddressInfo).port;
@@ -115,7 +115,7 @@ describe('the HTTP router', () => {
   });
 
   it('lets only the scripts of chosen web sites read the responses', async () => {
-    const only = createServer(guardBrowsers(router, { origins: ['http://a'] }));
+    const only = createServer(enforceBrowserPolicy(router, { origins: ['http://a'] }));
     only.listen(0, '127.0.0.1');
     await once(only, 'listening');
     const url = `http://127.0.0.1:${(only.address() as AddressInfo).port}/leaf`;
@@ -130,8 +130,8 @@ describe('the HTTP router', () => {
   });
 
   it('lets the scripts of other web sites change something only if they are named', async () => {
-    const named = createServer(guardBrowsers(router, { origins: ['http://a'] }));
-    const unnamed = createServer(guardBrowsers(router));
+    const named = createServer(enforceBrowserPolicy(router, { origins: ['http://a'] }));
+    const unnamed = createServer(enforceBrowserPolicy(router));
     for (const each of [named, unnamed]) await once(each.listen(0, '127.0.0.1'), 'listening');
     const { port } = unnamed.address() as AddressInfo;
     const other = (named.address() as AddressInfo).port;

@@ -5,7 +5,7 @@ import { DEFAULT_HTTP2_LIMITS, STREAM_WINDOW } from '../../../../src/server/http
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { BLOCK, REQUEST, Wire } from './wire.js';
+import { BLOCK, REQUEST, Wire } from './fake-socket.js';
 
 describe('flow control', () => {
   const clock = new ManualClock();

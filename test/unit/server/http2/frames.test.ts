@@ -1,7 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FrameReader } from '../../../../src/server/http2/frame-reader.js';
-import { FLAG, FRAME, FrameWriter, MAX_FRAME_BYTES } from '../../../../src/server/http2/frames.js';
+import {
+  FLAG,
+  FRAME,
+  FrameReader,
+  FrameWriter,
+  MAX_FRAME_BYTES,
+} from '../../../../src/server/http2/frames.js';
 import { type Frame, frame, frames } from '../http2-wire.js';
 
 function read(pieces: readonly Buffer[]): Frame[] {

@@ -5,7 +5,7 @@ import { DEFAULT_HTTP2_LIMITS, MAX_BUSY_BYTES } from '../../../../src/server/htt
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { BLOCK, REQUEST, Wire } from './wire.js';
+import { BLOCK, REQUEST, Wire } from './fake-socket.js';
 
 const MAX_HELD_BYTES = 1_000_000;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { DowngradeRequest_DowngradeAction as Action } from '../../../../src/proto/generated/etcd_rpc.js';
-import { downgrade } from '../../../../src/server/methods/downgrade.js';
+import { downgrade } from '../../../../src/server/methods/maintenance.js';
 import { apiVersions } from '../../../../src/server/methods/versions.js';
 import { ANONYMOUS } from '../../../../src/store/auth/types.js';
 import { FakeMember } from '../fake-member.js';

@@ -5,7 +5,7 @@ import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { ClientCall } from '../../../../src/server/proxy/client-call.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { REQUEST, Wire } from '../http2/wire.js';
+import { REQUEST, Wire } from '../http2/fake-socket.js';
 
 it('a request that no member reads counts as memory of the server', async () => {
   const wire = new Wire();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { LogLines } from './rig.js';
+import { LogLines } from './harness.js';
 
 function endpoints(urls: readonly string[], seed = 1) {
   const ports = { clock: new ManualClock(), random: new Prng(seed), log: new LogLines() };

@@ -5,7 +5,7 @@ import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
 import { Membership } from '../../../../src/server/proxy/membership.js';
 import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { LogLines } from './rig.js';
+import { LogLines } from './harness.js';
 
 type Answer = HttpResponse | Error | 'silence';
 

@@ -10,8 +10,8 @@ import {
   Refusal,
 } from '../../../../src/proto/generated/peer.js';
 import { type Entry, EntryType, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
+import { sniff } from '../../../../src/server/listener/sniff.js';
 import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
-import { sniff } from '../../../../src/server/port/sniff.js';
 import { createMessage } from '../../../../src/store/raft/message.js';
 import type { PeerLimits } from '../../../../src/store/transport/limits.js';
 import type { OutgoingSnapshot, PeerHost, Transport } from '../../../../src/store/transport/types.js';

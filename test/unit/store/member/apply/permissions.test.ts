@@ -10,7 +10,7 @@ import {
   TxnRequest,
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { ChangesRequest } from '../../../../../src/proto/generated/history.js';
-import { type Methods, methodsOf } from '../../../../../src/server/methods/methods.js';
+import { createMethodTable, type MethodTable } from '../../../../../src/server/methods/table.js';
 import { BY_MEMBER, type Caller, NOBODY } from '../../../../../src/store/auth/types.js';
 import { bytes, put, started } from '../single-member.js';
 
@@ -23,7 +23,7 @@ const LEASE = 7n;
 /** A cluster of one with the users `root` and `web`, who log in with certificates. */
 async function cluster(log = silentLog) {
   const { clock, member } = await started(1, {}, log);
-  const methods = methodsOf({
+  const methods = createMethodTable({
     member,
     clock,
     versions: { server: '3.4.23', cluster: '3.4.0' },
@@ -41,12 +41,12 @@ async function cluster(log = silentLog) {
   return { clock, member, methods };
 }
 
-const grant = ({ Auth }: Methods, key: string) =>
+const grant = ({ Auth }: MethodTable, key: string) =>
   Auth.roleGrantPermission(
     { name: 'web', perm: { permType: Permission_Type.Readwrite, key: bytes(key), rangeEnd: bytes('') } },
     ROOT,
   );
-const revoke = ({ Auth }: Methods, key: string) =>
+const revoke = ({ Auth }: MethodTable, key: string) =>
   Auth.roleRevokePermission({ role: 'web', key: bytes(key), rangeEnd: bytes('') }, ROOT);
 
 /** A change of permissions is proposed in the same turn, but a few microtasks later. */
@@ -108,19 +108,19 @@ test('who may no longer use a lock does not get it after waiting', async () => {
 const STEPS = {
   grant,
   revoke,
-  put: ({ KV }: Methods, key: string) => KV.put(put(key, '1'), WEB),
-  putWithLease: ({ KV }: Methods, key: string) => KV.put(put(key, '1', LEASE), WEB),
-  putByRoot: ({ KV }: Methods, key: string) => KV.put(put(key, '1', LEASE), ROOT),
-  delete: ({ KV }: Methods, key: string) =>
+  put: ({ KV }: MethodTable, key: string) => KV.put(put(key, '1'), WEB),
+  putWithLease: ({ KV }: MethodTable, key: string) => KV.put(put(key, '1', LEASE), WEB),
+  putByRoot: ({ KV }: MethodTable, key: string) => KV.put(put(key, '1', LEASE), ROOT),
+  delete: ({ KV }: MethodTable, key: string) =>
     KV.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes(key) }), WEB),
-  deleteAll: ({ KV }: Methods) =>
+  deleteAll: ({ KV }: MethodTable) =>
     KV.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes('/'), rangeEnd: bytes('0') }), WEB),
-  txn: ({ KV }: Methods, key: string) => {
+  txn: ({ KV }: MethodTable, key: string) => {
     const write: RequestOp = { request: { $case: 'requestPut', value: put(key, '2', LEASE) } };
     return KV.txn(TxnRequest.fromPartial({ success: [write] }), WEB);
   },
-  endLease: ({ Lease }: Methods) => Lease.leaseRevoke({ ID: LEASE }, WEB),
-  newLease: ({ Lease }: Methods) => Lease.leaseGrant({ ID: LEASE, TTL: 1_000 }, WEB),
+  endLease: ({ Lease }: MethodTable) => Lease.leaseRevoke({ ID: LEASE }, WEB),
+  newLease: ({ Lease }: MethodTable) => Lease.leaseGrant({ ID: LEASE, TTL: 1_000 }, WEB),
 } as const;
 
 const step = fc.record({

@@ -1,0 +1,70 @@
+import { ElectionService } from '../../../proto/generated/etcd_election.js';
+import { LockService } from '../../../proto/generated/etcd_lock.js';
+import {
+  AuthService,
+  ClusterService,
+  KVService,
+  LeaseService,
+  MaintenanceService,
+} from '../../../proto/generated/etcd_rpc.js';
+import { HealthService } from '../../../proto/generated/grpc_health.js';
+import { HistoryService } from '../../../proto/generated/history.js';
+import { RenderService } from '../../../proto/generated/render.js';
+import type { MethodTable } from '../../methods/table.js';
+import type { GrpcService, StreamContext } from '../call.js';
+import { serverStream } from '../server-stream.js';
+import { keepAlive } from './lease-keep-alive.js';
+import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/stream.js';
+
+/** A client that receives nothing of a snapshot for this long is disconnected, because it blocks a slot. */
+const SNAPSHOT_STALL_MS = 60_000;
+
+/** The groups of the method table that are gRPC services. */
+export type ServiceName = Exclude<keyof MethodTable, 'V2' | 'paths' | 'limits' | 'headers' | 'endStreams'>;
+
+/** The gRPC services of a member with their handlers. The JSON gateway calls the same handlers. */
+export type GrpcServices = Readonly<Record<ServiceName, GrpcService | undefined>>;
+
+export function grpcServices(
+  { KV, Watch, Lease, Cluster, Maintenance, Auth, History, Lock, Election, Health, Render }: MethodTable,
+  context: StreamContext,
+  options: WatchOptions,
+): GrpcServices {
+  return {
+    KV: {
+      definition: KVService,
+      handlers: { ...KV, rangeStream: serverStream(KV.rangeStream, context) },
+    },
+    Health: {
+      definition: HealthService,
+      handlers: {
+        check: Health.check,
+        watch: serverStream(Health.watch, context),
+      },
+    },
+    Watch: {
+      definition: WATCH_DEFINITION,
+      handlers: { watch: watchHandler(Watch.watch, context, options) },
+    },
+    Lease: {
+      definition: LeaseService,
+      handlers: { ...Lease, leaseKeepAlive: keepAlive(Lease.leaseKeepAlive, context) },
+    },
+    Cluster: { definition: ClusterService, handlers: Cluster },
+    Maintenance: {
+      definition: MaintenanceService,
+      handlers: {
+        ...Maintenance,
+        snapshot: serverStream(Maintenance.snapshot, context, SNAPSHOT_STALL_MS),
+      },
+    },
+    Lock: { definition: LockService, handlers: Lock },
+    Election: {
+      definition: ElectionService,
+      handlers: { ...Election, observe: serverStream(Election.observe, context) },
+    },
+    Auth: { definition: AuthService, handlers: Auth },
+    History: { definition: HistoryService, handlers: History },
+    Render: Render && { definition: RenderService, handlers: Render },
+  };
+}

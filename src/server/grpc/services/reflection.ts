@@ -1,0 +1,73 @@
+import {
+  type ServerReflectionRequest,
+  type ServerReflectionResponse,
+  ServerReflectionService,
+} from '../../../proto/generated/grpc_reflection.js';
+import { REFLECTED_FILES } from '../../../proto/generated/reflected-files.js';
+import type { GrpcService, OpenStream } from '../call.js';
+import { Status } from '../status.js';
+
+type Answer = NonNullable<ServerReflectionResponse['messageResponse']>;
+
+const { serverReflectionInfo } = ServerReflectionService;
+/** The previous version, which many tools still use, has the same messages. */
+const PATHS = [serverReflectionInfo.path, serverReflectionInfo.path.replace('.v1.', '.v1alpha.')];
+
+/** gRPC's server reflection: describes the services of a server to tools such as grpcurl. */
+export function reflection(services: readonly GrpcService[]): GrpcService {
+  const served = services.flatMap(({ definition }) => Object.values(definition)).map(({ path }) => path);
+  const names = [...served, ...PATHS]
+    .map((path) => path.split('/')[1] ?? '')
+    .filter((name, index, all) => all.indexOf(name) === index)
+    .sort();
+  const open: OpenStream<ServerReflectionRequest, ServerReflectionResponse> = (call) => ({
+    request: (request) => {
+      const messageResponse = answer(request, names);
+      call.send({ validHost: request.host, originalRequest: request, messageResponse });
+    },
+    requestsEnded: () => call.end(),
+    left: () => undefined,
+  });
+  return {
+    definition: Object.fromEntries(PATHS.map((path) => [path, { ...serverReflectionInfo, path }])),
+    handlers: Object.fromEntries(PATHS.map((path) => [path, open])),
+  };
+}
+
+function answer({ messageRequest }: ServerReflectionRequest, services: readonly string[]): Answer {
+  switch (messageRequest?.$case) {
+    case 'listServices':
+      return { $case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } };
+    case 'fileByFilename':
+      return fileAnswer(Object.keys(REFLECTED_FILES).find((name) => name === messageRequest.value));
+    case 'fileContainingSymbol':
+      return fileAnswer(fileOf(messageRequest.value));
+    case 'fileContainingExtension':
+    case 'allExtensionNumbersOfType':
+      return failure(Status.NOT_FOUND, 'none of the messages has extensions');
+    case undefined:
+      return failure(Status.INVALID_ARGUMENT, 'the request is empty');
+  }
+}
+
+/** The file that defines a type, service or method. */
+function fileOf(symbol: string): string | undefined {
+  // Both versions of reflection are described by the newer one.
+  const known = symbol.replace('.v1alpha.', '.v1.');
+  return Object.keys(REFLECTED_FILES).find((name) => REFLECTED_FILES[name]?.symbols.includes(known));
+}
+
+function fileAnswer(name: string | undefined): Answer {
+  if (name === undefined) return failure(Status.NOT_FOUND, 'no such file or symbol');
+  const files = new Set([name]);
+  // Grows while it is read.
+  for (const file of files) for (const imported of REFLECTED_FILES[file]?.imports ?? []) files.add(imported);
+  const fileDescriptorProto = [...files].map((file) =>
+    Buffer.from(REFLECTED_FILES[file]?.file ?? '', 'base64'),
+  );
+  return { $case: 'fileDescriptorResponse', value: { fileDescriptorProto } };
+}
+
+function failure(errorCode: Status, errorMessage: string): Answer {
+  return { $case: 'errorResponse', value: { errorCode, errorMessage } };
+}

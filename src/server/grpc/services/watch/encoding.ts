@@ -1,0 +1,114 @@
+import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
+import { type ResponseHeader, WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
+import { BinaryWriter, EMPTY, WireType } from '../../../../proto/index.js';
+import { toRpcKeyValue } from '../../../../store/index.js';
+import type { StoreEvent, WatchBatch } from '../../../../store/mvcc/index.js';
+
+/*
+ * Joining encoded messages merges their fields. So the parts of a response that many watchers share are encoded once, as
+ * responses that have only these fields.
+ */
+
+/** The field of a response that has its events. */
+const EVENTS = 11;
+const NO_FIELDS = WatchResponse.fromPartial({});
+const FRAGMENT = encodeFields({ fragment: true });
+
+/** Number of cached encoded events, and the limit of their total size. */
+const CACHED_EVENTS = 256;
+const CACHED_BYTES = 1024 * 1024;
+
+function encodeFields(fields: Partial<WatchResponse>): Buffer {
+  return WatchResponse.encode({ ...NO_FIELDS, ...fields }).finish();
+}
+
+export function encodeHeader(header: ResponseHeader): Buffer {
+  return encodeFields({ header });
+}
+
+/** Always the same buffer for 0, which most watchers have: see {@link EventCache.response}. */
+export function encodeWatchId(watchId: bigint): Buffer {
+  return watchId === 0n ? EMPTY : encodeFields({ watchId });
+}
+
+function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {
+  const type = event.type === 'put' ? EventType.PUT : EventType.DELETE;
+  const previous = withPrevious ? event.previous() : undefined;
+  const prevKv = previous && toRpcKeyValue(previous);
+  const writer = new BinaryWriter().tag(EVENTS, WireType.LengthDelimited).fork();
+  return Event.encode({ type, kv: toRpcKeyValue(event.kv), prevKv }, writer)
+    .join()
+    .finish();
+}
+
+/** Assembles a WatchResponse from encoded fields. */
+export function joinResponse(
+  header: Buffer,
+  watchId: Buffer,
+  events: readonly Buffer[],
+  fragment: boolean,
+): Buffer {
+  const fields = fragment ? [header, watchId, FRAGMENT, ...events] : [header, watchId, ...events];
+  return Buffer.concat(fields);
+}
+
+/** An encoded response, and what it was made from. */
+interface SharedResponse {
+  readonly batch: WatchBatch;
+  readonly header: Buffer;
+  readonly watchId: Buffer;
+  readonly withPrevious: boolean;
+  readonly bytes: Buffer;
+}
+
+/**
+ * Caches encoded events while many watchers receive the same ones: with 500 watchers of a key, an event is encoded
+ * once. All streams of a server share one cache.
+ */
+export class EventCache {
+  readonly #plain = new Map<StoreEvent, Buffer>();
+  readonly #withPrevious = new Map<StoreEvent, Buffer>();
+  #bytes = 0;
+  #last: SharedResponse | undefined;
+
+  /**
+   * The response with all events of a batch. Watchers of the same range get the same batch, and the only watcher of a
+   * stream usually has the ID 0, so that they share the response as well. It must not be modified.
+   */
+  response(batch: WatchBatch, header: Buffer, watchId: Buffer, withPrevious: boolean): Buffer {
+    const last = this.#last;
+    if (
+      last !== undefined &&
+      last.batch === batch &&
+      last.header === header &&
+      last.watchId === watchId &&
+      last.withPrevious === withPrevious
+    )
+      return last.bytes;
+    const events = batch.events.map((event) => this.encode(event, withPrevious));
+    const bytes = joinResponse(header, watchId, events, false);
+    this.#last = bytes.length > CACHED_BYTES ? undefined : { batch, header, watchId, withPrevious, bytes };
+    return bytes;
+  }
+
+  /** The encoded event field. The buffer is shared and must not be modified. */
+  encode(event: StoreEvent, withPrevious: boolean): Buffer {
+    const cache = withPrevious ? this.#withPrevious : this.#plain;
+    const known = cache.get(event);
+    if (known !== undefined) return known;
+    const bytes = encodeEvent(event, withPrevious);
+    if (
+      this.#plain.size + this.#withPrevious.size >= CACHED_EVENTS ||
+      this.#bytes + bytes.length > CACHED_BYTES
+    ) {
+      this.#plain.clear();
+      this.#withPrevious.clear();
+      this.#bytes = 0;
+    }
+    if (bytes.length <= CACHED_BYTES) {
+      cache.set(event, bytes);
+      this.#bytes += bytes.length;
+    }
+    return bytes;
+  }
+}

@@ -1,0 +1,109 @@
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { isIP } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { hasBody } from './body.js';
+import { isMonitoring } from './public-paths.js';
+import { json, preset, type Reply, send, text } from './response.js';
+
+/** What a browser may ask on behalf of the web sites that its user visits. */
+export interface BrowserPolicy {
+  /** Web sites whose scripts may use the API, such as `http://example.com`, or `*` for all; by default none. */
+  readonly origins?: readonly string[];
+  /** The hosts that requests without TLS may be addressed to; by default, {@link ownHosts} without further names. */
+  readonly hosts?: HostRule;
+}
+
+/** With the site at the end, these headers let scripts of other web sites use the API, as in etcd. */
+const CORS = [
+  'Access-Control-Allow-Headers',
+  'accept, content-type, authorization',
+  'Access-Control-Allow-Methods',
+  'POST, GET, OPTIONS, PUT, DELETE',
+  'Access-Control-Allow-Origin',
+];
+
+/**
+ * Enforces the policy in front of an HTTP/1 handler. Otherwise, every page that an administrator visits could use a
+ * server that only their computer can reach. gRPC needs nothing like it: browsers don't speak HTTP/2 without TLS.
+ */
+export function enforceBrowserPolicy(
+  serve: RequestListener,
+  { origins = [], hosts = ownHosts([]) }: BrowserPolicy = {},
+): RequestListener {
+  const allowsAll = origins.includes('*');
+  return (request, response) => {
+    const { origin = '' } = request.headers;
+    const isAllowed = allowsAll || origins.includes(origin);
+    if (!allowsAll && origins.length > 0) preset(response, 'Vary', 'Origin');
+    if (isAllowed) preset(response, ...CORS, allowsAll ? '*' : origin);
+    const host = refusedHost(request, hosts);
+    if (host !== undefined && !isMonitoring(request)) respond(request, response, misdirected(host));
+    else if (origins.length > 0 && request.method === 'OPTIONS')
+      respond(request, response, { status: 200, body: '' });
+    else if (!isAllowed && isChangeFromOtherSite(request)) respond(request, response, forbidden(origin));
+    else serve(request, response);
+  };
+}
+
+/** A read needs no refusal: without CORS headers, the browser keeps the response from the script. */
+function isChangeFromOtherSite({ method, headers }: IncomingMessage): boolean {
+  const { origin, host, 'sec-fetch-site': site } = headers;
+  if (origin === undefined || method === 'GET' || method === 'HEAD') return false;
+  // Behind a reverse proxy, this server may have another name than the browser knows.
+  if (site !== undefined) return site !== 'same-origin';
+  return origin !== `http://${host}` && origin !== `https://${host}`;
+}
+
+/** Closes the connection if there is a body, because nothing limits its length here. */
+function respond(request: IncomingMessage, response: ServerResponse, answer: Reply): void {
+  send(response, hasBody(request) ? { ...answer, headers: { Connection: 'close' } } : answer);
+}
+
+function misdirected(host: string): Reply {
+  return text(
+    421,
+    `confetd: requests to the host name ${JSON.stringify(host)} are refused: use TLS, or list all names and addresses that clients use in --host-whitelist\n`,
+  );
+}
+
+function forbidden(origin: string): Reply {
+  const message = `confetd: pages of the web site ${origin} may not use this API: add it to --cors if they should`;
+  return json(403, { error: message, message, code: 7 });
+}
+
+/** Decides about a host name in lower case, or an IP address without brackets. */
+export type HostRule = (host: string) => boolean;
+
+/** The name or address in an authority, without the port. */
+const HOST = /^\[?(.*?)\]?(?::\d*)?$/s;
+const ABSOLUTE_TARGET = /^[a-z]+:\/\/([^/?]*)/i;
+
+/** Accepts what no web site can own: IP addresses, names without a dot, and the given names of this host. */
+export function ownHosts(names: readonly string[]): HostRule {
+  const isOwn = listedHosts(['localhost', ...names.filter((name) => name !== '*')]);
+  // `name.` is a top-level domain, so it doesn't count as a name without a dot.
+  return (host) => !host.includes('.') || isIP(host) !== 0 || isOwn(host);
+}
+
+/** Accepts only these names and addresses, in any case and with or without a final dot; with `*`, all. */
+export function listedHosts(hosts: readonly string[]): HostRule {
+  const normalized = (host: string) => host.toLowerCase().replace(/^\[|[\].]$/g, '');
+  const listed = new Set(hosts.map(normalized));
+  return (host) => listed.has('*') || listed.has(normalized(host));
+}
+
+/**
+ * The host that a request is addressed to, if the rule refuses it. A web site can make its own name resolve to this
+ * server (DNS rebinding), and then browsers let its scripts use the API. They don't do that over TLS, because the
+ * certificate is for another name.
+ */
+export function refusedHost(
+  { socket, headers, url = '' }: IncomingMessage,
+  allows: HostRule,
+): string | undefined {
+  if ((socket as Partial<TLSSocket>).encrypted === true) return undefined;
+  // A complete URL as the target replaces the header (RFC 9112, section 3.2.2).
+  const authority = ABSOLUTE_TARGET.exec(url)?.[1] ?? headers.host ?? '';
+  const host = (HOST.exec(authority)?.[1] ?? authority).toLowerCase();
+  return allows(host) ? undefined : host;
+}

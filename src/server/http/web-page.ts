@@ -1,0 +1,78 @@
+import { NOT_FOUND, type Reply, text } from './response.js';
+import type { HttpRequest, Route } from './router.js';
+
+export interface PageFile {
+  readonly content: Buffer;
+  /** The same, compressed with gzip. */
+  readonly packed: Buffer;
+  /** Differs for each content. */
+  readonly tag: string;
+}
+
+/** The files of the web page, by their names. */
+export type PageFiles = ReadonlyMap<string, PageFile>;
+
+const TYPES: Readonly<Record<string, string>> = {
+  html: 'text/html; charset=utf-8',
+  css: 'text/css; charset=utf-8',
+  js: 'text/javascript; charset=utf-8',
+};
+
+const HEADERS = {
+  // Only the page's own files are loaded and run, whatever keys and the output of commands contain.
+  'Content-Security-Policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'X-Content-Type-Options': 'nosniff',
+  'Referrer-Policy': 'no-referrer',
+  // After an update of confetd, the page must not be put together from files of two versions.
+  'Cache-Control': 'no-cache',
+  Vary: 'Accept-Encoding',
+};
+
+/**
+ * The web page, at `/ui` and for browsers also at `/`. It contains no data: its script asks the API, like every other
+ * client.
+ */
+export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
+  const answer = async (name: string, { headers: asked }: HttpRequest): Promise<Reply> => {
+    const file = (await files()).get(name);
+    if (file === undefined) return NOT_FOUND;
+    const headers = { ...HEADERS, ETag: file.tag };
+    if (asked['if-none-match'] === file.tag) return { status: 304, headers, body: '' };
+    const contentType = TYPES[name.replace(/^.*\./, '')] ?? '';
+    if (!/\bgzip\b/.test(String(asked['accept-encoding'])))
+      return { status: 200, contentType, headers, body: file.content };
+    return {
+      status: 200,
+      contentType,
+      headers: { ...headers, 'Content-Encoding': 'gzip' },
+      body: file.packed,
+    };
+  };
+  return [
+    {
+      path: '/ui/',
+      verbs: ['GET'],
+      serve: (request) => answer(request.path.slice('/ui/'.length) || 'index.html', request),
+    },
+    {
+      path: '/',
+      // Other programs get the same response as from etcd.
+      verbs: ['GET', 'PUT', 'POST', 'DELETE'],
+      serve: async (request) => (isBrowser(request) ? answer('index.html', request) : NOT_FOUND),
+    },
+  ];
+}
+
+/** For daemons without the web page: tells where to find it. */
+export function noPageRoutes(hint: () => string): Route[] {
+  const serve = async (): Promise<Reply> => text(404, `${hint()}\n`);
+  return [
+    { path: '/ui', verbs: ['GET'], serve },
+    { path: '/', verbs: ['GET'], serve: async (request) => (isBrowser(request) ? serve() : NOT_FOUND) },
+  ];
+}
+
+function isBrowser({ verb, headers }: HttpRequest): boolean {
+  return (verb === 'GET' || verb === 'HEAD') && headers.accept?.includes('text/html') === true;
+}

@@ -1,0 +1,74 @@
+import { STATUS_CODES } from 'node:http';
+import { goJson } from '../../lib/text/index.js';
+import { type GrpcStatus, Status } from '../grpc/status.js';
+import { json, type Reply, text } from '../http/response.js';
+import type { ApiVersions } from '../methods/versions.js';
+
+/** The HTTP status of each gRPC status. */
+const HTTP_STATUS: Readonly<Record<Status, number>> = {
+  [Status.OK]: 200,
+  [Status.CANCELLED]: 499,
+  [Status.UNKNOWN]: 500,
+  [Status.INVALID_ARGUMENT]: 400,
+  [Status.DEADLINE_EXCEEDED]: 504,
+  [Status.NOT_FOUND]: 404,
+  [Status.ALREADY_EXISTS]: 409,
+  [Status.PERMISSION_DENIED]: 403,
+  [Status.RESOURCE_EXHAUSTED]: 429,
+  [Status.FAILED_PRECONDITION]: 400,
+  [Status.ABORTED]: 409,
+  [Status.OUT_OF_RANGE]: 400,
+  [Status.UNIMPLEMENTED]: 501,
+  [Status.INTERNAL]: 500,
+  [Status.UNAVAILABLE]: 503,
+  [Status.DATA_LOSS]: 500,
+  [Status.UNAUTHENTICATED]: 401,
+};
+const HTTP_STATUS_BEFORE_3_6: Readonly<Record<Status, number>> = {
+  ...HTTP_STATUS,
+  [Status.CANCELLED]: 408,
+  [Status.FAILED_PRECONDITION]: 412,
+};
+
+/**
+ * The gateway's errors. The bodies have the fields of all versions of etcd, because clients of 3.4 look for `error` and
+ * `grpc_code`. What can't be both depends on the version that this member reports.
+ */
+export class GatewayErrors {
+  readonly #isOld: boolean;
+  readonly notFound: Reply;
+  readonly notAllowed: Reply;
+
+  constructor(versions: ApiVersions) {
+    this.#isOld = versions.storage === undefined;
+    this.notFound = this.#isOld
+      ? text(404, 'Not Found\n')
+      : json(404, { code: Status.NOT_FOUND, message: 'Not Found' });
+    this.notAllowed = this.#isOld
+      ? text(405, 'Method Not Allowed\n')
+      : json(501, { code: Status.UNIMPLEMENTED, message: 'Method Not Allowed' });
+  }
+
+  status({ code }: GrpcStatus): number {
+    return (this.#isOld ? HTTP_STATUS_BEFORE_3_6 : HTTP_STATUS)[code];
+  }
+
+  /** The response to a call that failed. */
+  answer(error: GrpcStatus): Reply {
+    const { code, details } = error;
+    return {
+      status: this.status(error),
+      contentType: 'application/json',
+      body: goJson({ error: details, message: details, code }),
+    };
+  }
+
+  /** The end of a stream that failed. */
+  ofStream(error: GrpcStatus): string {
+    const http_code = this.status(error);
+    const { code, details } = error;
+    const http_status = STATUS_CODES[http_code];
+    const fields = { grpc_code: code, http_code, message: details, http_status };
+    return goJson({ error: this.#isOld ? fields : { ...fields, code } });
+  }
+}

@@ -1,0 +1,159 @@
+import type { ServerResponse } from 'node:http';
+import type { Log } from '../../lib/io/index.js';
+import type { Caller } from '../../store/auth/index.js';
+import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.js';
+import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.js';
+import type { Batcher } from '../http/batcher.js';
+import { begin, received } from '../http/response.js';
+import type { GatewayErrors } from './errors.js';
+
+export interface JsonStreamOptions {
+  readonly caller: Caller;
+  readonly open: OpenStream<unknown, unknown>;
+  /** The messages of the client. */
+  readonly requests: readonly unknown[];
+  /** Whether the call continues after the last one. */
+  readonly staysOpen: boolean;
+  readonly encode: (response: unknown) => Buffer;
+  /** Formats an encoded message as JSON, in pieces. */
+  readonly format: (message: Buffer) => Iterable<string>;
+  readonly response: ServerResponse;
+  readonly turns: Batcher;
+  readonly errors: GatewayErrors;
+  readonly log: Log;
+  /** Called once, when the response has been sent or the client has left. */
+  readonly ended: (code: Status) => void;
+}
+
+/** Unsent responses above which no more requests are passed on. */
+const MAX_UNSENT_BYTES = 64 * 1024;
+
+/**
+ * A streaming call whose client receives each response as a line of JSON. A response is formatted when the client has
+ * received the previous ones.
+ */
+export class JsonStream implements StreamCall<unknown> {
+  readonly caller: Caller;
+  unsentBytes = 0;
+  readonly #options: JsonStreamOptions;
+  readonly #handler: StreamHandler<unknown>;
+  #nextRequest = 0;
+  #isPaused = false;
+  readonly #queue: Buffer[] = [];
+  #hasEnded = false;
+  #failure: GrpcStatus | undefined;
+
+  constructor(options: JsonStreamOptions) {
+    this.#options = options;
+    this.caller = options.caller;
+    options.response.on('close', () => this.#close());
+    this.#handler = options.open(this);
+  }
+
+  /** Passes on the client's requests. */
+  start(): void {
+    this.#read();
+  }
+
+  /** A connection has only one call. */
+  mustWait(): boolean {
+    return false;
+  }
+
+  send(response: unknown): void {
+    if (this.#hasEnded) return;
+    const message = this.#options.encode(response);
+    this.unsentBytes += message.length;
+    if (this.#queue.push(message) === 1) this.#schedule();
+  }
+
+  end(failure?: GrpcStatus): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#failure = failure;
+    if (this.#queue.length === 0) this.#finish();
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#read();
+  }
+
+  #read(): void {
+    const { requests, staysOpen, log } = this.#options;
+    try {
+      while (!this.#isPaused && !this.#hasEnded && this.unsentBytes <= MAX_UNSENT_BYTES) {
+        const at = this.#nextRequest++;
+        if (at < requests.length) this.#handler.request(requests[at]);
+        else {
+          if (at === requests.length && !staysOpen) this.#handler.requestsEnded();
+          return;
+        }
+      }
+    } catch (error) {
+      this.end(toGrpcStatus(error, log));
+      void this.#handler.left();
+    }
+  }
+
+  #schedule(): void {
+    this.#options.turns.add({ flush: () => void this.#sendNext() });
+  }
+
+  async #sendNext(): Promise<void> {
+    const [message] = this.#queue;
+    if (message === undefined) return;
+    const { log } = this.#options;
+    try {
+      await this.#write(message);
+    } catch (error) {
+      this.end(toGrpcStatus(error, log));
+    }
+    this.#queue.shift();
+    this.unsentBytes -= message.length;
+    if (this.#queue.length > 0) this.#schedule();
+    else if (this.#hasEnded) this.#finish();
+    if (this.#hasEnded) return;
+    this.#handler.sent?.();
+    this.#read();
+  }
+
+  async #write(message: Buffer): Promise<void> {
+    const { response, format } = this.#options;
+    this.#begin();
+    let text = '{"result":';
+    for (const piece of format(message)) {
+      if (!response.write(text)) await received(response);
+      if (response.destroyed) return;
+      text = piece;
+    }
+    if (!response.write(`${text}}\n`)) await received(response);
+  }
+
+  #finish(): void {
+    const { response, errors } = this.#options;
+    this.#begin();
+    response.end(this.#failure === undefined ? '' : errors.ofStream(this.#failure));
+  }
+
+  #begin(): void {
+    const { response, errors } = this.#options;
+    if (response.headersSent || response.destroyed) return;
+    const status = this.#failure === undefined ? 200 : errors.status(this.#failure);
+    begin(response, { status, contentType: 'application/json' });
+  }
+
+  #close(): void {
+    const { response, ended } = this.#options;
+    const hasLeft = !response.writableFinished;
+    ended(hasLeft ? Status.CANCELLED : (this.#failure?.code ?? Status.OK));
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    void this.#handler.left();
+  }
+}

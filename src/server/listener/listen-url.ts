@@ -1,0 +1,54 @@
+import { ConfetdError } from '../../lib/index.js';
+
+export interface ListenAddress {
+  /** As Node's `listen` expects it: no brackets around IPv6. */
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+}
+
+/** An address to listen on, and the flag that names it. */
+export interface ConfiguredAddress {
+  readonly flag: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The default for a URL without a port: etcd's client port. */
+const CLIENT_PORT = 2379;
+
+/** Parses an entry of listen-client-urls; `usage` errors explain what is wrong with it. */
+export function parseListenUrl(text: string): ListenAddress {
+  const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(text);
+  const [, scheme, hostname, portText] = match ?? [];
+  const port = portText === undefined ? CLIENT_PORT : Number(portText);
+  if (scheme === undefined || hostname === undefined || port > 65535) {
+    throw new ConfetdError(
+      'usage',
+      `${text} is not a URL to listen on: expected http://ADDRESS:PORT, such as http://127.0.0.1:2379`,
+    );
+  }
+  // Resolvers may return ::1 first, but clients connect to 127.0.0.1 by default.
+  const host = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
+  return { host, port, tls: scheme === 'https' };
+}
+
+export function isLocalhostUrl(url: string): boolean {
+  return /^https?:\/\/localhost(?:[:/]|$)/.test(url);
+}
+
+/** `host:port`, with brackets where the host is IPv6. */
+export function hostPort({ host, port }: { host: string; port: number }): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** Whether a bound address is reachable only from this machine. */
+export function isLoopback(address: string): boolean {
+  return address === '::1' || /^(?:::ffff:)?127\./.test(address);
+}
+
+/** The meaning of an error code of `listen` that may pass once the network is configured; undefined for other codes. */
+export function unavailableAddressReason(code: string | undefined): string | undefined {
+  if (code === 'EADDRNOTAVAIL') return 'no network interface has this address';
+  return code === 'ENOTFOUND' || code === 'EAI_AGAIN' ? 'this host name does not resolve' : undefined;
+}

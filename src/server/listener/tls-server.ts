@@ -1,0 +1,148 @@
+import type https from 'node:https';
+import type { Socket } from 'node:net';
+import type { DetailedPeerCertificate, PeerCertificate, SecureContextOptions, TLSSocket } from 'node:tls';
+import { messageOf, systemCode } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { certificateRejection } from './certificate-policy.js';
+import type { ListenerTls } from './tls-files.js';
+
+type SocketListener = (socket: Socket) => void;
+
+/** Options for an HTTPS server whose certificates {@link manageCertificates} keeps up to date. */
+export function tlsServerOptions(tls: ListenerTls, handshakeMs: number): https.ServerOptions {
+  return {
+    ...contextOf(tls),
+    // gRPC clients offer only h2. Clients that offer both, such as curl, expect the HTTP API, which is HTTP/1.1.
+    ALPNProtocols: ['http/1.1', 'h2'],
+    handshakeTimeout: handshakeMs,
+    requestCert: tls.clientCertAuth,
+    rejectUnauthorized: tls.clientCertAuth,
+  };
+}
+
+/**
+ * Makes a server use the latest certificates in each handshake, and serve only clients whose certificates are accepted.
+ * `tls` is what the server was created with.
+ */
+export function manageCertificates(
+  server: https.Server,
+  tls: ListenerTls,
+  latest: () => Promise<ListenerTls>,
+  refusals: HandshakeErrorLog,
+): void {
+  let current = tls;
+  const shakeHands = server.listeners('connection') as SocketListener[];
+  server.removeAllListeners('connection');
+  server.on('connection', (socket: Socket) => {
+    // Reading it once keeps it for the log after the socket is closed.
+    void socket.remoteAddress;
+    // An error may occur before a server has taken over the socket.
+    socket.on('error', () => {});
+    void latest().then((renewed) => {
+      if (renewed !== current) server.setSecureContext(contextOf(renewed));
+      current = renewed;
+      if (!socket.destroyed) for (const shake of shakeHands) shake.call(server, socket);
+    });
+  });
+  const serve = server.listeners('secureConnection') as SocketListener[];
+  server.removeAllListeners('secureConnection');
+  server.on('secureConnection', (socket: TLSSocket) => {
+    const refusal = certificateRejection(socket.getPeerX509Certificate(), current, "the client's");
+    if (refusal === undefined) {
+      parseOnce(socket);
+      for (const each of serve) each.call(server, socket);
+      return;
+    }
+    socket.on('error', () => {});
+    refusals.tell(new Error(refusal), socket);
+    socket.destroy();
+  });
+  server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
+    refusals.tell(error, socket);
+    socket.destroy();
+  });
+}
+
+/** Each call asks the socket for the client's certificate, and parsing it takes 0.1 ms. */
+function parseOnce(socket: TLSSocket): void {
+  const certificate = socket.getPeerCertificate();
+  socket.getPeerCertificate = () => certificate as PeerCertificate & DetailedPeerCertificate;
+}
+
+/** The settings that a renewal replaces. */
+function contextOf({ cert, key, ca, protocol }: ListenerTls): SecureContextOptions {
+  return { cert, key, minVersion: 'TLSv1.2', ...protocol, ...(ca === undefined ? {} : { ca }) };
+}
+
+/** Minimum interval between log lines about failed handshakes, so that clients can't fill the log. */
+const QUIET_MS = 1_000;
+
+/** Logs why TLS handshakes fail. */
+export class HandshakeErrorLog {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  #toldMs = Number.NEGATIVE_INFINITY;
+  #untold = 0;
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  tell(error: Error, socket: TLSSocket): void {
+    const now = this.#clock.monotonicMs();
+    if (now - this.#toldMs < QUIET_MS) {
+      this.#untold++;
+      return;
+    }
+    this.#toldMs = now;
+    const more = this.#untold === 0 ? {} : { untold: this.#untold };
+    this.#untold = 0;
+    this.#log.warn(
+      { address: addressOf(socket), ...more },
+      `refused a TLS connection: ${tlsRefusal(error, socket)}`,
+    );
+  }
+}
+
+/** A TLS socket forgets its address when it is closed; the socket below it, which isn't in the documented API, does not. */
+function addressOf(socket: TLSSocket): string | undefined {
+  return socket.remoteAddress ?? (socket as { readonly _parent?: Socket })._parent?.remoteAddress;
+}
+
+/** Explains why a handshake failed, from the server's point of view. */
+function tlsRefusal(error: Error, { authorizationError }: Pick<TLSSocket, 'authorizationError'>): string {
+  const code = `${String(authorizationError ?? '')} ${systemCode(error) ?? ''} ${messageOf(error)}`;
+  return REASONS.find(([pattern]) => pattern.test(code))?.[1] ?? messageOf(error);
+}
+
+const REASONS: readonly (readonly [RegExp, string])[] = [
+  [/CERT_HAS_EXPIRED/, "the client's certificate has expired: renew it"],
+  [/CERT_NOT_YET_VALID/, "the client's certificate is not valid yet: check the clocks of both hosts"],
+  [
+    /SELF_SIGNED_CERT|UNABLE_TO_|CERT_SIGNATURE_FAILURE|INVALID_CA/,
+    "the client's certificate is not signed by a CA in the trusted CA file",
+  ],
+  [
+    /INVALID_PURPOSE/,
+    "the client's certificate is not for clients: its extendedKeyUsage must include clientAuth",
+  ],
+  [
+    /PEER_DID_NOT_RETURN_A_CERTIFICATE/,
+    'the client sent no certificate, but client certificates are required',
+  ],
+  [/HTTP_REQUEST|WRONG_VERSION_NUMBER/, 'the client does not use TLS: does it connect to an http:// URL?'],
+  [
+    /alert[ _](unknown[ _]ca|bad[ _]certificate|certificate[ _](unknown|expired))/i,
+    "the client does not trust this server's certificate",
+  ],
+  [
+    /UNSUPPORTED_PROTOCOL|NO_SHARED_CIPHER/,
+    'the client offers no TLS version or cipher suite that is accepted here: see --tls-min-version and --cipher-suites',
+  ],
+  [/ERR_TLS_HANDSHAKE_TIMEOUT/, 'the handshake took too long'],
+  [
+    /ECONNRESET/,
+    "the client aborted the handshake: it may not trust this server's certificate, or reject its names or dates",
+  ],
+];

@@ -1,0 +1,168 @@
+import type { Registry } from 'prom-client';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { MemberService } from '../../store/index.js';
+import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
+import { type Method, method } from './method.js';
+import type { RenderControl } from './render-control.js';
+import { LatestStatus } from './render-status.js';
+import { type ApiVersions, duringDowngrade } from './versions.js';
+
+/** The result of each HTTP path; `http/` formats it. */
+export interface PathResults {
+  readonly '/health': Health;
+  /** Whether this process works. */
+  readonly '/livez': readonly CheckResult[];
+  readonly '/livez/serializable_read': readonly CheckResult[];
+  /** Whether reads and writes are served. */
+  readonly '/readyz': readonly CheckResult[];
+  readonly '/readyz/data_corruption': readonly CheckResult[];
+  readonly '/readyz/linearizable_read': readonly CheckResult[];
+  readonly '/readyz/non_learner': readonly CheckResult[];
+  readonly '/readyz/serializable_read': readonly CheckResult[];
+  /** The renderer's status, or the reason why there is none. */
+  readonly '/readyz/render': RenderStatusResponse | string;
+  readonly '/version': ApiVersions;
+  readonly '/members': MemberListResponse;
+  /** In the Prometheus text format. */
+  readonly '/metrics': { readonly contentType: string; readonly body: string };
+}
+
+/** Each port serves some of the paths. The methods receive the query. */
+export type PathMethods<Answers = PathResults> = {
+  readonly [Path in keyof Answers]?: Method<URLSearchParams, Answers[Path]>;
+};
+
+interface MemberPathParts {
+  readonly member: MemberService;
+  readonly clock: Clock;
+  readonly versions: ApiVersions;
+  readonly render?: RenderControl;
+  readonly registry?: Registry;
+}
+
+/** The paths on a member's client port. */
+export function memberPaths({ member, clock, versions, render, registry }: MemberPathParts): PathMethods {
+  return {
+    '/health': memberHealth(member, clock),
+    ...checkPaths(member, clock),
+    '/version': version(versions, () => member),
+    ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
+    ...(registry === undefined ? {} : { '/metrics': metrics(registry) }),
+  };
+}
+
+/** The paths that members request from each other; there may be no member yet. */
+export function peerPaths(versions: ApiVersions, member: () => MemberService | undefined): PathMethods {
+  return {
+    '/members': method({
+      permission: 'none',
+      run: async () => {
+        const list = await member()?.memberList({ linearizable: false });
+        if (list === undefined) throw new ConfetdError('unavailable', 'the member is starting');
+        // Whoever first connects with the ID of a member that hasn't started becomes that member.
+        return {
+          ...list,
+          members: list.members.map((each) => (each.name === '' ? { ...each, ID: 0n } : each)),
+        };
+      },
+    }),
+    '/version': version(versions, member),
+  };
+}
+
+/** The paths of a daemon without a member. It is healthy while it can watch its source. */
+export function renderPaths(
+  render: RenderControl,
+  registry: Registry,
+  clock: Clock,
+  hidesReasons: boolean,
+): PathMethods {
+  return {
+    '/health': method({
+      permission: 'none',
+      run: async () => {
+        const { sourceError } = await publicStatus(render, () => hidesReasons).status();
+        return sourceError === '' ? { healthy: true } : { healthy: false, reason: sourceError };
+      },
+    }),
+    '/livez': livez,
+    '/readyz/render': renderReadiness(render, clock),
+    '/metrics': metrics(registry),
+  };
+}
+
+/** This process responds. */
+export const livez: Method<unknown, readonly CheckResult[]> = method({
+  permission: 'none',
+  run: async () => [],
+});
+
+function version(
+  versions: ApiVersions,
+  member: () => MemberService | undefined,
+): Method<unknown, ApiVersions> {
+  return method({
+    permission: 'none',
+    run: async () => duringDowngrade(versions, member()?.downgradeTarget ?? ''),
+  });
+}
+
+export function metrics(registry: Registry): Method<unknown, PathResults['/metrics']> {
+  return method({
+    permission: 'none',
+    run: async () => ({ contentType: registry.contentType, body: await registry.metrics() }),
+  });
+}
+
+/** Never has reasons: they may quote any file, and health checks are open even where the keys aren't. */
+export function renderReadiness(
+  render: Pick<RenderControl, 'status'>,
+  clock: Clock,
+): Method<unknown, RenderStatusResponse | string> {
+  const latest = new LatestStatus(
+    publicStatus(render, () => true),
+    clock,
+  );
+  return method({ permission: 'none', run: () => latest.fresh() });
+}
+
+/** The status for health checks, which need no user. `hidesReasons`: whether the keys aren't for everyone. */
+export function publicStatus(
+  render: Pick<RenderControl, 'status'>,
+  hidesReasons: () => boolean,
+): Pick<RenderControl, 'status'> {
+  return {
+    status: () =>
+      render.status().then(
+        (status) => (hidesReasons() ? withoutReasons(status) : status),
+        (error: unknown) => {
+          throw hidesReasons() ? new ConfetdError('unavailable', hidden(messageOf(error))) : error;
+        },
+      ),
+  };
+}
+
+function withoutReasons(status: RenderStatusResponse): RenderStatusResponse {
+  // etcd's own sentences quote nothing, and tell that this daemon lacks a user or a permission.
+  const refusal = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
+    status.sourceError,
+  );
+  return {
+    ...status,
+    resources: status.resources.map((resource) => ({
+      ...resource,
+      lastError: hidden(resource.lastError),
+      configError: hidden(resource.configError),
+    })),
+    configErrors: status.configErrors.map(hidden),
+    sourceError: (refusal === null ? '' : `${refusal[0]}: `) + hidden(status.sourceError),
+  };
+}
+
+/** Errors may quote keys, and what commands print. */
+function hidden(error: string): string {
+  return error === '' ? '' : 'see confetctl render status';
+}

@@ -1,0 +1,36 @@
+import type {
+  RenderPreviewRequest,
+  RenderPreviewResponse,
+  RenderStatusResponse,
+  RenderWaitResponse,
+  RenderWhyResponse,
+} from '../../proto/generated/render.js';
+
+/** The interface of the daemon's renderer for the API; the renderer itself runs in a worker. */
+export interface RenderControl {
+  status(): Promise<RenderStatusResponse>;
+  /**
+   * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
+   * entries. `reveal` includes what is sensitive.
+   */
+  why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
+  /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
+  pause(dest: string, forMs: number): Promise<void>;
+  /** Ends the pause of a file, or of all files for ''. */
+  resume(dest: string): Promise<void>;
+  /**
+   * Renders a file that is held because of its source, or because it was edited by hand; for '', every file that is held
+   * because of its source. Returns those.
+   */
+  accept(dest: string): Promise<readonly string[]>;
+  /** Tries a file again now, or all that have failed for ''. Returns the files that are tried. */
+  retry(dest: string): Promise<readonly string[]>;
+  /**
+   * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`
+   * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any. With `reveal`, the
+   * errors aren't redacted.
+   */
+  wait(revision: number, timeoutMs: number, key: string, reveal?: boolean): Promise<RenderWaitResponse>;
+  /** Shows how files would change if keys had other values. */
+  preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
+}

@@ -1,0 +1,266 @@
+import type { Registry } from 'prom-client';
+import { etcdError } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { ElectionService } from '../../proto/generated/etcd_election.js';
+import type { LockService } from '../../proto/generated/etcd_lock.js';
+import {
+  AlarmRequest_AlarmAction,
+  type ClusterService,
+  type KVService,
+  type LeaseService,
+  type MaintenanceService,
+  type ResponseHeader,
+  type StatusResponse,
+  type WatchService,
+} from '../../proto/generated/etcd_rpc.js';
+import type { HistoryService } from '../../proto/generated/history.js';
+import { Accesses, confirmPermission } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import { parsePeerUrls } from '../../store/index.js';
+import type { Snapshots } from '../../store/snapshot/index.js';
+import { memberRenderAuthorizer } from '../authorization/render-authorizer.js';
+import { type AuthMethods, authMethods } from './auth.js';
+import { electionMethods } from './concurrency/election.js';
+import { lockMethods } from './concurrency/lock.js';
+import { type HealthMethods, healthMethods } from './health.js';
+import { memberPaths, type PathMethods } from './http-paths.js';
+import { leaseMethods } from './lease.js';
+import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
+import { downgrade, snapshotBlobs } from './maintenance.js';
+import type { ServiceMethods } from './method.js';
+import { MemberGate } from './method.js';
+import { type RenderMethods, renderMethods } from './render.js';
+import type { RenderControl } from './render-control.js';
+import { ResponseHeaders } from './response-headers.js';
+import { type V2Methods, v2Methods } from './v2.js';
+import {
+  checkChanges,
+  checkDeleteRange,
+  checkPut,
+  checkRange,
+  checkRangeStream,
+  checkTxn,
+} from './validation.js';
+import { type ApiVersions, duringDowngrade } from './versions.js';
+
+/**
+ * All methods that clients can call on a member. Protocols use this table, never the member or the renderer directly,
+ * so that every method has an entry that defines who may call it.
+ */
+export interface MethodTable {
+  readonly KV: ServiceMethods<typeof KVService>;
+  readonly Watch: ServiceMethods<typeof WatchService>;
+  readonly Lease: ServiceMethods<typeof LeaseService>;
+  readonly Cluster: ServiceMethods<typeof ClusterService>;
+  readonly Maintenance: ServiceMethods<typeof MaintenanceService>;
+  readonly Auth: AuthMethods;
+  readonly History: ServiceMethods<typeof HistoryService>;
+  readonly Lock: ServiceMethods<typeof LockService>;
+  readonly Election: ServiceMethods<typeof ElectionService>;
+  readonly Health: HealthMethods;
+  readonly V2: V2Methods;
+  /** Undefined if this daemon renders nothing. */
+  readonly Render: RenderMethods | undefined;
+  readonly paths: PathMethods;
+  readonly limits: ApiLimits;
+  /** Creates the headers of stream responses, which the protocols build themselves. */
+  readonly headers: ResponseHeaders;
+  /** Ends every stream, including any that are opened later. */
+  endStreams(): void;
+}
+
+/** The components that implement the methods. */
+export interface MethodTableParts {
+  readonly member: MemberService;
+  readonly clock: Clock;
+  readonly versions: ApiVersions;
+  readonly electionTimeoutMs: number;
+  readonly limits?: Partial<ApiLimits>;
+  /** Without it, the Render service responds with UNIMPLEMENTED. */
+  readonly render?: RenderControl;
+  /** Without it, Maintenance.Snapshot responds with UNIMPLEMENTED. */
+  readonly snapshots?: Pick<Snapshots, 'open'>;
+  /** Served at /metrics; without it, that path doesn't exist. */
+  readonly registry?: Registry;
+}
+
+export function createMethodTable(parts: MethodTableParts): MethodTable {
+  const { member, clock, render, snapshots } = parts;
+  const limits = { ...DEFAULT_API_LIMITS, ...parts.limits };
+  const gate = new MemberGate(member, clock, parts.electionTimeoutMs);
+  const headers = new ResponseHeaders(member);
+  const accesses = new Accesses((lease, from) => member.nextLeaseKey(lease, from));
+  /** The cluster service's headers contain no revision: membership isn't part of the keyspace. */
+  const withoutRevision = <T extends { header: ResponseHeader | undefined }>(response: T): T => {
+    response.header = headers.at(0);
+    return response;
+  };
+  const methods: Omit<MethodTable, 'Lock' | 'Election'> = {
+    KV: {
+      range: gate.method({
+        permission: accesses.range,
+        learner: ({ serializable }) => serializable,
+        check: checkRange,
+        run: (request, author) => member.range(request, author),
+      }),
+      rangeStream: gate.stream({
+        permission: accesses.range,
+        run: async function* (request) {
+          checkRangeStream(request);
+          for await (const rangeResponse of member.rangeStream(request)) yield { rangeResponse };
+        },
+      }),
+      put: gate.method({
+        permission: accesses.put,
+        check: (request) => checkPut(request, limits),
+        run: (request, author) => member.put(request, author),
+      }),
+      deleteRange: gate.method({
+        permission: accesses.deleteRange,
+        check: (request) => checkDeleteRange(request, limits),
+        run: (request, author) => member.deleteRange(request, author),
+      }),
+      txn: gate.method({
+        permission: accesses.txn,
+        check: (request) => checkTxn(request, limits),
+        run: (request, author) => member.txn(request, author),
+      }),
+      compact: gate.method({ permission: 'root', run: (request, author) => member.compact(request, author) }),
+    },
+    Watch: {
+      watch: gate.stream({ permission: accesses.watch, run: (spec, sink) => member.watch(spec, sink) }),
+    },
+    Lease: leaseMethods({ member, gate, headers, accesses, clock }),
+    Cluster: {
+      memberAdd: gate.method({
+        permission: 'root',
+        linearizableAuth: true,
+        check: ({ peerURLs }) => void parsePeerUrls(peerURLs),
+        run: (request, author) => member.memberAdd(request, author).then(withoutRevision),
+      }),
+      memberRemove: gate.method({
+        permission: 'root',
+        linearizableAuth: true,
+        run: (request, author) => member.memberRemove(request, author).then(withoutRevision),
+      }),
+      memberUpdate: gate.method({
+        permission: 'root',
+        linearizableAuth: true,
+        run: (request, author) => member.memberUpdate(request, author).then(withoutRevision),
+      }),
+      memberPromote: gate.method({
+        permission: 'root',
+        linearizableAuth: true,
+        run: (request, author) => member.memberPromote(request, author).then(withoutRevision),
+      }),
+      memberList: gate.method({
+        permission: 'user',
+        run: async (request, author) => {
+          const response = await member.memberList(request);
+          // Authentication may have been enabled while the request was waiting.
+          confirmPermission(member.rules, author, 'user', request);
+          return withoutRevision(response);
+        },
+      }),
+    },
+    Maintenance: {
+      alarm: gate.method({
+        permission: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'user' : 'root'),
+        run: (request, author) => member.alarm(request, author),
+      }),
+      status: gate.method({
+        permission: 'user',
+        learner: () => true,
+        run: async () => statusOf(member, headers, parts.versions),
+      }),
+      // Like moveLeader's, the response has no header: etcdctl prints `{}`.
+      defragment: gate.method({
+        permission: 'root',
+        run: async () => {
+          await member.defragment();
+          return { header: undefined };
+        },
+      }),
+      hash: gate.method({
+        permission: 'root',
+        run: async () => ({ hash: (await member.hashKv(0)).hash, header: headers.now() }),
+      }),
+      hashKv: gate.method({
+        permission: 'root',
+        run: async ({ revision }) => {
+          const { compactRevision, ...hashed } = await member.hashKv(revision);
+          // The header has the current revision, whichever one is hashed; a store that was never compacted reports -1.
+          return {
+            ...hashed,
+            header: headers.now(),
+            compactRevision: compactRevision === 0 ? -1 : compactRevision,
+          };
+        },
+      }),
+      snapshot: gate.stream({
+        permission: 'root',
+        learner: true,
+        // As in etcd, data that is being downgraded has no version.
+        run: (_request, _caller, signal) =>
+          snapshotBlobs(snapshots, member.downgradeTarget === '' ? parts.versions : {}, signal),
+      }),
+      moveLeader: gate.method({
+        permission: 'root',
+        linearizableAuth: true,
+        run: async ({ targetID }) => {
+          await member.moveLeader(targetID);
+          return { header: undefined };
+        },
+      }),
+      downgrade: gate.method({
+        permission: 'root',
+        run: async (request, author) => ({
+          version: await downgrade(request, author, member, parts.versions),
+          header: headers.now(),
+        }),
+      }),
+    },
+    Auth: authMethods(member, gate),
+    History: {
+      changes: gate.method({
+        permission: accesses.range,
+        learner: ({ serializable }) => serializable,
+        check: checkChanges,
+        run: (request, author) => member.changes(request, author),
+      }),
+    },
+    Health: healthMethods(gate),
+    V2: v2Methods(member, gate),
+    Render: render === undefined ? undefined : renderMethods(render, memberRenderAuthorizer(gate, member)),
+    paths: memberPaths(parts),
+    limits,
+    headers,
+    endStreams: () => gate.endStreams(),
+  };
+  const { KV, Lease } = methods;
+  const queues = { KV, Lease, member, headers, newest: new Map() };
+  return { ...methods, Lock: lockMethods(queues, gate), Election: electionMethods(queues, gate) };
+}
+
+function statusOf(member: MemberService, headers: ResponseHeaders, versions: ApiVersions): StatusResponse {
+  const now = member.status();
+  const targetVersion = member.downgradeTarget;
+  const leaderless = etcdError('noLeader').message;
+  const errors = [...now.errors];
+  if (now.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
+  return {
+    header: headers.at(now.revision),
+    version: versions.server,
+    dbSize: now.dbSize,
+    leader: now.leader,
+    raftIndex: now.committedIndex,
+    raftTerm: now.term,
+    raftAppliedIndex: now.appliedIndex,
+    errors,
+    dbSizeInUse: now.dbSizeInUse,
+    isLearner: now.isLearner,
+    storageVersion: duringDowngrade(versions, targetVersion).storage ?? '',
+    dbSizeQuota: now.dbSizeQuota,
+    downgradeInfo: { enabled: targetVersion !== '', targetVersion },
+  };
+}

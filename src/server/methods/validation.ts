@@ -1,0 +1,157 @@
+/**
+ * Checks that need no state and run before a request has any effect, with etcd's error texts in etcd's order. All fail
+ * with invalid_argument unless documented otherwise.
+ */
+import { ConfetdError, etcdError, toByteString } from '../../lib/index.js';
+import {
+  DeleteRangeRequest,
+  type LeaseGrantRequest,
+  PutRequest,
+  type RangeRequest,
+  type RequestOp,
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+  TxnRequest,
+} from '../../proto/generated/etcd_rpc.js';
+import type { ChangesRequest } from '../../proto/generated/history.js';
+import { checkKey, MAX_KEY_COST } from '../../store/mvcc/index.js';
+import type { ApiLimits } from './limits.js';
+import { checkWriteConflicts } from './txn-conflicts.js';
+
+type Bounds = Pick<ApiLimits, 'maxTxnOps' | 'maxRequestBytes'>;
+
+/** etcd's limit in seconds, about 285 years. */
+const MAX_LEASE_TTL_S = 9_000_000_000;
+
+/**
+ * Upper bound for the tags, lengths and numbers of one put, delete, range or compare, in addition to its keys and
+ * values.
+ */
+const OP_OVERHEAD_BYTES = 128;
+
+/**
+ * Limit for the operations of a transaction including nested ones, as a multiple of max-txn-ops. etcd has no such
+ * limit, but a request of 2 MiB could otherwise contain a quarter of a million nested operations.
+ */
+const NESTED_OPS_FACTOR = 64;
+
+export function checkRange(request: RangeRequest): void {
+  if (request.key.length === 0) throw etcdError('emptyKey');
+  // Enum fields can contain any number on the wire.
+  if (SortOrder[request.sortOrder] === undefined || SortTarget[request.sortTarget] === undefined) {
+    throw etcdError('invalidSortOption');
+  }
+}
+
+export function checkChanges({ key, revision, limit, next }: ChangesRequest): void {
+  if (key.length === 0) throw etcdError('emptyKey');
+  if ([revision, limit, next?.revision ?? 0, next?.sub ?? 0].some((value) => value < 0))
+    throw new ConfetdError('invalid_argument', 'confetd: revision, limit and next must not be negative');
+}
+
+/** Throws `unimplemented` for what can't be read in the order of the keys; clients then use Range. */
+export function checkRangeStream(request: RangeRequest): void {
+  checkRange(request);
+  const { sortOrder, sortTarget } = request;
+  const isByKey = sortTarget === SortTarget.Key && sortOrder === SortOrder.Ascend;
+  if (sortOrder !== SortOrder.None && !isByKey)
+    throw new ConfetdError('unimplemented', 'RangeStream does not support custom sort orders');
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  if (minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0)
+    throw new ConfetdError('unimplemented', 'RangeStream does not support revision filters');
+}
+
+export function checkPut(request: PutRequest, { maxRequestBytes }: Bounds): void {
+  checkPutOp(request);
+  // The exact size is computed only near the limit: encoding every request a second time would cost more than handling
+  // it.
+  if (request.key.length + request.value.length + OP_OVERHEAD_BYTES <= maxRequestBytes) return;
+  refuseAbove(maxRequestBytes, PutRequest.encode(request).finish());
+}
+
+export function checkDeleteRange(request: DeleteRangeRequest, { maxRequestBytes }: Bounds): void {
+  checkDeleteOp(request);
+  if (request.key.length + request.rangeEnd.length + OP_OVERHEAD_BYTES <= maxRequestBytes) return;
+  refuseAbove(maxRequestBytes, DeleteRangeRequest.encode(request).finish());
+}
+
+/**
+ * Checks the number of operations, the keys, the rules of each operation, conflicting writes and the size, in this
+ * order.
+ */
+export function checkTxn(request: TxnRequest, { maxTxnOps, maxRequestBytes }: Bounds): void {
+  checkTree(request, maxTxnOps, { left: maxTxnOps * NESTED_OPS_FACTOR });
+  checkWriteConflicts(request.success);
+  checkWriteConflicts(request.failure);
+  if (mostBytes(request) > maxRequestBytes) refuseAbove(maxRequestBytes, TxnRequest.encode(request).finish());
+}
+
+/** Throws out_of_range. */
+export function checkLeaseGrant(request: LeaseGrantRequest): void {
+  if (request.TTL > MAX_LEASE_TTL_S) throw etcdError('leaseTtlTooLarge');
+}
+
+function checkPutOp(request: PutRequest): void {
+  if (request.key.length === 0) throw etcdError('emptyKey');
+  if (request.ignoreValue && request.value.length !== 0) throw etcdError('valueProvided');
+  if (request.ignoreLease && request.lease !== 0n) throw etcdError('leaseProvided');
+  // The store limits keys by their cost, which is at most two per byte.
+  if (request.key.length * 2 > MAX_KEY_COST) checkKey(toByteString(request.key));
+}
+
+function checkDeleteOp(request: DeleteRangeRequest): void {
+  if (request.key.length === 0) throw etcdError('emptyKey');
+}
+
+function checkTree(txn: TxnRequest, maxOps: number, budget: { left: number }): void {
+  const ops = Math.max(txn.compare.length, txn.success.length, txn.failure.length);
+  if (ops > maxOps) throw etcdError('tooManyOps');
+  budget.left -= txn.compare.length + txn.success.length + txn.failure.length;
+  if (budget.left < 0) throw etcdError('tooManyOps');
+  for (const compare of txn.compare) if (compare.key.length === 0) throw etcdError('emptyKey');
+  // The operations of this level reduce the budget of the nested levels.
+  for (const op of txn.success) checkOp(op, maxOps - ops, budget);
+  for (const op of txn.failure) checkOp(op, maxOps - ops, budget);
+}
+
+function checkOp({ request }: RequestOp, maxOps: number, budget: { left: number }): void {
+  switch (request?.$case) {
+    case 'requestRange':
+      checkRange(request.value);
+      break;
+    case 'requestPut':
+      checkPutOp(request.value);
+      break;
+    case 'requestDeleteRange':
+      checkDeleteOp(request.value);
+      break;
+    case 'requestTxn':
+      checkTree(request.value, maxOps, budget);
+      break;
+    case undefined:
+      throw etcdError('keyNotFound');
+  }
+}
+
+/** An upper bound of the encoded size, computed without encoding. */
+function mostBytes(txn: TxnRequest): number {
+  let bytes = OP_OVERHEAD_BYTES;
+  for (const compare of txn.compare) {
+    const value = compare.targetUnion?.$case === 'value' ? compare.targetUnion.value.length : 0;
+    bytes += compare.key.length + compare.rangeEnd.length + value + OP_OVERHEAD_BYTES;
+  }
+  for (const ops of [txn.success, txn.failure]) {
+    for (const { request } of ops) {
+      bytes += OP_OVERHEAD_BYTES;
+      if (request === undefined) continue;
+      if (request.$case === 'requestTxn') bytes += mostBytes(request.value);
+      else if (request.$case === 'requestPut') bytes += request.value.key.length + request.value.value.length;
+      else bytes += request.value.key.length + request.value.rangeEnd.length;
+    }
+  }
+  return bytes;
+}
+
+function refuseAbove(maxBytes: number, encoded: Uint8Array): void {
+  if (encoded.length > maxBytes) throw etcdError('requestTooLarge');
+}

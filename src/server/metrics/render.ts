@@ -1,0 +1,142 @@
+import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Clock } from '../../lib/io/index.js';
+import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
+import type { RenderControl } from '../methods/render-control.js';
+import { LatestStatus } from '../methods/render-status.js';
+import { registerHistogram, registerSeries } from './series.js';
+
+const STATES = ['in_sync', 'pending', 'failed', 'held'];
+
+/** Registers metrics of the renderer and its source. They are requested from the renderer at each scrape. */
+export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
+  const latest = new LatestStatus(render, clock);
+  const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
+    registerSeries(registry, Gauge, { name, help }, async () => [[read(await latest.get())]]);
+  // A source that no resource wants to watch counts as connected.
+  const connected = ({ sourceState }: RenderStatusResponse): boolean =>
+    sourceState === 'connected' || sourceState === 'idle';
+  const secondsSince = (unixMs: number): number =>
+    unixMs === 0 ? 0 : Math.max(0, (clock.wallMs() - unixMs) / 1000);
+  gauge('confetd_render_source_connected', 'Whether the renderer receives key changes (1 or 0).', (status) =>
+    connected(status) ? 1 : 0,
+  );
+  gauge(
+    'confetd_render_source_lost_seconds',
+    'Time since the renderer lost its source, in seconds; 0 while connected.',
+    (status) => (connected(status) ? 0 : secondsSince(status.sourceSince)),
+  );
+  gauge('confetd_render_source_revision', 'Latest revision that the renderer has received.', (status) => {
+    return status.sourceRevision;
+  });
+  gauge(
+    'confetd_render_source_last_change_seconds',
+    'Time since the renderer received that revision, in seconds.',
+    (status) => secondsSince(status.sourceRevisionAt),
+  );
+  gauge('confetd_render_config_errors', 'Current number of errors in conf.d and templates.', (status) => {
+    return status.configErrors.length;
+  });
+  registerResourceMetrics(registry, latest);
+  registerDurations(registry, latest);
+  const byState = {
+    name: 'confetd_render_resources',
+    help: 'Number of resources by state.',
+    labelNames: ['state'],
+  };
+  registerSeries(registry, Gauge, byState, async () => {
+    const { resources } = await latest.get();
+    return STATES.map((state) => [resources.filter((one) => one.state === state).length, { state }]);
+  });
+}
+
+/** Resources beyond this number are counted, but have no series of their own. */
+const MAX_SERIES = 2_000;
+
+/** Metrics of each file. Counters restart with the renderer. */
+function registerResourceMetrics(registry: Registry, latest: LatestStatus): void {
+  const labelNames = ['resource', 'dest'];
+  type Read = (resource: ResourceStatus) => number;
+  const register = (Metric: typeof Gauge | typeof Counter, name: string, help: string, read: Read): void =>
+    registerSeries(
+      registry,
+      Metric,
+      { name: `confetd_render_resource_${name}`, help, labelNames },
+      async () => {
+        const found = (await latest.get()).resources.slice(0, MAX_SERIES);
+        return found.map((one) => [read(one), { resource: one.name, dest: one.dest }]);
+      },
+    );
+  const gauge = (name: string, help: string, read: Read) => register(Gauge, name, help, read);
+  const counter = (name: string, help: string, read: Read) => register(Counter, `${name}_total`, help, read);
+  gauge(
+    'ready',
+    'Whether the file matches its keys, passed its checks and was reloaded (1 or 0).',
+    ({ state }) => (state === 'in_sync' ? 1 : 0),
+  );
+  gauge(
+    'applied_revision',
+    'Revision that the file was rendered from.',
+    ({ appliedRevision }) => appliedRevision,
+  );
+  gauge('pending', 'Whether a render, a reload or a retry is pending (1 or 0).', ({ pending }) =>
+    pending === '' ? 0 : 1,
+  );
+  gauge(
+    'last_success_timestamp_seconds',
+    'Time when a pass last left the file up to date; 0 if not since the start.',
+    ({ succeededAt }) => succeededAt / 1000,
+  );
+  gauge(
+    'last_swap_timestamp_seconds',
+    'Time when the file was last replaced; 0 if not since the start.',
+    ({ swappedAt }) => swappedAt / 1000,
+  );
+  gauge('last_reload_ok', 'Whether the last reload succeeded or none was needed (1 or 0).', ({ reload }) =>
+    reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,
+  );
+  gauge(
+    'refused',
+    'Whether its service has refused the latest change of the file, and uses the previous one (1 or 0).',
+    ({ service }) => (service?.status === 'refused' ? 1 : 0),
+  );
+  counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
+  counter(
+    'render_seconds',
+    'Total time spent rendering the template in seconds, including lookups.',
+    ({ renderMs }) => renderMs / 1000,
+  );
+  counter(
+    'failures',
+    'Number of passes that failed because of a template, a command or the disk.',
+    ({ failures }) => failures,
+  );
+  counter('swaps', 'Number of times that the file was replaced.', ({ swaps }) => swaps);
+  counter(
+    'drifts',
+    'Number of times that the file was found modified by someone else.',
+    ({ drifts }) => drifts,
+  );
+  counter('reloads', 'Number of successful reloads.', ({ reloads }) => reloads);
+  counter('failed_reloads', 'Number of failed reloads.', ({ failedReloads }) => failedReloads);
+}
+
+/** Durations over all files: separate series for each bucket and file would be too many. */
+function registerDurations(registry: Registry, latest: LatestStatus): void {
+  const named = async (...names: readonly string[]) =>
+    (await latest.get()).histograms.filter(({ name }) => names.includes(name));
+  const histogram = (name: string, help: string, meter: string): void =>
+    registerHistogram(registry, { name: `confetd_render_${name}_seconds`, help }, async () =>
+      (await named(meter)).map((one) => [one]),
+    );
+  histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
+  histogram(
+    'latency',
+    'Time from the commit of a change to the replacement of an affected file in seconds.',
+    'latency',
+  );
+  const name = 'confetd_render_command_duration_seconds';
+  const help = 'Duration of check, verify and reload commands in seconds.';
+  registerHistogram(registry, { name, help, labelNames: ['command'] }, async () =>
+    (await named('check', 'verify', 'reload')).map((one) => [one, { command: one.name }]),
+  );
+}

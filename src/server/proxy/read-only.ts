@@ -1,0 +1,48 @@
+import { ElectionService as Election } from '../../proto/generated/etcd_election.js';
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  AlarmRequest,
+  AuthService as Auth,
+  ClusterService as Cluster,
+  KVService as KV,
+  LeaseService as Lease,
+  MaintenanceService as Maintenance,
+  type RequestOp,
+  TxnRequest,
+  WatchService as Watch,
+} from '../../proto/generated/etcd_rpc.js';
+import { HealthService as Health } from '../../proto/generated/grpc_health.js';
+import { HistoryService as History } from '../../proto/generated/history.js';
+import { RenderService as Render } from '../../proto/generated/render.js';
+
+type Effect = 'read' | 'write';
+
+/** The methods that change nothing, whatever the request. */
+const READS: readonly { readonly path: string }[] = [
+  ...[KV.range, KV.rangeStream, Watch.watch, History.changes],
+  ...[Lease.leaseTimeToLive, Lease.leaseLeases, Election.leader, Election.observe],
+  ...[Cluster.memberList, Maintenance.status, Maintenance.hash, Maintenance.hashKv, Maintenance.snapshot],
+  ...[Auth.authenticate, Auth.authStatus, Auth.userGet, Auth.userList, Auth.roleGet, Auth.roleList],
+  ...[Health.check, Health.watch, Render.status, Render.wait, Render.why],
+];
+const REFLECTION = '/grpc.reflection.';
+
+/**
+ * Whether a gRPC method changes anything. If that depends on the request, returns a function of the encoded message,
+ * which throws if the message is invalid. An unknown method counts as `write`.
+ */
+export function effectOf(path: string): Effect | ((message: Buffer) => Effect) {
+  if (path === KV.txn.path) return (message) => (hasChange(TxnRequest.decode(message)) ? 'write' : 'read');
+  if (path === Maintenance.alarm.path)
+    return (message) => (AlarmRequest.decode(message).action === AlarmAction.Get ? 'read' : 'write');
+  return path.startsWith(REFLECTION) || READS.some((method) => method.path === path) ? 'read' : 'write';
+}
+
+function hasChange({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(changes);
+}
+
+function changes({ request }: RequestOp): boolean {
+  if (request?.$case === 'requestTxn') return hasChange(request.value);
+  return request?.$case !== 'requestRange';
+}

@@ -1,0 +1,155 @@
+import { ConfetdError, codeOf } from '../../lib/index.js';
+import type { GoJson } from '../../lib/text/index.js';
+import { jsonFault, jsonKind, parseJson } from '../../lib/text/index.js';
+import type { Member } from '../../proto/generated/etcd_rpc.js';
+import { HttpCaller } from '../http/caller.js';
+import { jsonLine, preset, type Reply, text } from '../http/response.js';
+import type { HttpRequest, Route } from '../http/router.js';
+import type { MethodTable } from '../methods/table.js';
+import type { V2Methods } from '../methods/v2.js';
+import { isUnauthorized, messageAnswer, refusedWith, unauthorizedAnswer } from './errors.js';
+
+const PREFIX = '/v2/members';
+const MAX_BODY_BYTES = 64 * 1024;
+
+interface MemberMethods {
+  readonly v2: V2Methods;
+  readonly cluster: MethodTable['Cluster'];
+  readonly clusterId: string;
+}
+
+/** `/v2/machines`: the client URLs of all members. */
+export function machinesRoute(v2: V2Methods): Route {
+  const list = async (request: HttpRequest) => {
+    const members = await v2.members(undefined, new HttpCaller(request));
+    return text(200, members.flatMap(({ clientURLs }) => clientURLs).join(', '));
+  };
+  return {
+    path: '/v2/machines',
+    verbs: ['GET', 'HEAD'],
+    serve: (request) => list(request).catch(refusedWith(refusal)),
+  };
+}
+
+/** `/v2/members`: the members of the cluster, and changes of them. */
+export function membersRoute(methods: MemberMethods): Route {
+  return {
+    path: `${PREFIX}/`,
+    verbs: ['GET', 'POST', 'DELETE', 'PUT'],
+    maxBodyBytes: MAX_BODY_BYTES,
+    serve: async (request) => {
+      preset(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
+      const name = request.path.slice(PREFIX.length + 1);
+      return await SERVE[request.verb](methods, name, request).catch(refusedWith(refusal));
+    },
+  };
+}
+
+type Serve = (methods: MemberMethods, name: string, request: HttpRequest) => Promise<Reply>;
+
+const read: Serve = async ({ v2 }, name, request) => {
+  const caller = new HttpCaller(request);
+  if (name === '') return jsonLine(200, { members: (await v2.members(undefined, caller)).map(inV2) });
+  if (name !== 'leader') return messageAnswer(404, 'Not found');
+  const leader = await v2.leader(undefined, caller);
+  return leader === undefined ? messageAnswer(503, 'During election') : jsonLine(200, inV2(leader));
+};
+
+const add: Serve = async ({ cluster }, _name, request) => {
+  const peerURLs = await readPeerUrls(request);
+  const { member } = await cluster.memberAdd({ peerURLs, isLearner: false }, new HttpCaller(request));
+  return jsonLine(201, member === undefined ? {} : inV2(member));
+};
+
+const update: Serve = (methods, name, request) =>
+  change(methods, name, async (ID) => {
+    const peerURLs = await readPeerUrls(request);
+    await methods.cluster.memberUpdate({ ID, peerURLs }, new HttpCaller(request));
+  });
+
+const remove: Serve = (methods, name, request) =>
+  change(methods, name, async (ID) => {
+    await methods.cluster.memberRemove({ ID }, new HttpCaller(request));
+  });
+
+const SERVE = { GET: read, HEAD: read, POST: add, PUT: update, DELETE: remove } as const;
+
+async function change(
+  { v2 }: MemberMethods,
+  name: string,
+  apply: (id: bigint) => Promise<void>,
+): Promise<Reply> {
+  if (name === '') return text(405, 'Method Not Allowed\n');
+  const unknown = messageAnswer(404, `No such member: ${name}`);
+  if (!/^[0-9a-f]{1,16}$/i.test(name)) return unknown;
+  const id = BigInt(`0x${name}`);
+  try {
+    await apply(id);
+    return { status: 204, body: '' };
+  } catch (error) {
+    if (codeOf(error) !== 'not_found') throw error;
+    return (await v2.isRemoved(id)) ? messageAnswer(410, `Member permanently removed: ${name}`) : unknown;
+  }
+}
+
+/** Reads `{"peerURLs":["http://10.0.0.1:2380"]}`. Throws in etcd's words. */
+async function readPeerUrls({ headers, body }: HttpRequest): Promise<string[]> {
+  const header = headers['content-type'] ?? '';
+  const type = header.includes(';') ? (header.split(';', 1)[0] ?? '').trim().toLowerCase() : header;
+  if (type !== 'application/json')
+    throw new UnsupportedType(`Bad Content-Type ${type}, accept application/json`);
+  const json = (await body()).toString('utf8');
+  const urls = peerUrlsOf(json);
+  if (urls.length === 0) throw new ConfetdError('invalid_argument', 'no valid URLs given');
+  for (const url of urls) {
+    const fault = urlFault(url.trim());
+    if (fault !== undefined) throw new ConfetdError('invalid_argument', `${fault}: ${url.trim()}`);
+  }
+  return urls;
+}
+
+class UnsupportedType extends ConfetdError {
+  constructor(message: string) {
+    super('invalid_argument', message);
+  }
+}
+
+function peerUrlsOf(json: string): string[] {
+  const parsed = parseJson(json);
+  if (parsed === undefined) throw new ConfetdError('invalid_argument', jsonFault(json).sentence);
+  const wrong = (found: unknown, what: string) =>
+    new ConfetdError('invalid_argument', `json: cannot unmarshal ${jsonKind(found)} into ${what}`);
+  if (parsed === null) return [];
+  if (typeof parsed !== 'object' || Array.isArray(parsed))
+    throw wrong(parsed, 'an object such as {"peerURLs":["http://10.0.0.1:2380"]}');
+  const urls: unknown = 'peerURLs' in parsed ? parsed.peerURLs : null;
+  if (urls === null) return [];
+  if (!Array.isArray(urls)) throw wrong(urls, 'Go struct field .peerURLs of type []string');
+  return urls.map((url: unknown) => {
+    if (typeof url !== 'string') throw wrong(url, 'Go struct field .peerURLs of type string');
+    return url;
+  });
+}
+
+function urlFault(url: string): string | undefined {
+  const [, scheme, host, rest] = /^([a-z]+):\/\/([^/?#]*)(.*)$/i.exec(url) ?? [];
+  if (scheme === undefined || !/^https?$/i.test(scheme))
+    return 'URL scheme must be http, https, unix, or unixs';
+  if (!/^[^:]+:\d+$|^\[[^\]]+\]:\d+$/.test(host ?? ''))
+    return 'URL address does not have the form "host:port"';
+  return rest === '' ? undefined : 'URL must not contain a path';
+}
+
+function refusal(error: ConfetdError): Reply {
+  const { code, message } = error;
+  if (isUnauthorized(error)) return unauthorizedAnswer();
+  if (error instanceof UnsupportedType) return messageAnswer(415, message);
+  if (code === 'invalid_argument') return messageAnswer(400, message);
+  // Such as a peer URL that another member has.
+  if (code === 'failed_precondition') return messageAnswer(409, message);
+  return messageAnswer(code === 'unavailable' ? 503 : 500, message);
+}
+
+function inV2({ ID, name, peerURLs, clientURLs }: Member): GoJson {
+  return { id: ID.toString(16), name, peerURLs, clientURLs };
+}

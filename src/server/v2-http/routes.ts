@@ -1,0 +1,39 @@
+import type { Clock } from '../../lib/io/index.js';
+import type { Route } from '../http/router.js';
+import type { MethodTable } from '../methods/table.js';
+import { messageAnswer } from './errors.js';
+import { Outbox } from './key-watch.js';
+import { keysRoute } from './keys.js';
+import { machinesRoute, membersRoute } from './members.js';
+import { statsRoutes } from './stats.js';
+
+/** Refuses the administration of users. With a status of 501, etcd's clients would hide the message. */
+const AUTH_ROUTE: Route = {
+  path: '/v2/auth/',
+  verbs: ['GET', 'PUT', 'DELETE'],
+  serve: async () =>
+    messageAnswer(
+      410,
+      'users and roles are managed through the v3 API: use the commands user, role and auth with ETCDCTL_API=3',
+    ),
+};
+
+/** etcd's v2 API. */
+export function v2Routes({ V2, Cluster, headers, limits }: MethodTable, clock: Clock): Route[] {
+  const { clusterId } = headers;
+  const waiting = { clients: 0 };
+  return [
+    keysRoute({
+      methods: V2,
+      headers,
+      clock,
+      waiting,
+      outbox: new Outbox(clock),
+      maxRequestBytes: limits.maxRequestBytes,
+    }),
+    membersRoute({ v2: V2, cluster: Cluster, clusterId }),
+    machinesRoute(V2),
+    ...statsRoutes(V2, clock, waiting),
+    AUTH_ROUTE,
+  ];
+}

@@ -1,0 +1,61 @@
+import { once } from 'node:events';
+import { Agent, request as httpRequest } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { AdminGroup } from '../../../../src/server/authorization/admin-group.js';
+import { MemberGate } from '../../../../src/server/methods/method.js';
+import { NOBODY } from '../../../../src/store/auth/types.js';
+import { FakeMember } from '../fake-member.js';
+import { Harness } from '../harness.js';
+import { ProxyRig } from '../proxy/harness.js';
+
+test('a request that is waiting when authentication is disabled is refused for a restricted caller', async () => {
+  const member = new FakeMember();
+  const gate = new MemberGate(member, new NodeClock(), 20);
+  const run = async () => 'done';
+  const methods = [
+    gate.method({ permission: 'root', run }),
+    gate.method({ permission: 'root', linearizableAuth: true, run }),
+    gate.waiting({ permission: 'root', run }),
+  ];
+  for (const ask of methods) {
+    member.rules.set('root', []);
+    const [restricted, other] = [ask({}, { ...NOBODY, restriction: 'not in the group' }), ask({}, NOBODY)];
+    member.rules.disable();
+    await expect(restricted).rejects.toThrow('not in the group');
+    expect(await other).toBe('done');
+  }
+});
+
+test('a member refuses the restricted clients of a proxy that has not noticed yet that authentication is disabled', async () => {
+  const adminGroup = new AdminGroup('admins', {
+    clock: new NodeClock(),
+    ownUid: 0,
+    socketOwner: () => ({ kind: 'unknown', reason: 'in this test' }),
+    findAccount: async () => undefined,
+    findGroup: async () => undefined,
+  });
+  const member = await Harness.start();
+  const proxy = await ProxyRig.start([member.url], { adminGroup });
+  onTestFinished(async () => {
+    await proxy.stop();
+    await member.stop();
+  });
+  member.member.rules.set('root', []);
+  const overGrpc = () => proxy.client.range({ key: Buffer.from('a') });
+  // So many headers that a server with Node's defaults would drop the proxy's.
+  const headers = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`x${at}`, '']));
+  const agent = new Agent({ keepAlive: true });
+  const overHttp = async () => {
+    const request = httpRequest(`${proxy.url}/v3/kv/range`, { method: 'POST', headers, agent });
+    return await text((await once(request.end('{"key":"YQ=="}'), 'response'))[0]);
+  };
+  await expect(overGrpc()).rejects.toThrow('user name is empty');
+  expect(await overHttp()).toContain('user name is empty');
+  // The proxy's clock stands still, so it doesn't ask again for these connections.
+  member.member.rules.disable();
+  await expect(overGrpc()).rejects.toThrow('so the proxy serves only root');
+  expect(await overHttp()).toContain('so the proxy serves only root');
+  agent.destroy();
+});

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
+import type { StreamCall } from '../../../../../../src/server/grpc/call.js';
+import { WatchChannel, WatchOutput } from '../../../../../../src/server/grpc/services/watch/channel.js';
+import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
+import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.js';
+
+test('replays a revision with more events than a call can have arguments', () => {
+  const sent: Buffer[] = [];
+  const call: Partial<StreamCall<Buffer>> = {
+    unsentBytes: 0,
+    mustWait: () => false,
+    send: (bytes) => void sent.push(bytes),
+  };
+  const watch = { key: 'a', end: '', startRevision: 2, noPut: false, noDelete: false };
+  const channel = new WatchChannel(
+    { id: 0n, watch, prevKv: false, progressNotify: false, fragmentBytes: 0 },
+    {
+      output: new WatchOutput(call as StreamCall<Buffer>, 1_000),
+      events: new EventCache(),
+      header: () => Buffer.alloc(0),
+      dirty() {},
+      stalled() {},
+      ended() {},
+    },
+  );
+  const kv = { key: 'a', value: Buffer.alloc(0), createRevision: 0, modRevision: 2, version: 0, lease: 0n };
+  const events: readonly StoreEvent[] = Array(200_000).fill({ type: 'delete', kv });
+  channel.deliver({ revision: 2, events } as WatchBatch);
+  expect(sent.map((bytes) => WatchResponse.decode(bytes).events.length)).toEqual([200_000]);
+});

@@ -1,0 +1,36 @@
+import { describe, expect, it } from 'vitest';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { hostPort, isLoopback, parseListenUrl } from '../../../../src/server/listener/listen-url.js';
+
+describe('listen URLs', () => {
+  it.each([
+    ['http://127.0.0.1:2379', { host: '127.0.0.1', port: 2379, tls: false }],
+    ['http://localhost:4001', { host: '127.0.0.1', port: 4001, tls: false }],
+    ['http://[::1]:0', { host: '::1', port: 0, tls: false }],
+    ['https://10.0.0.1', { host: '10.0.0.1', port: 2379, tls: true }],
+  ])('%s', (url, expected) => {
+    expect(parseListenUrl(url)).toEqual(expected);
+  });
+
+  it.each([
+    '127.0.0.1:2379',
+    'ftp://h:1',
+    'http://',
+    'http://h:99999',
+    'http://h:1/path',
+    'http://u@h:1',
+    '',
+  ])('refuses %j, saying what is expected', (url) => {
+    const refuse = () => parseListenUrl(url);
+    expect(refuse).toThrow(ConfetdError);
+    expect(refuse).toThrow(/expected http:\/\/ADDRESS:PORT/);
+  });
+
+  it('knows which addresses only this machine can reach', () => {
+    for (const address of ['127.0.0.1', '127.1.2.3', '::1', '::ffff:127.0.0.1'])
+      expect(isLoopback(address), address).toBe(true);
+    for (const address of ['0.0.0.0', '::', '10.0.0.1', '192.168.1.2', 'fe80::1', '::ffff:10.0.0.1'])
+      expect(isLoopback(address), address).toBe(false);
+    expect(hostPort({ host: '::1', port: 5 })).toBe('[::1]:5');
+  });
+});

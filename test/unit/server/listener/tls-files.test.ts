@@ -1,0 +1,133 @@
+import { X509Certificate } from 'node:crypto';
+import { readFile, truncate, writeFile } from 'node:fs/promises';
+import tls from 'node:tls';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { type Log, silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { type ListenerTls, renewableTls } from '../../../../src/server/listener/tls-files.js';
+import { PeerApi } from '../../../../src/server/peer-api.js';
+import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
+import { Certificates, type Pair } from '../certificates.js';
+
+const clock = new NodeClock();
+let files: Certificates;
+let authority: Pair;
+let pair: Pair;
+let lines: string[];
+const log: Log = {
+  debug() {},
+  info: (_fields, line) => void lines.push(line),
+  warn: (_fields, line) => void lines.push(line),
+  error() {},
+};
+
+beforeAll(async () => {
+  files = await Certificates.create();
+  authority = await files.authority('authority');
+});
+afterAll(() => files.remove());
+beforeEach(async () => {
+  lines = [];
+  pair = await renew();
+});
+
+/** New files under the same names. */
+function renew(): Promise<Pair> {
+  return files.issue('member', authority, 'IP:127.0.0.1');
+}
+
+async function open(wallMs = () => clock.wallMs()): Promise<() => Promise<ListenerTls>> {
+  const found = await renewableTls(
+    { ...pair, trustedCaFile: authority.certFile, clientCertAuth: true },
+    'peer-',
+    {
+      clock: {
+        wallMs,
+        monotonicMs: () => clock.monotonicMs(),
+        schedule: (delayMs, task) => clock.schedule(delayMs, task),
+        yield: () => clock.yield(),
+      },
+      log,
+    },
+  );
+  if (found === undefined) throw new Error('no TLS');
+  return found;
+}
+
+async function serial(certFile = pair.certFile): Promise<string> {
+  return new X509Certificate(await readFile(certFile)).serialNumber;
+}
+
+describe('renewed TLS files', () => {
+  it('are served at the next handshake, and shown by who connects', async () => {
+    const latest = await open();
+    const service = new GrpcNetwork({ clock, log }).service;
+    const versions = { server: '3.4.23', cluster: '3.4.0' };
+    const api = new PeerApi({ service, clock, log: silentLog, versions, tls: latest });
+    const { port } = await api.listen('https://127.0.0.1:0', '');
+    const served = async (): Promise<string> => {
+      const { ca, cert, key } = await latest();
+      const socket = tls.connect({ host: '127.0.0.1', port, ...(ca === undefined ? {} : { ca }), cert, key });
+      await new Promise((resolve, reject) => socket.once('secureConnect', resolve).once('error', reject));
+      const { serialNumber } = socket.getPeerCertificate();
+      socket.destroy();
+      return serialNumber;
+    };
+    const before = await serial();
+    expect(await served()).toBe(before);
+    await renew();
+    const after = await serial();
+    expect(after).not.toBe(before);
+    expect(await served()).toBe(after);
+    expect(new X509Certificate((await latest()).cert).serialNumber).toBe(after);
+    await api.close();
+  });
+
+  it('that can’t be used yet leave the previous ones in use, and are complained about once', async () => {
+    const latest = await open();
+    const before = await latest();
+    const whole = await readFile(pair.certFile);
+    await truncate(pair.certFile, whole.length - 40);
+    expect(await latest()).toBe(before);
+    expect(await latest()).toBe(before);
+    expect(lines).toEqual([
+      `--peer-cert-file ${pair.certFile} is truncated: its last certificate has no end; the previous TLS files stay in use`,
+    ]);
+    // The certificate is new, its key not yet.
+    const key = await readFile(pair.keyFile);
+    await renew();
+    const newKey = await readFile(pair.keyFile);
+    await writeFile(pair.keyFile, key);
+    expect(await latest()).toBe(before);
+    expect(lines[1]).toMatch(/is not the key of .*; the previous TLS files stay in use$/);
+    await writeFile(pair.keyFile, newKey);
+    expect(new X509Certificate((await latest()).cert).serialNumber).toBe(await serial());
+    expect(lines[2]).toBe('reloaded the TLS files after a change');
+  });
+
+  it('are read once for any number of handshakes', async () => {
+    const latest = await open();
+    await renew();
+    const found = await Promise.all(Array.from({ length: 50 }, () => latest()));
+    expect(new Set(found).size).toBe(1);
+    expect(lines).toHaveLength(1);
+  });
+
+  it('are warned about once a day in their last month', async () => {
+    // The certificates are valid until 2049-12-31.
+    let now = Date.UTC(2049, 11, 20);
+    const latest = await open(() => now);
+    await latest();
+    expect(lines).toEqual([
+      `--peer-cert-file ${pair.certFile} expires in 11 days: replace it; no restart is needed`,
+      `--peer-trusted-ca-file ${authority.certFile} expires in 11 days: replace it; no restart is needed`,
+    ]);
+    now += 25 * 3_600_000;
+    await latest();
+    await latest();
+    expect(lines).toHaveLength(4);
+    now = Date.UTC(2050, 0, 1);
+    await latest();
+    expect(lines[4]).toMatch(/^--peer-cert-file .* has expired/);
+  });
+});

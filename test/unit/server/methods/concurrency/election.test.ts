@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import type { LeaderKey, LeaderResponse } from '../../../../../src/proto/generated/etcd_election.js';
+import { bytes, client, outcomeOf, started } from './harness.js';
+
+const name = bytes('chief');
+
+test('campaign waits for the leader to resign, and leader shows who leads', async () => {
+  const { clock, methods, grant, until } = await started();
+  const { Election } = methods;
+  await expect(until(Election.leader({ name }))).rejects.toMatchObject({
+    code: 'unknown',
+    message: 'election: no leader',
+  });
+  await grant(1n);
+  await grant(2n);
+  const { leader } = await until(Election.campaign({ name, lease: 1n, value: bytes('anna') }));
+  expect(leader).toEqual({ name, key: bytes('chief/1'), rev: 2, lease: 1n });
+  const second = outcomeOf(Election.campaign({ name, lease: 2n, value: bytes('bert') }));
+  await clock.advance(10);
+  expect(second).toEqual({});
+  expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('anna');
+  await until(Election.resign({ leader }));
+  await clock.advance(10);
+  expect(second.value?.leader).toMatchObject({ key: bytes('chief/2'), rev: 3 });
+  expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('bert');
+});
+
+test('a leader announces values until it has resigned, and only for its own term', async () => {
+  const { methods, grant, until } = await started();
+  const { Election } = methods;
+  await grant(1n);
+  const { leader } = await until(Election.campaign({ name, lease: 1n, value: bytes('a') }));
+  await until(Election.proclaim({ leader, value: bytes('b') }));
+  const { kv } = await until(Election.leader({ name }));
+  expect(kv).toMatchObject({ value: bytes('b'), lease: 1n });
+  // Returning to the candidacy, here with another value.
+  const again = await until(Election.campaign({ name, lease: 1n, value: bytes('c') }));
+  expect(again.leader).toEqual(leader);
+  expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('c');
+  const notLeader = { code: 'unknown', message: 'election: not leader' };
+  const other = { ...(leader as LeaderKey), rev: 1 };
+  await expect(until(Election.proclaim({ leader: other, value: bytes('d') }))).rejects.toMatchObject(
+    notLeader,
+  );
+  await until(Election.resign({ leader: other }));
+  expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('c');
+  await until(Election.resign({ leader }));
+  await expect(until(Election.proclaim({ leader, value: bytes('d') }))).rejects.toMatchObject(notLeader);
+  const missing = { code: 'unknown', message: '"leader" field must be provided' };
+  await expect(until(Election.resign({ leader: undefined }))).rejects.toMatchObject(missing);
+});
+
+test('a candidate that leaves is no longer one', async () => {
+  const { clock, methods, grant, until, places } = await started();
+  await grant(1n);
+  await grant(2n);
+  await until(methods.Election.campaign({ name, lease: 1n, value: bytes('a') }));
+  const caller = client();
+  const waiting = outcomeOf(methods.Election.campaign({ name, lease: 2n, value: bytes('b') }, caller));
+  await clock.advance(10);
+  expect(await places('chief')).toEqual(['1', '2']);
+  caller.leave();
+  await clock.advance(10);
+  expect(waiting.error).toMatchObject({ code: 'cancelled' });
+  expect(await places('chief')).toEqual(['1']);
+});
+
+test('observers see the leader, its later values and the next leaders, also if they begin before the first', async () => {
+  const { clock, methods, grant, until } = await started();
+  const { Election } = methods;
+  const seen: string[] = [];
+  const ending = new AbortController();
+  const caller = client();
+  const observing = (async () => {
+    const ask = await Election.observe(caller, { end: () => {} }).admit({ name });
+    const messages: AsyncIterable<LeaderResponse> = ask({ name }, caller, ending.signal);
+    for await (const { header, kv } of messages) seen.push(`${header?.revision} ${String(kv?.value)}`);
+  })();
+  const ended = outcomeOf(observing);
+  await clock.advance(10);
+  await grant(1n);
+  await grant(2n);
+  const { leader } = await until(Election.campaign({ name, lease: 1n, value: bytes('a') }));
+  await clock.advance(10);
+  await until(Election.proclaim({ leader, value: bytes('b') }));
+  const second = Election.campaign({ name, lease: 2n, value: bytes('c') });
+  await clock.advance(10);
+  await until(Election.resign({ leader }));
+  await until(second);
+  await clock.advance(10);
+  expect(seen).toEqual(['2 a', '3 b', '5 c']);
+  expect(ended).toEqual({});
+  ending.abort(new Error('enough'));
+  await clock.advance(10);
+  expect(ended.error).toEqual(new Error('enough'));
+});

@@ -1,0 +1,61 @@
+import type { Eventual } from '../../../../../src/lib/eventual.js';
+import { RangeRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
+import { createMethodTable } from '../../../../../src/server/methods/table.js';
+import type { Caller } from '../../../../../src/store/auth/types.js';
+import { NO_CREDENTIALS } from '../../../../../src/store/auth/types.js';
+import { VirtualClock } from '../../../../sim/clock.js';
+import { SimHost } from '../../../../sim/host.js';
+
+export const bytes = (text: string): Buffer => Buffer.from(text);
+
+/** The method table of a real member, in virtual time. */
+export async function started() {
+  const clock = new VirtualClock();
+  const host = new SimHost(clock, 1);
+  const member = await clock.until(host.start());
+  await clock.advance(100);
+  const versions = { server: '3.4.23', cluster: '3.4.0' };
+  const methods = createMethodTable({ member, clock, versions, electionTimeoutMs: 1_000 });
+  const until = <T>(result: Eventual<T>) => clock.until(result);
+  return {
+    ...{ clock, member, methods, until },
+    grant: (ID: bigint, TTL = 100) => until(methods.Lease.leaseGrant({ ID, TTL })),
+    /** The keys of a queue, by age. */
+    places: async (name: string) => {
+      const request = RangeRequest.fromPartial({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`) });
+      const { kvs } = await until(methods.KV.range(request));
+      return kvs
+        .sort((a, b) => a.createRevision - b.createRevision)
+        .map(({ key }) => key.toString().slice(name.length + 1));
+    },
+  };
+}
+
+/** A caller that can go away. */
+export function client(requiresLeader = false): Caller & { leave(): void } {
+  const listeners: (() => void)[] = [];
+  return {
+    requiresLeader,
+    address: '',
+    certificate: '',
+    credentials: NO_CREDENTIALS,
+    whenLeft: (left) => void listeners.push(left),
+    leave: () => {
+      for (const left of listeners) left();
+    },
+  };
+}
+
+/** What a result has come to by now. */
+export function outcomeOf<T>(result: Eventual<T>): { value?: T; error?: unknown } {
+  const outcome: { value?: T; error?: unknown } = {};
+  result.then(
+    (value) => {
+      outcome.value = value;
+    },
+    (error: unknown) => {
+      outcome.error = error;
+    },
+  );
+  return outcome;
+}

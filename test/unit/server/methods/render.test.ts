@@ -1,0 +1,250 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import {
+  RenderPreviewResponse,
+  RenderStatusResponse,
+  RenderWaitResponse,
+  RenderWhyResponse,
+  ResourceStatus,
+} from '../../../../src/proto/generated/render.js';
+import {
+  localRenderAuthorizer,
+  memberRenderAuthorizer,
+} from '../../../../src/server/authorization/render-authorizer.js';
+import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
+import { MemberGate } from '../../../../src/server/methods/method.js';
+import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
+import type { RenderControl } from '../../../../src/server/methods/render-control.js';
+import { type Caller, NOBODY } from '../../../../src/store/auth/types.js';
+import { FakeMember } from '../fake-member.js';
+
+const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
+let paused: string[];
+const render: RenderControl = {
+  async status() {
+    const resources = Object.entries(FILES).map(([dest, subtrees]) =>
+      ResourceStatus.fromPartial({ dest, subtrees }),
+    );
+    return RenderStatusResponse.fromPartial({
+      resources,
+      configErrors: ['db.toml:1: wrong'],
+      warnings: ['db.toml:1: for_each skips the key "/db/a b"'],
+    });
+  },
+  async wait() {
+    const errors = ['/etc/web: exit 1', '/etc/db: exit 1', 'db.toml:1: wrong'];
+    return RenderWaitResponse.fromPartial({ files: [{ dest: '/etc/db' }, { dest: '/etc/web' }], errors });
+  },
+  async why(dest) {
+    const subtrees = FILES[dest as keyof typeof FILES];
+    if (subtrees === undefined) throw new ConfetdError('not_found', `no resource has dest ${dest}`);
+    return RenderWhyResponse.fromPartial({ subtrees });
+  },
+  async pause(dest) {
+    paused.push(dest);
+  },
+  async resume() {},
+  accept: async (dest) => [dest],
+  retry: async (dest) => [dest],
+  async preview() {
+    const files = Object.entries(FILES).map(([dest, subtrees]) => ({
+      dest,
+      subtrees,
+      diff: '+1',
+      diffIsPrivate: dest === '/etc/db',
+    }));
+    return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'] });
+  },
+};
+
+beforeEach(() => {
+  paused = [];
+});
+
+const DENIED = 'etcdserver: permission denied';
+
+describe('in a cluster with users', () => {
+  let methods: RenderMethods;
+  let member: FakeMember;
+  const as = (token: string): Caller => ({ ...NOBODY, credentials: { token, certificate: '' } });
+  beforeEach(() => {
+    member = new FakeMember();
+    member.rules.set('root', []);
+    member.rules.set('web', ['/web/']);
+    methods = renderMethods(
+      render,
+      memberRenderAuthorizer(new MemberGate(member, new NodeClock(), 1_000), member),
+    );
+  });
+
+  test('users see the files whose keys they may read', async () => {
+    const { resources, hidden, configErrors, warnings } = await methods.status({}, as('web'));
+    expect(warnings).toEqual([]);
+    expect(hidden).toBe(3);
+    expect(resources.map(({ dest }) => dest)).toEqual(['/etc/web']);
+    expect(configErrors).toEqual([]);
+    expect((await methods.status({}, as('root'))).resources).toHaveLength(4);
+    expect(
+      await methods.wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, as('web')),
+    ).toMatchObject({
+      files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
+      errors: [
+        '/etc/web: exit 1',
+        '/etc/db: there is an error, which this user may not see',
+        'conf.d or a template: there is an error, which this user may not see',
+      ],
+    });
+    await expect(
+      methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, as('web')),
+    ).rejects.toThrow(DENIED);
+    await methods.why({ dest: '/etc/web', resource: '', limit: 1, reveal: false }, as('web'));
+  });
+
+  test('users resume, accept and retry only the files whose keys they may write', async () => {
+    for (const method of [methods.resume, methods.accept, methods.retry]) {
+      await method({ dest: '/etc/web' }, as('web'));
+      for (const dest of ['/etc/db', '/etc/unknown', ''])
+        await expect(method({ dest }, as('web')), dest).rejects.toThrow(DENIED);
+    }
+  });
+
+  test('users pause the files whose keys they may write', async () => {
+    await methods.pause({ dest: '/etc/web', forMs: 0 }, as('web'));
+    for (const dest of ['/etc/db', '/etc/all', '/etc/none', ''])
+      await expect(methods.pause({ dest, forMs: 0 }, as('web')), dest).rejects.toThrow(DENIED);
+    await methods.pause({ dest: '', forMs: 0 }, as('root'));
+    expect(paused).toEqual(['/etc/web', '']);
+  });
+
+  test('a preview requires the right to write the keys, and shows files whose keys the user may read', async () => {
+    const preview = (...names: readonly string[]) => ({
+      keys: names.map((name) => ({ key: Buffer.from(name), value: undefined })),
+      revision: 0,
+    });
+    const { files, errors } = await methods.preview(preview('/web/a'), as('web'));
+    expect([files.map(({ dest }) => dest), errors]).toEqual([['/etc/web'], []]);
+    await expect(methods.preview(preview('/web/a', '/db'), as('web'))).rejects.toThrow(DENIED);
+    expect((await methods.preview(preview('/db'), as('root'))).files).toHaveLength(4);
+    expect(() => methods.preview(preview(), as('root'))).toThrow('key is not provided');
+    expect(() => methods.preview(preview(''), as('root'))).toThrow('key is not provided');
+    expect(() => methods.preview(preview(...Array(129).fill('/a')), as('root'))).toThrow('at most 128 keys');
+  });
+
+  test('whoever may read a key sees what its earlier changes have done', async () => {
+    const changed = (key: string) => ({ keys: [{ key: Buffer.from(key), value: undefined }], revision: 7 });
+    const { files } = await methods.preview(changed('/web/a'), as('web'));
+    expect(files.map(({ dest }) => dest)).toEqual(['/etc/web']);
+    await expect(methods.preview(changed('/db'), as('web'))).rejects.toThrow(DENIED);
+  });
+
+  test('without users, nobody sees what a template reads on the host', async () => {
+    const open = new FakeMember();
+    const gate = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
+    const { preview } = renderMethods(render, gate);
+    const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
+    await expect(preview(request, NOBODY)).rejects.toThrow('it requires users');
+    const { files } = await preview({ ...request, revision: 7 }, NOBODY);
+    expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
+  });
+
+  test('access to one key is enough for a file only while the history has no others', async () => {
+    for (const user of ['key', 'below']) member.rules.set(user, []);
+    member.rules.allows = (user, accesses) =>
+      accesses.every(
+        (access) =>
+          'key' in access && access.key.startsWith('/db') && (access.end === '') === (user === 'key'),
+      );
+    const dests = async (user: string) =>
+      (await methods.status({}, as(user))).resources.map(({ dest }) => dest);
+    const put = (key: string) => member.put(PutRequest.fromPartial({ key: Buffer.from(key) }));
+    expect([await dests('key'), await dests('below')]).toEqual([['/etc/db'], ['/etc/db']]);
+    await put('/db/password');
+    expect([await dests('key'), await dests('below')]).toEqual([[], ['/etc/db']]);
+    // The differences of earlier changes would still show the password.
+    await member.deleteRange(DeleteRangeRequest.fromPartial({ key: Buffer.from('/db/password') }));
+    expect(await dests('key')).toEqual([]);
+    await put('/db');
+    expect([await dests('key'), await dests('below')]).toEqual([[], []]);
+  });
+
+  test('callers without a user see nothing', () => {
+    expect(() => methods.status({}, NOBODY)).toThrow('etcdserver: user name is empty');
+  });
+});
+
+test('without a member, only the host itself changes what is rendered', async () => {
+  const methods = renderMethods(render, localRenderAuthorizer(false));
+  expect((await methods.status({}, NOBODY)).resources).toHaveLength(4);
+  await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, NOBODY)).rejects.toThrow(
+    'run the command there',
+  );
+  await methods.pause({ dest: '/etc/web', forMs: 0 }, { ...NOBODY, address: '127.0.0.1' });
+  expect(paused).toEqual(['/etc/web']);
+});
+
+test('a daemon that logs in to its store shows its files only to root and its own account', async () => {
+  const { status, why, wait, pause } = renderMethods(render, localRenderAuthorizer(true));
+  const remote = { ...NOBODY, address: '10.0.0.1' };
+  expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
+  await expect(why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, remote)).rejects.toThrow(
+    DENIED,
+  );
+  const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
+  expect(errors.join()).not.toContain('exit 1');
+  const local = (account: number | undefined) => ({
+    ...NOBODY,
+    address: '127.0.0.1',
+    account: async () => account,
+  });
+  for (const caller of [local(54_321), local(undefined), { ...local(0), address: '10.0.0.1' }]) {
+    expect((await status({}, caller)).resources).toEqual([]);
+    await expect(pause({ dest: '/etc/web', forMs: 0 }, caller)).rejects.toThrow(
+      'only root or its own account',
+    );
+  }
+  for (const account of [0, process.geteuid?.()])
+    expect((await status({}, local(account))).resources).toHaveLength(4);
+});
+
+test('the status has no registrations or errors of the source for those who may not read the keys', async () => {
+  const all = RenderStatusResponse.fromPartial({
+    sourceError: 'no access to /secret',
+    registrations: [{ key: '/secret/a', text: 'unhealthy' }],
+  });
+  const { status } = renderMethods({ ...render, status: async () => all }, localRenderAuthorizer(true));
+  expect(JSON.stringify(await status({}, NOBODY))).not.toContain('secret');
+  expect(await status({}, { ...NOBODY, address: '127.0.0.1', account: async () => 0 })).toEqual(all);
+});
+
+test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {
+  const diff = '@@ -1 +1 @@\n-a\n+b\n';
+  const explain = async (diffIsPrivate: boolean, address: string) => {
+    const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
+    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false };
+    return (await renderMethods(control, localRenderAuthorizer(false)).why(request, { ...NOBODY, address }))
+      .diff;
+  };
+  expect(await explain(false, '10.0.0.1')).toBe(diff);
+  expect(await explain(true, '10.0.0.1')).toBe('');
+  // Any account on the host can connect from there, also one that may not read the file.
+  expect(await explain(true, '127.0.0.1')).toBe('');
+});
+
+test('without a member, nobody can read files through a preview', async () => {
+  const { preview } = renderMethods(render, localRenderAuthorizer(false));
+  const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
+  await expect(preview(request, { ...NOBODY, address: '127.0.0.1' })).rejects.toThrow('it requires users');
+});
+
+test('health checks learn which files are not ready, but not why', async () => {
+  const status = RenderStatusResponse.fromPartial({
+    resources: [{ dest: '/etc/web', state: 'failed', lastError: 'exit 1: password=secret' }],
+    configErrors: ['db.toml:1: wrong'],
+  });
+  const ready = renderReadiness({ status: async () => status }, new NodeClock());
+  const shown = await ready(new URLSearchParams());
+  expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', state: 'failed' }] });
+  expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
+});

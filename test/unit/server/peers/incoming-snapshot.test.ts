@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import type { Timer } from '../../../../src/lib/io/clock.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { Refusal, SnapshotPart, type SnapshotReceipt } from '../../../../src/proto/generated/peer.js';
+import type { StreamCall } from '../../../../src/server/grpc/call.js';
+import { IncomingSnapshot } from '../../../../src/server/peers/incoming-snapshot.js';
+import { NOBODY } from '../../../../src/store/auth/types.js';
+import { DEFAULT_PEER_LIMITS } from '../../../../src/store/transport/limits.js';
+import { PeerTraffic } from '../../../../src/store/transport/peer-traffic.js';
+
+test('a refused snapshot leaves no timer behind, which would delay the exit of the process', async () => {
+  const timers = new Set<Timer>();
+  const clock = Object.assign(new NodeClock(), {
+    schedule(): Timer {
+      const timer = { cancel: () => void timers.delete(timer) };
+      timers.add(timer);
+      return timer;
+    },
+  });
+  const receipts: SnapshotReceipt[] = [];
+  const call: StreamCall<SnapshotReceipt> = {
+    caller: NOBODY,
+    unsentBytes: 0,
+    mustWait: () => false,
+    send: (receipt) => void receipts.push(receipt),
+    end() {},
+    pause() {},
+    resume() {},
+  };
+  const ports = { clock, log: silentLog, limits: DEFAULT_PEER_LIMITS, traffic: new PeerTraffic() };
+  const refuse = () => Promise.resolve(Refusal.STARTING);
+  const snapshot = new IncomingSnapshot(call, ports, refuse, () => Promise.resolve());
+  snapshot.request(SnapshotPart.fromPartial({}));
+  await snapshot.ended;
+  expect(receipts).toEqual([{ refusal: Refusal.STARTING }]);
+  expect(timers.size).toBe(0);
+});

@@ -1,0 +1,250 @@
+import { once } from 'node:events';
+import http2 from 'node:http2';
+import { type AddressInfo, createServer } from 'node:net';
+import { status as Status } from '@grpc/grpc-js';
+import { afterEach, expect, test } from 'vitest';
+import { Client } from '../../../../src/client/client.js';
+import { toBytes } from '../../../../src/lib/bytes.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
+import {
+  AlarmRequest,
+  KVService,
+  MaintenanceService,
+  RangeRequest,
+  TxnRequest,
+  WatchRequest,
+  WatchService,
+} from '../../../../src/proto/generated/etcd_rpc.js';
+import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
+import { Harness } from '../harness.js';
+import { ProxyRig, Wire } from './harness.js';
+
+const running: { stop(): Promise<void> }[] = [];
+afterEach(async () => {
+  for (const each of running.splice(0).reverse()) await each.stop();
+});
+
+async function member(): Promise<Harness> {
+  const started = await Harness.start();
+  running.push(started);
+  return started;
+}
+
+async function wire({ port }: Harness): Promise<Wire> {
+  const started = await Wire.start(port);
+  running.push(started);
+  return started;
+}
+
+async function proxy(urls: readonly string[], options?: Partial<ProxyOptions>): Promise<ProxyRig> {
+  const rig = await ProxyRig.start(urls, options);
+  running.push(rig);
+  return rig;
+}
+
+const key = toBytes('a');
+const WATCH = WatchService.watch;
+const CREATE = WatchRequest.fromPartial({
+  requestUnion: { $case: 'createRequest', value: { key } },
+} as never);
+
+test('passes calls, their errors and their metadata on unchanged', async () => {
+  const { url, member: behind } = await member();
+  const { client } = await proxy([url]);
+  await client.put({ key, value: toBytes('1') });
+  const { kvs, header } = await client.range({ key });
+  expect([kvs[0]?.value.toString(), header?.clusterId]).toEqual(['1', behind.identity.clusterId]);
+  await expect(client.put({ key: toBytes('') })).rejects.toMatchObject({
+    code: 'invalid_argument',
+    message: 'etcdserver: key is not provided',
+  });
+  behind.leader = 0n;
+  await expect(client.range({ key }, { requireLeader: true, timeoutMs: 300 })).rejects.toThrow(
+    'etcdserver: no leader',
+  );
+});
+
+test('a watch delivers events while other calls are made, and ends in the member when its client leaves', async () => {
+  const { url, member: behind } = await member();
+  const { client } = await proxy([url]);
+  const events: string[] = [];
+  let more = (): void => undefined;
+  const watching = client.watch(
+    { key, rangeEnd: toBytes(''), startRevision: 0 },
+    {
+      created: () => more(),
+      events: (response) => {
+        events.push(...response.events.map(({ kv }) => kv?.value.toString() ?? ''));
+        more();
+      },
+      progress: () => undefined,
+      lost: () => undefined,
+      ended: () => undefined,
+    },
+  );
+  await new Promise<void>((resolve) => (more = resolve));
+  for (const value of ['1', '2']) {
+    const seen = new Promise<void>((resolve) => (more = resolve));
+    await client.put({ key, value: toBytes(value) });
+    await seen;
+  }
+  expect(events).toEqual(['1', '2']);
+  expect(behind.watchers.size).toBe(1);
+  watching.close();
+  while (behind.watchers.size > 0) await new NodeClock().yield();
+});
+
+test('a lost member ends its calls with UNAVAILABLE, and the next calls go to another one', async () => {
+  const pairs = [];
+  for (const behind of [await member(), await member()]) pairs.push({ behind, wire: await wire(behind) });
+  const rig = await proxy(pairs.map((each) => each.wire.url));
+  await rig.client.put({ key, value: toBytes('1') });
+  const used = pairs.find(({ behind }) => behind.member.revision > 1);
+  const spare = pairs.find((each) => each !== used);
+  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  call.on('data', () => undefined);
+  const ended = new Promise((resolve) => call.on('error', resolve));
+  call.write(CREATE);
+  while (used?.behind.member.watchers.size === 0) await new NodeClock().yield();
+  await used?.wire.stop();
+  expect(await ended).toMatchObject({
+    code: Status.UNAVAILABLE,
+    details: expect.stringContaining('confetd: lost the member during the call'),
+  });
+  await rig.client.put({ key, value: toBytes('2') });
+  expect(spare?.behind.member.revision).toBe(2);
+});
+
+test('a member that hangs is found by a ping, and others are used instead', async () => {
+  const [behind, spare] = [await member(), await member()];
+  const hanging = await wire(behind);
+  const urls = [hanging.url];
+  const rig = await ProxyRig.start(() => urls);
+  running.push(rig);
+  await rig.client.put({ key, value: toBytes('1') });
+  const sent = hanging.hang();
+  const call = rig.client.range({ key }, { timeoutMs: 30_000 });
+  await sent;
+  urls.push(spare.url);
+  rig.clock.advance(6_000);
+  rig.clock.advance(3_000);
+  while (!rig.log.lines.some((line) => line.includes('has stopped responding'))) await rig.clock.yield();
+  // With no member left, the proxy soon asks for others.
+  rig.clock.advance(1_000);
+  expect(await call).toMatchObject({ kvs: [] });
+});
+
+test.each([
+  ['is unavailable, for example without a leader', Status.UNAVAILABLE, 0],
+  ['lets the deadline of a call pass', Status.DEADLINE_EXCEEDED, 1_000],
+])('after a member %s, the next call goes to another one', async (_, status, tookMs) => {
+  const asked: string[] = [];
+  let passTime = (): void => undefined;
+  const refusing = async (name: string): Promise<string> => {
+    const server = http2.createServer().on('stream', (stream) => {
+      asked.push(name);
+      passTime();
+      const headers = { 'content-type': 'application/grpc', 'grpc-status': status };
+      stream.respond(headers, { endStream: true });
+    });
+    running.push({ stop: () => new Promise((resolve) => server.close(() => resolve())) });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  };
+  const rig = await proxy([await refusing('a'), await refusing('b')]);
+  passTime = () => rig.clock.advance(tookMs);
+  const { path, requestSerialize, responseDeserialize } = KVService.range;
+  const range = RangeRequest.fromPartial({ key });
+  for (let count = 0; count < 4; count++) {
+    const refusal = await new Promise((resolve) =>
+      rig.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
+    );
+    expect(refusal).toMatchObject({ code: status });
+  }
+  expect(['abab', 'baba']).toContain(asked.join(''));
+});
+
+test('a member that closes each connection at once, as after rejecting a certificate, is not used', async () => {
+  const server = createServer((socket) => socket.once('data', () => socket.destroy()));
+  running.push({ stop: () => new Promise((resolve) => server.close(() => resolve())) });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const rig = await proxy([url]);
+  const { path, requestSerialize, responseDeserialize } = KVService.range;
+  const range = RangeRequest.fromPartial({ key });
+  const ask = () =>
+    new Promise((resolve) =>
+      rig.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
+    );
+  await ask();
+  expect(rig.log.lines).toContain(
+    `proxy: ${url}: the peer closed the connection; not using this member for 5 s`,
+  );
+  expect(await ask()).toMatchObject({ details: `confetd: this proxy can't reach any member: ${url}` });
+});
+
+test('without a member, calls fail at once with UNAVAILABLE', async () => {
+  const rig = await proxy(['http://127.0.0.1:1']);
+  for (let tries = 0; tries < 2; tries++) {
+    await expect(rig.client.put({ key, value: key })).rejects.toMatchObject({
+      code: 'unavailable',
+      message: "confetd: this proxy can't reach any member: http://127.0.0.1:1",
+    });
+  }
+});
+
+test('a read-only proxy refuses changes, also those in a transaction', async () => {
+  const { url, member: behind } = await member();
+  const { client } = await proxy([url], { readOnly: true });
+  const range = { request: { $case: 'requestRange' as const, value: { key } } };
+  const put = { request: { $case: 'requestPut' as const, value: { key, value: key } } };
+  const txn = (...success: readonly object[]) =>
+    client.call(KVService.txn, TxnRequest.fromPartial({ success } as never), 'write');
+  await client.range({ key });
+  expect((await txn(range, range)).responses).toHaveLength(2);
+  await client.call(MaintenanceService.alarm, AlarmRequest.fromPartial({}), 'read');
+  const nested = { request: { $case: 'requestTxn' as const, value: { failure: [put] } } };
+  const changes = [
+    () => client.put({ key, value: key }),
+    () => txn(range, put),
+    () => txn(nested),
+    () => client.leaseGrant({ TTL: 5 }),
+    () => client.alarm({ action: 2 }),
+  ];
+  for (const change of changes) {
+    await expect(change()).rejects.toMatchObject({
+      code: 'permission_denied',
+      message: expect.stringContaining('this proxy is read-only (--proxy readonly)'),
+    });
+  }
+  expect(behind.revision).toBe(1);
+});
+
+test('a client that doesn’t read its watch holds back only its own stream', async () => {
+  const { url, member: behind } = await member();
+  const rig = await proxy([url]);
+  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  call.on('error', () => undefined);
+  call.write(CREATE);
+  while (behind.watchers.size === 0) await new NodeClock().yield();
+  const value = Buffer.alloc(1 << 20);
+  const other = new Client({ endpoints: [rig.url], clock: new NodeClock(), random: new NodeRandom() });
+  for (let count = 0; count < 32; count++) await other.put({ key, value });
+  expect((await other.range({ key })).count).toBe(1);
+  other.close();
+  call.cancel();
+});
+
+test('stopping the proxy ends open streams', async () => {
+  const { url, member: behind } = await member();
+  const rig = await ProxyRig.start([url]);
+  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  const ended = new Promise((resolve) => call.on('error', resolve));
+  call.on('data', () => undefined);
+  call.write(CREATE);
+  while (behind.watchers.size === 0) await new NodeClock().yield();
+  const stopped = rig.stop();
+  expect(await ended).toMatchObject({ code: Status.UNAVAILABLE, details: 'confetd: this proxy is stopping' });
+  await stopped;
+});
