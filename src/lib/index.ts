@@ -1,7 +1,7 @@
 /** TODO: what it is, what it guarantees, where to start reading. */
 
 export { AssertionError, assert, unreachable } from './assert.js';
-export { backoffMs } from './backoff.js';
+export { type Backoff, backoffMs } from './backoff.js';
 export {
   ALL_KEYS,
   type ByteString,

@@ -7,7 +7,7 @@ import {
   type Row,
   type RowRange,
   type StateSize,
-  stateClosed,
+  stateClosedError,
   type TableName,
   type Write,
 } from '../../src/store/mvcc/backend/backend.js';
@@ -148,6 +148,6 @@ export class SimBackend implements Backend {
   }
 
   #check(): void {
-    if (this.#closed) throw stateClosed();
+    if (this.#closed) throw stateClosedError();
   }
 }

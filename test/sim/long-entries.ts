@@ -12,7 +12,7 @@ function takes(turnMs: number): void {
 
 wrap(
   Tables.prototype,
-  'beginLayer',
+  'beginBufferedEntry',
   (begin) =>
     function (this: Tables) {
       begin.call(this);
@@ -21,7 +21,7 @@ wrap(
 );
 wrap(
   Tables.prototype,
-  'endLayer',
+  'endBufferedEntry',
   (end) =>
     function (this: Tables, layer, applied) {
       end.call(this, layer, applied);

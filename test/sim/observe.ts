@@ -1,7 +1,7 @@
 import type { ConfState, Entry, SnapshotMetadata } from '../../src/proto/generated/raft.js';
-import { Layer } from '../../src/store/mvcc/layer.js';
 import { Store } from '../../src/store/mvcc/store.js';
 import { Tables } from '../../src/store/mvcc/tables.js';
+import { TxnBuffer } from '../../src/store/mvcc/txn-buffer.js';
 import type { StoreEvent } from '../../src/store/mvcc/types.js';
 import { RawNode } from '../../src/store/raft/rawnode.js';
 import { ProcessClock } from './process-clock.js';
@@ -85,15 +85,15 @@ function install(): void {
         begin(this);
       },
   );
-  for (const type of [Tables, Layer]) {
+  for (const type of [Tables, TxnBuffer]) {
     wrap(
       type.prototype,
       'put',
       (put) =>
-        function (this: Tables | Layer, table, key, value) {
+        function (this: Tables | TxnBuffer, table, key, value) {
           put.call(this, table, key, value);
           // A layer belongs to a single entry.
-          if (this instanceof Layer && !digests.has(this)) begin(this);
+          if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
           mix(this, describePut(table, key, value));
         },
     );
@@ -101,9 +101,9 @@ function install(): void {
       type.prototype,
       'remove',
       (remove) =>
-        function (this: Tables | Layer, table, key) {
+        function (this: Tables | TxnBuffer, table, key) {
           remove.call(this, table, key);
-          if (this instanceof Layer && !digests.has(this)) begin(this);
+          if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
           mix(this, `-${table}\0${key}`);
         },
     );
@@ -119,7 +119,7 @@ function install(): void {
   );
   wrap(
     Tables.prototype,
-    'endLayer',
+    'endBufferedEntry',
     (original) =>
       function (this: Tables, layer, applied) {
         original.call(this, layer, applied);

@@ -1,9 +1,9 @@
 import type { ByteString } from '../../src/lib/bytes.js';
-import { pairAt } from '../../src/store/mvcc/read/single-key.js';
+import { keyValueAt } from '../../src/store/mvcc/read/single-key.js';
 import type { Store } from '../../src/store/mvcc/store.js';
 import type { KeyValue } from '../../src/store/mvcc/types.js';
 
 /** The current pair of a key. */
 export function currentPair({ tables, revision }: Store, key: ByteString): KeyValue | undefined {
-  return pairAt(tables, key, revision, revision);
+  return keyValueAt(tables, key, revision, revision);
 }

@@ -30,6 +30,6 @@ export function quickLogins(clock: Clock, random: Random, bcrypt: Bcrypt = new Q
   return {
     tokens: new SimpleTokens({ clock, random, ttlMs: 300_000 }),
     passwords: new Passwords({ bcrypt, cost: 10, random, clock }),
-    certificates: true,
+    acceptsCertificates: true,
   };
 }

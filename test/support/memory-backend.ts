@@ -11,7 +11,7 @@ import type {
   Write,
 } from '../../src/store/mvcc/backend/backend.js';
 import { HISTORY_TABLES, TABLES } from '../../src/store/mvcc/backend/backend.js';
-import { type OrderedMap, orderedMap } from '../../src/store/mvcc/backend/ordered.js';
+import { type OrderedMap, orderedMap } from '../../src/store/mvcc/ordered-map.js';
 import { EMPTY_VALUE } from '../../src/store/mvcc/record.js';
 
 const CHUNK_BYTES = 64 * 1024;

@@ -27,7 +27,7 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
       return (await member.readApplied(NO_KEY)).revision;
     },
     async page(range, revision, limit) {
-      const query = rangeQuery(range, { revision, limit, uncounted: true });
+      const query = rangeQuery(range, { revision, limit, skipCount: true });
       const result = await member.readApplied(query);
       return { revision: revision || result.revision, pairs: result.kvs, more: result.more };
     },
@@ -38,4 +38,4 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
 }
 
 /** A read of any key returns the revision. */
-const NO_KEY = rangeQuery({ key: '\0', end: '' }, { uncounted: true });
+const NO_KEY = rangeQuery({ key: '\0', end: '' }, { skipCount: true });

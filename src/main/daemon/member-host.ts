@@ -137,7 +137,7 @@ export async function startMemberHost(
         logins: {
           tokens,
           passwords: new Passwords({ bcrypt: new BcryptWorker(), cost: flags['bcrypt-cost'], random, clock }),
-          certificates: flags['client-cert-auth'],
+          acceptsCertificates: flags['client-cert-auth'],
         },
         halted,
         walSynced: (durationMs) => meters?.walFsync(durationMs / 1000),

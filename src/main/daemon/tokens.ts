@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { readFile } from 'node:fs/promises';
 import { ConfetdError, messageOf, parseDuration } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
-import type { Tokens } from '../../store/auth/index.js';
+import type { TokenProvider } from '../../store/auth/index.js';
 import { SimpleTokens } from '../../store/auth/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
@@ -18,7 +18,7 @@ const DEFAULT_TTL = '5m';
 export async function tokensOf(
   flags: Pick<DaemonFlags, 'auth-token' | 'auth-token-ttl'>,
   ports: { readonly clock: Clock; readonly random: Random },
-): Promise<Tokens> {
+): Promise<TokenProvider> {
   const [kind, ...settings] = flags['auth-token'].split(',');
   // Other values are tokens for vault or consul, which have no effect here.
   if (kind !== 'jwt') return new SimpleTokens({ ...ports, ttlMs: flags['auth-token-ttl'] * 1000 });

@@ -1,9 +1,9 @@
 import { ConfetdError } from '../../lib/index.js';
 import {
+  type AccessPolicy,
   ANONYMOUS,
   type Author,
   type Credentials,
-  type Permission,
   requirePermission,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
@@ -13,7 +13,7 @@ type Member = Pick<MemberService, 'rules' | 'authenticator' | 'linearizable'>;
 /** A request before it is known who makes it. */
 export interface AccessRequest<Request> {
   readonly credentials: Credentials;
-  readonly permission: Permission<Request>;
+  readonly permission: AccessPolicy<Request>;
   readonly request: Request;
   /** The user of callers without credentials, if he exists. */
   readonly guest: string;

@@ -59,7 +59,7 @@ export class GrpcCaller implements Caller {
     return isOwn ? name : '';
   }
 
-  whenLeft(left: () => void): void {
+  onDisconnect(left: () => void): void {
     if (this.#stream.isOver) left();
     else this.#left = left;
   }

@@ -64,7 +64,7 @@ export class GatewayCaller extends HttpCaller {
     return { token: this.request.headers.authorization ?? '', certificate: '' };
   }
 
-  whenLeft(left: () => void): void {
+  onDisconnect(left: () => void): void {
     const { response } = this.request;
     response.once('close', () => {
       if (!response.writableFinished) left();

@@ -6,7 +6,7 @@ import type {
   LeaseTimeToLiveResponse,
 } from '../../proto/generated/etcd_rpc.js';
 import type { Accesses } from '../../store/auth/index.js';
-import { type Permission, requirePermission } from '../../store/auth/index.js';
+import { type AccessPolicy, requirePermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';
@@ -75,7 +75,7 @@ export function leaseMethods({
     }),
   };
 
-  function* judgeAll<T>(permission: Permission<T>, requests: readonly T[], user: string): Sliced<void> {
+  function* judgeAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
     if (!rules.isEnabled) return;
     const pace = new Pace(JUDGED_PER_TURN);
     for (const request of requests) {

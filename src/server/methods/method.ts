@@ -12,10 +12,10 @@ import type {
 } from '../../proto/generated/etcd_rpc.js';
 import type { Caller } from '../../store/auth/index.js';
 import {
+  type AccessPolicy,
   ANONYMOUS,
+  ANONYMOUS_CALLER,
   type Author,
-  NOBODY,
-  type Permission,
   requirePermission,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
@@ -27,7 +27,7 @@ import { OpenStreams } from './open-streams.js';
 
 /** The common part of every entry in the method table. */
 interface MethodSpec<Request, Run> {
-  readonly permission: Permission<Request>;
+  readonly permission: AccessPolicy<Request>;
   readonly run: Run;
 }
 
@@ -68,13 +68,13 @@ interface LearnerServes<Which> {
  */
 export interface Method<Request, Response> {
   (request: Request, caller?: Caller): Eventual<Response>;
-  readonly permission: Permission<Request>;
+  readonly permission: AccessPolicy<Request>;
 }
 
 /** A streaming method: opened once, then called with each message of the client. */
 export interface StreamMethod<Request, Ask> {
   (caller: Caller, stream: StreamEvents): AuthorizedStream<Request, Ask>;
-  readonly permission: Permission<Request>;
+  readonly permission: AccessPolicy<Request>;
 }
 
 /** What happens to a stream from outside. */
@@ -102,7 +102,7 @@ export interface AuthorizedStream<Request, Ask> {
 
 /** A method that is available in any state of the cluster. */
 export function method<Request, Response>(row: UnarySpec<Request, Response>): Method<Request, Response> {
-  const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
+  const ask = (request: Request, caller = ANONYMOUS_CALLER): Eventual<Response> => {
     row.check?.(request);
     return row.run(request, ANONYMOUS, caller);
   };
@@ -152,7 +152,7 @@ export class MemberGate {
         ? author.then(async (found) => await runAs(request, found, caller))
         : run(request, author, caller);
     };
-    const ask = (request: Request, caller = NOBODY): Eventual<Response> => {
+    const ask = (request: Request, caller = ANONYMOUS_CALLER): Eventual<Response> => {
       if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
       if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
       check(request);
@@ -165,12 +165,12 @@ export class MemberGate {
   /** A method that may take any length of time. */
   waiting<Request, Response>(row: BlockingSpec<Request, Response>): Method<Request, Response> {
     const open = this.stream(row);
-    const ask = async (request: Request, caller = NOBODY): Promise<Response> => {
+    const ask = async (request: Request, caller = ANONYMOUS_CALLER): Promise<Response> => {
       const ending = new AbortController();
       const end = (reason: ConfetdError) => ending.abort(reason);
       const admitted = open(caller, { end });
       try {
-        caller.whenLeft?.(() => end(new ConfetdError('cancelled', 'confetd: the client has left')));
+        caller.onDisconnect?.(() => end(new ConfetdError('cancelled', 'confetd: the client has left')));
         const run = await admitted.admit(request);
         return await run(request, caller, ending.signal);
       } finally {

@@ -14,7 +14,7 @@ import {
   type WatchService,
 } from '../../proto/generated/etcd_rpc.js';
 import type { HistoryService } from '../../proto/generated/history.js';
-import { Accesses, confirmPermission } from '../../store/auth/index.js';
+import { Accesses, recheckPermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { parsePeerUrls } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
@@ -158,7 +158,7 @@ export function createMethodTable(parts: MethodTableParts): MethodTable {
         run: async (request, author) => {
           const response = await member.memberList(request);
           // Authentication may have been enabled while the request was waiting.
-          confirmPermission(member.rules, author, 'user', request);
+          recheckPermission(member.rules, author, 'user', request);
           return withoutRevision(response);
         },
       }),

@@ -5,7 +5,7 @@ import { requirePermission } from '../../store/auth/index.js';
 import type { MemberService, MemberStatistics } from '../../store/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 import { checkKey } from '../../store/mvcc/index.js';
-import type { V2Event, V2Outcomes, V2Query, V2WatchSink, V2WatchSpec } from '../../store/v2/index.js';
+import type { V2ActionCounts, V2Event, V2Query, V2WatchSink, V2WatchSpec } from '../../store/v2/index.js';
 import { changeAccesses, nodeAccesses, treeAccesses, V2Error } from '../../store/v2/index.js';
 import type { MemberGate, Method, StreamMethod } from './method.js';
 
@@ -24,7 +24,7 @@ export interface V2Methods {
   /** Whether a member with this ID was removed from the cluster. */
   readonly isRemoved: Method<bigint, boolean>;
   readonly statistics: Method<void, MemberStatistics>;
-  readonly outcomes: Method<void, V2Outcomes>;
+  readonly outcomes: Method<void, V2ActionCounts>;
 }
 
 export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
@@ -71,6 +71,6 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
     }),
     isRemoved: gate.method({ ...anywhere, run: async (id) => member.isRemoved(id) }),
     statistics: gate.method({ ...anywhere, run: async () => member.statistics() }),
-    outcomes: gate.method({ ...anywhere, run: async () => keys.outcomes }),
+    outcomes: gate.method({ ...anywhere, run: async () => keys.counts }),
   };
 }

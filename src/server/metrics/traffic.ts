@@ -1,5 +1,5 @@
 import { Counter, type Registry } from 'prom-client';
-import type { PeerCounts } from '../../store/transport/index.js';
+import type { PeerStats } from '../../store/transport/index.js';
 import { registerHistogram, registerSeries } from './series.js';
 
 /** Registers the traffic of gRPC clients, with the framing of HTTP/2. */
@@ -17,8 +17,8 @@ export function registerClientTraffic(
 }
 
 /** Registers the traffic between this member and each of the others, by member ID. */
-export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigint, PeerCounts>): void {
-  const counter = (name: string, help: string, label: 'To' | 'From', read: (counts: PeerCounts) => number) =>
+export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigint, PeerStats>): void {
+  const counter = (name: string, help: string, label: 'To' | 'From', read: (counts: PeerStats) => number) =>
     registerSeries(
       registry,
       Counter,

@@ -51,7 +51,7 @@ export class GrpcNetwork implements PeerNetwork {
 
   async call(url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
     const { clock, tls } = this.#options;
-    if (this.#dialled >= this.#limits.dialledCalls) {
+    if (this.#dialled >= this.#limits.maxOneOffCalls) {
       throw new ConfetdError('unavailable', `${url}: too many calls to unreachable members are in progress`);
     }
     this.#dialled++;

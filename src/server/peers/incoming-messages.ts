@@ -5,7 +5,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import type { PeerHost, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
-import { answerPing } from '../../store/transport/index.js';
+import { respondToPing } from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 
@@ -94,7 +94,7 @@ export class IncomingMessages implements StreamHandler<Buffer> {
       this.#count(chunk);
       try {
         for (const bytes of reader.read(chunk)) {
-          if (bytes.length === 0) answerPing(socket);
+          if (bytes.length === 0) respondToPing(socket);
           else this.#take(bytes);
         }
       } catch (error) {
@@ -105,7 +105,8 @@ export class IncomingMessages implements StreamHandler<Buffer> {
   }
 
   #count({ length }: Buffer): void {
-    if (this.#peer !== undefined) this.#ports.traffic.of(this.#peer.hello.memberId).receivedBytes += length;
+    if (this.#peer !== undefined)
+      this.#ports.traffic.forPeer(this.#peer.hello.memberId).receivedBytes += length;
   }
 
   #take(bytes: Buffer): void {
@@ -139,7 +140,7 @@ export class IncomingMessages implements StreamHandler<Buffer> {
   /** Invalid data from a peer ends only that peer's stream. */
   #refuse(error: unknown): void {
     const why = messageOf(error);
-    const peer = this.#peer === undefined ? 'unknown' : this.#peer.host.nameOf(this.#peer.hello.memberId);
+    const peer = this.#peer === undefined ? 'unknown' : this.#peer.host.memberName(this.#peer.hello.memberId);
     const { address } = this.#call.caller;
     this.#ports.log.warn({ peer, address }, `closing the stream of a peer that sent invalid data: ${why}`);
     this.end({ code: Status.INVALID_ARGUMENT, details: `invalid message: ${why}` });

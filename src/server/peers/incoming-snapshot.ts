@@ -3,7 +3,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Timer } from '../../lib/io/index.js';
 import { Refusal, type SnapshotPart, type SnapshotReceipt } from '../../proto/generated/peer.js';
 import { MessageType } from '../../proto/generated/raft.js';
-import type { PeerCounts } from '../../store/transport/index.js';
+import type { PeerStats } from '../../store/transport/index.js';
 import { snapshotChunks } from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';
 import { Status } from '../grpc/status.js';
@@ -18,7 +18,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
   /** Asks for the next part when the previous one has been read, so that flow control limits how far the peer is ahead. */
   readonly #parts = new Readable({ objectMode: true, highWaterMark: 1, read: () => this.#resume() });
   #stall: Timer | undefined;
-  #counts: PeerCounts | undefined;
+  #counts: PeerStats | undefined;
 
   /** `begin` resolves when this transfer may replace an earlier one. */
   constructor(
@@ -83,7 +83,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
         if (message?.type !== MessageType.SNAP || message.from !== from || message.to !== to)
           throw new ConfetdError('invalid_argument', 'a snapshot without its SNAP message');
         await begin(this);
-        this.#counts = this.#ports.traffic.of(from);
+        this.#counts = this.#ports.traffic.forPeer(from);
         await admitted.host.receiveSnapshot(message, snapshotChunks(parts));
       }
       this.#call.send({ refusal: typeof admitted === 'object' ? Refusal.ADMITTED : admitted });

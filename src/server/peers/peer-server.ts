@@ -10,8 +10,8 @@ import {
   type SnapshotReceipt,
   type Welcome,
 } from '../../proto/generated/peer.js';
-import type { IncomingPeers, Meetings, PeerHost } from '../../store/transport/index.js';
-import { acceptUpgrade, nameOf, requestedTicket } from '../../store/transport/index.js';
+import type { IncomingPeerListener, IncomingPeers, PeerHost } from '../../store/transport/index.js';
+import { acceptUpgrade, rejectionName, requestedTicket } from '../../store/transport/index.js';
 import type { StreamCall } from '../grpc/call.js';
 import { grpcServer } from '../grpc/server.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
@@ -39,7 +39,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   /** The streams without a direct connection, by their tickets. */
   readonly #tickets = new Map<string, IncomingMessages>();
   #host: PeerHost | undefined;
-  #meetings: Meetings | undefined;
+  #meetings: IncomingPeerListener | undefined;
   /** The newest snapshot transfer to this member. */
   #transfer: IncomingSnapshot | undefined;
 
@@ -64,8 +64,8 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
         maxConcurrentStreams: MAX_STREAMS,
         maxFrameBytes: FRAME_BYTES,
         streamWindow: limits.windowBytes,
-        keepaliveIntervalMs: limits.pingMs,
-        keepaliveTimeoutMs: limits.silenceMs - limits.pingMs,
+        keepaliveIntervalMs: limits.pingAfterMs,
+        keepaliveTimeoutMs: limits.closeAfterMs - limits.pingAfterMs,
       },
       clock,
       log,
@@ -73,7 +73,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   }
 
   /** Sets the host that handles requests. Before this, peers are told that the member is starting. */
-  connect(host: PeerHost, meetings: Meetings): void {
+  connect(host: PeerHost, meetings: IncomingPeerListener): void {
     this.#host = host;
     this.#meetings = meetings;
   }
@@ -100,16 +100,16 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     await this.#server.drain();
   }
 
-  part(id: bigint): void {
+  disconnect(id: bigint): void {
     this.#streams.get(id)?.end();
   }
 
-  async answers(id: bigint): Promise<boolean> {
+  async isResponsive(id: bigint): Promise<boolean> {
     const stream = this.#streams.get(id);
     if (stream === undefined) return false;
     const { clock, limits } = this.#ports;
     const responded = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
-    return (await within(clock, limits.pingMs, responded)) ?? false;
+    return (await within(clock, limits.pingAfterMs, responded)) ?? false;
   }
 
   began(stream: IncomingMessages, hello: Hello): void {
@@ -118,14 +118,14 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     this.#tickets.set(stream.ticket, stream);
     // The remains of an earlier stream are older than anything on the new one.
     earlier?.end();
-    this.#meetings?.met(hello);
+    this.#meetings?.onPeerConnected(hello);
   }
 
   ended(stream: IncomingMessages, { memberId: id }: Hello): void {
     this.#tickets.delete(stream.ticket);
     if (this.#streams.get(id) !== stream) return;
     this.#streams.delete(id);
-    this.#meetings?.parted(id);
+    this.#meetings?.onPeerDisconnected(id);
   }
 
   readonly #admit: Admit = async (hello, to) => {
@@ -147,13 +147,13 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
 
   async #answer(request: PeerRequest): Promise<PeerResponse> {
     const isDescribe = request.kind?.$case === 'describe';
-    if (isDescribe && this.#host !== undefined) return await this.#host.answer(request);
+    if (isDescribe && this.#host !== undefined) return await this.#host.handleCall(request);
     const admitted = await this.#admit(request.hello, request.to);
-    if (typeof admitted === 'object') return await admitted.host.answer(request);
+    if (typeof admitted === 'object') return await admitted.host.handleCall(request);
     const message =
       admitted === Refusal.STARTING
         ? 'the member is starting'
-        : `the member refused the request: ${nameOf(admitted)}`;
+        : `the member refused the request: ${rejectionName(admitted)}`;
     return { refusal: admitted, error: { code: 'unavailable', message }, kind: undefined };
   }
 }

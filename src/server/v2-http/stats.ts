@@ -2,7 +2,7 @@ import { formatDuration } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { GoJsonObject } from '../../lib/text/index.js';
 import type { FollowerStatistics, MemberStatistics } from '../../store/index.js';
-import type { V2Outcomes } from '../../store/v2/index.js';
+import type { V2ActionCounts } from '../../store/v2/index.js';
 import { json, type Reply } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { V2Methods } from '../methods/v2.js';
@@ -79,7 +79,7 @@ const COUNTERS = [
   ['compareAndDelete', 'compareAndDeleteSuccess', 'compareAndDeleteFail'],
 ] as const;
 
-function storeStats(outcomes: V2Outcomes): GoJsonObject {
+function storeStats(outcomes: V2ActionCounts): GoJsonObject {
   const stats: Record<string, number> = {};
   for (const [action, success, fail] of COUNTERS) {
     stats[success] = outcomes.get(action)?.succeeded ?? 0;

@@ -1,9 +1,9 @@
 import { etcdError } from '../../lib/index.js';
 import { type Log, silentLog } from '../../lib/io/index.js';
+import type { LoginClient } from './fair-queue.js';
 import { noPasswordError } from './passwords.js';
 import type { AuthState } from './state.js';
-import type { Logins, TokenHolder, TokenLog } from './tokens.js';
-import type { Client } from './turns.js';
+import type { Logins, TokenLog, TokenOwner } from './tokens.js';
 import { ANONYMOUS, type Authenticator, type Author, type Credentials } from './types.js';
 
 /** HTTP's way to say that a token follows. */
@@ -19,7 +19,7 @@ export interface MemberAuthenticatorParts {
   readonly logins: Logins;
   readonly log: TokenLog;
   /** Is told of wrong passwords and tokens, which anyone can send at any rate. */
-  readonly refusals?: Log;
+  readonly failureLog?: Log;
 }
 
 /** Recognizes callers by their token, their password or their certificate, in this order. */
@@ -31,7 +31,7 @@ export class MemberAuthenticator implements Authenticator {
 
   constructor(parts: MemberAuthenticatorParts) {
     this.#parts = parts;
-    this.#refusals = parts.refusals ?? silentLog;
+    this.#refusals = parts.failureLog ?? silentLog;
     parts.state.onChange(() => this.#authors.clear());
   }
 
@@ -52,21 +52,21 @@ export class MemberAuthenticator implements Authenticator {
         return this.#author(user, certificate);
       });
     }
-    return this.#author(logins.certificates ? certificate : '', certificate);
+    return this.#author(logins.acceptsCertificates ? certificate : '', certificate);
   }
 
   /**
    * Rejects if a log-in would only find that too many others are waiting; otherwise returns undefined. It asks nobody, so
    * that thousands of guesses cost the cluster nothing. A password that was right the last time isn't refused.
    */
-  refuseSurplus(client: Client, password: string): Promise<never> | undefined {
+  rejectIfOverloaded(client: LoginClient, password: string): Promise<never> | undefined {
     const { state, logins } = this.#parts;
     if (!state.isEnabled) return undefined;
-    return logins.passwords.refuseSurplus(client, state.user(client.user)?.password, password);
+    return logins.passwords.rejectIfOverloaded(client, state.user(client.user)?.password, password);
   }
 
   /** Checks a password and makes a token. */
-  async logIn(client: Client, password: string): Promise<string> {
+  async logIn(client: LoginClient, password: string): Promise<string> {
     const { state, logins, log } = this.#parts;
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       if (!state.isEnabled) throw etcdError('authNotEnabled');
@@ -79,13 +79,13 @@ export class MemberAuthenticator implements Authenticator {
     throw etcdError('authOldRevision');
   }
 
-  #check(client: Client, password: string): boolean | Promise<boolean> {
+  #check(client: LoginClient, password: string): boolean | Promise<boolean> {
     const user = this.#parts.state.user(client.user);
     if (user?.options?.noPassword === true) throw noPasswordError();
     return this.#parts.logins.passwords.check(client, user?.password, password);
   }
 
-  #refuse({ user, address }: Client): Error {
+  #refuse({ user, address }: LoginClient): Error {
     // An unknown name may be a password that was typed in the wrong place.
     if (this.#parts.state.user(user) === undefined)
       this.#refusals.warn({ address }, 'refused a log-in: there is no such user');
@@ -93,7 +93,7 @@ export class MemberAuthenticator implements Authenticator {
     return etcdError('authFailed');
   }
 
-  #holder(holder: TokenHolder | undefined, certificate: string): Author {
+  #holder(holder: TokenOwner | undefined, certificate: string): Author {
     if (holder === undefined) {
       this.#refusals.info(
         {},

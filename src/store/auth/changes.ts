@@ -11,7 +11,7 @@ import { type Permission, User } from '../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { AuthChange } from '../../proto/generated/member.js';
 import type { WriteTxn } from '../mvcc/index.js';
-import { chunksOf, keyFits, MAX_KEY_COST } from '../mvcc/index.js';
+import { keyFits, MAX_KEY_COST, scanChunks } from '../mvcc/index.js';
 import { decodeHash } from './passwords.js';
 import {
   type AuthWrites,
@@ -142,7 +142,7 @@ function addRole(txn: AuthWrites, { name }: rpc.AuthRoleAddRequest): void {
 function* deleteRole(txn: WriteTxn, { role }: rpc.AuthRoleDeleteRequest): Sliced<void> {
   if (role === ROOT && readEnabled(txn)) throw etcdError('invalidAuthManagement');
   if (getRole(txn, role) === undefined) throw etcdError('roleNotFound');
-  for (const { rows } of chunksOf(txn.table('users'), { start: '', end: undefined, limit: CHUNK_ROWS })) {
+  for (const { rows } of scanChunks(txn.table('users'), { start: '', end: undefined, limit: CHUNK_ROWS })) {
     for (const { value } of rows) {
       const user = User.decode(value);
       if (user.roles.includes(role)) putUser(txn, withoutRole(user, role));

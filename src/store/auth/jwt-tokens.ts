@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import type { TokenHolder, Tokens } from './tokens.js';
+import type { TokenOwner, TokenProvider } from './tokens.js';
 
 /** Maximum number of tokens whose signature isn't checked again. */
 const MAX_KNOWN = 10_000;
@@ -17,7 +17,7 @@ export interface JwtOptions {
   readonly ttlMs: number;
 }
 
-interface KnownToken extends TokenHolder {
+interface KnownToken extends TokenOwner {
   readonly endMs: number;
 }
 
@@ -25,7 +25,7 @@ interface KnownToken extends TokenHolder {
  * Signed tokens with etcd's claims, so that members of both kinds accept each other's. They are valid until they expire,
  * or until users or roles change.
  */
-export class JwtTokens implements Tokens {
+export class JwtTokens implements TokenProvider {
   readonly #options: JwtOptions;
   readonly #known = new Map<string, KnownToken>();
 
@@ -47,7 +47,7 @@ export class JwtTokens implements Tokens {
       .sign(signWith);
   }
 
-  find(token: string): TokenHolder | undefined | Promise<TokenHolder | undefined> {
+  find(token: string): TokenOwner | undefined | Promise<TokenOwner | undefined> {
     const known = this.#known.get(token);
     if (known === undefined) return this.#verify(token);
     if (this.#options.clock.wallMs() < known.endMs) return known;
@@ -59,9 +59,9 @@ export class JwtTokens implements Tokens {
   add(): void {}
 
   /** A change of users makes a new revision, and that ends all tokens. */
-  forget(): void {}
+  invalidate(): void {}
 
-  async #verify(token: string): Promise<TokenHolder | undefined> {
+  async #verify(token: string): Promise<TokenOwner | undefined> {
     const { clock, algorithm, verifyWith } = this.#options;
     try {
       const currentDate = new Date(clock.wallMs());

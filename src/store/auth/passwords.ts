@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
 import { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
-import { type Client, Turns } from './turns.js';
+import { FairQueue, type LoginClient } from './fair-queue.js';
 
 /** Bcrypt ignores the rest of a longer password. */
 const MAX_PASSWORD_BYTES = 72;
@@ -33,7 +33,7 @@ export interface PasswordsOptions {
 export class Passwords {
   readonly #bcrypt: Bcrypt;
   readonly #cost: number;
-  readonly #turns: Turns;
+  readonly #turns: FairQueue;
   readonly #random: Random;
   /** Key of the digests below, which are worthless without it. */
   #key: Buffer | undefined;
@@ -46,7 +46,7 @@ export class Passwords {
     this.#bcrypt = bcrypt;
     this.#cost = cost;
     this.#random = random;
-    this.#turns = new Turns(clock);
+    this.#turns = new FairQueue(clock);
   }
 
   /** Returns the hash in base64, as requests contain it. */
@@ -61,7 +61,11 @@ export class Passwords {
    * Rejects like {@link check} if too many passwords are waiting to be checked; otherwise returns undefined. It takes as
    * long for users that don't exist.
    */
-  refuseSurplus(client: Client, hash: Buffer | undefined, password: string): Promise<never> | undefined {
+  rejectIfOverloaded(
+    client: LoginClient,
+    hash: Buffer | undefined,
+    password: string,
+  ): Promise<never> | undefined {
     if (!this.#turns.isFullFor(client)) return undefined;
     const digest = this.#digest(client.user, this.#textOf(hash), password);
     const isKnown = this.#isRight(client.user, digest) || this.#checks.has(checkName(digest, client));
@@ -72,7 +76,7 @@ export class Passwords {
    * Whether a password is right. Returns immediately if it was right the last time and hasn't changed. Without a hash it
    * is wrong, but that takes as long, so that nobody can find out the names of users.
    */
-  check(client: Client, hash: Buffer | undefined, password: string): boolean | Promise<boolean> {
+  check(client: LoginClient, hash: Buffer | undefined, password: string): boolean | Promise<boolean> {
     const { user } = client;
     const cost = costOf(hash);
     if (cost !== undefined && cost > MAX_BCRYPT_COST) {
@@ -102,7 +106,7 @@ export class Passwords {
   }
 
   /** Forgets the password of a user, or of all users. */
-  forget(user: string | undefined): void {
+  invalidate(user: string | undefined): void {
     if (user === undefined) this.#right.clear();
     else this.#right.delete(user);
   }
@@ -128,7 +132,7 @@ export class Passwords {
   }
 }
 
-function checkName(digest: Buffer, { address }: Client): string {
+function checkName(digest: Buffer, { address }: LoginClient): string {
   return digest.toString('latin1') + address;
 }
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Clock, Random } from '../../lib/io/index.js';
-import type { GrantedToken, TokenHolder, TokenLog, Tokens } from './tokens.js';
+import type { GrantedToken, TokenLog, TokenOwner, TokenProvider } from './tokens.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const LENGTH = 16;
@@ -11,7 +11,7 @@ const MAX_TOKENS_OF_USER = 10_000;
 const MAX_TOKENS = 50_000;
 const KEPT_SHARE = 0.9;
 
-interface Token extends TokenHolder {
+interface Token extends TokenOwner {
   readonly index: number;
   /** Where it is: its digest, or its text once it has been used here. */
   name: string;
@@ -29,7 +29,7 @@ export interface SimpleTokensOptions {
  * etcd's simple tokens: random letters, a dot, and the index of the log entry that made them valid on all members. They
  * end when this member restarts; clients then log in again.
  */
-export class SimpleTokens implements Tokens {
+export class SimpleTokens implements TokenProvider {
   readonly #options: SimpleTokensOptions;
   /** Tokens that haven't been used here, by the digest of their letters. */
   readonly #unused = new Map<string, Token>();
@@ -61,7 +61,7 @@ export class SimpleTokens implements Tokens {
     this.#tokensOf.set(user, tokens.add(token));
   }
 
-  find(token: string, log: TokenLog): TokenHolder | undefined | Promise<TokenHolder | undefined> {
+  find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined> {
     const known = this.#used.get(token);
     if (known !== undefined) return this.#use(known);
     const [, letters = '', digits] = TOKEN.exec(token) ?? [];
@@ -69,7 +69,7 @@ export class SimpleTokens implements Tokens {
     return letters === '' ? undefined : this.#first(token, letters);
   }
 
-  forget(user: string | undefined): void {
+  invalidate(user: string | undefined): void {
     this.#end((token) => user === undefined || token.user === user);
   }
 
@@ -91,7 +91,7 @@ export class SimpleTokens implements Tokens {
     if (tokens?.size === 0) this.#tokensOf.delete(user);
   }
 
-  #first(text: string, letters: string): TokenHolder | undefined {
+  #first(text: string, letters: string): TokenOwner | undefined {
     const digest = digestOf(letters).toString('latin1');
     // Another request may have used it while this one waited for the log.
     const token = this.#unused.get(digest) ?? this.#used.get(text);
@@ -102,7 +102,7 @@ export class SimpleTokens implements Tokens {
     return this.#use(token);
   }
 
-  #use(token: Token): TokenHolder | undefined {
+  #use(token: Token): TokenOwner | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - token.usedMs <= this.#options.ttlMs) {
       token.usedMs = nowMs;

@@ -105,8 +105,8 @@ export class AuthState implements AuthRules {
   }
 
   #forgetLogins(user: string | undefined): void {
-    this.#logins.tokens.forget(user);
-    this.#logins.passwords.forget(user);
+    this.#logins.tokens.invalidate(user);
+    this.#logins.passwords.invalidate(user);
   }
 
   #rightsOf(name: string): Rights | undefined {

@@ -2,7 +2,7 @@ import type { TokenGrant } from '../../proto/generated/member.js';
 import type { Passwords } from './passwords.js';
 
 /** Who has a token. */
-export interface TokenHolder {
+export interface TokenOwner {
   readonly user: string;
   /** The revision of users and roles that the token is for; undefined if it is valid for later ones, too. */
   readonly revision?: number;
@@ -27,21 +27,21 @@ export interface TokenLog {
 }
 
 /** Makes tokens, and recognizes them. */
-export interface Tokens {
+export interface TokenProvider {
   /** Makes a token for a user whose password was checked at this revision of users and roles. */
   issue(user: string, authRevision: number, log: TokenLog): Promise<string>;
   /** Finds the holder of a token; undefined if it isn't valid. */
-  find(token: string, log: TokenLog): TokenHolder | undefined | Promise<TokenHolder | undefined>;
+  find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined>;
   /** Called when a grant is applied, on every member. */
   add(token: GrantedToken): void;
   /** Ends the tokens of a user, or of all users. */
-  forget(user: string | undefined): void;
+  invalidate(user: string | undefined): void;
 }
 
 /** What a member remembers of log-ins. It isn't part of the state: it ends with the process. */
 export interface Logins {
-  readonly tokens: Tokens;
+  readonly tokens: TokenProvider;
   readonly passwords: Passwords;
   /** Whether the common name in a client's certificate is the name of its user. */
-  readonly certificates: boolean;
+  readonly acceptsCertificates: boolean;
 }

@@ -40,12 +40,12 @@ export interface Caller {
   /** Its user ID, if it runs on this host and that can be found out. */
   account?(): Promise<number | undefined>;
   /** Calls `left` if the caller goes away before it has its response; undefined if nobody would notice. */
-  whenLeft?(left: () => void): void;
+  onDisconnect?(left: () => void): void;
 }
 
 export const NO_CREDENTIALS: Credentials = { token: '', certificate: '' };
 /** This process itself, or a request that says nothing about its sender. */
-export const NOBODY: Caller = {
+export const ANONYMOUS_CALLER: Caller = {
   requiresLeader: false,
   address: '',
   certificate: '',

@@ -2,4 +2,4 @@
 
 export { LeaseClock } from './lease-clock.js';
 export { Lessor } from './lessor.js';
-export { nodeExpiry, ttlNode } from './ttl-nodes.js';
+export { nodeExpiry, ttlNodePath } from './ttl-nodes.js';

@@ -14,7 +14,7 @@ export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
   /** The sum of all stalls before that. */
   #stalledMs = 0;
 
-  /** `maxGapMs`: how long it keeps running after each call of {@link progressed}. */
+  /** `maxGapMs`: how long it keeps running after each call of {@link recordProgress}. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, maxGapMs: number) {
     this.#clock = clock;
     this.#maxGapMs = maxGapMs;
@@ -26,7 +26,7 @@ export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
   }
 
   /** Called regularly while renewals can be taken. Returns for how many milliseconds this clock had stopped. */
-  progressed(): number {
+  recordProgress(): number {
     const nowMs = this.#clock.monotonicMs();
     const stallMs = Math.max(0, nowMs - this.#progressMs - this.#maxGapMs);
     this.#stalledMs += stallMs;

@@ -4,7 +4,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type { V2Ttl } from '../../proto/generated/member.js';
 import { StoredLease } from '../../proto/generated/store.js';
 import type { KeyValue, Store, WriteTxn } from '../mvcc/index.js';
-import { chunksOf, isTtlLease, leaseBytes, ttlLease } from '../mvcc/index.js';
+import { isTtlLease, leaseBytes, scanChunks, ttlLease } from '../mvcc/index.js';
 import { DeadlineHeap } from './deadline-heap.js';
 
 /** etcd's limit. */
@@ -64,7 +64,11 @@ export class Lessor {
   load(store: Store): void {
     this.#leases.clear();
     this.#deadlines.clear();
-    for (const { rows } of chunksOf(store.table('leases'), { start: '', end: undefined, limit: LOAD_ROWS })) {
+    for (const { rows } of scanChunks(store.table('leases'), {
+      start: '',
+      end: undefined,
+      limit: LOAD_ROWS,
+    })) {
       for (const { value } of rows) {
         const { id, ttl } = StoredLease.decode(value);
         this.#add(id, ttl);
@@ -140,7 +144,7 @@ export class Lessor {
    */
   *revoke(txn: WriteTxn, id: bigint): Sliced<KeyValue[]> {
     if (!this.#leases.has(id)) throw etcdError('leaseNotFound');
-    txn.whenEnded(() => {
+    txn.onCommit(() => {
       this.#leases.delete(id);
       this.#sweep();
     });

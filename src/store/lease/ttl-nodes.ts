@@ -5,7 +5,7 @@ import type { RowReads } from '../mvcc/index.js';
 import { isTtlLease, leaseBytes } from '../mvcc/index.js';
 
 /** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
-export function ttlNode(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {
+export function ttlNodePath(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {
   const row = leases.get(leaseBytes(id));
   return row === undefined ? undefined : toByteString(StoredLease.decode(row).path);
 }

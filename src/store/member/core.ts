@@ -2,7 +2,7 @@ import type { Hello } from '../../proto/generated/peer.js';
 import { AuthState } from '../auth/index.js';
 import { formatId, isRemoved, listMembers, memberName } from '../cluster/index.js';
 import { LeaseClock, Lessor } from '../lease/index.js';
-import { V2Counts } from '../v2/index.js';
+import { V2Stats } from '../v2/index.js';
 import { Alarms } from './apply/alarms.js';
 import { Proposals } from './consensus/proposals.js';
 import { ResponseHeaders } from './consensus/response-headers.js';
@@ -91,7 +91,7 @@ export function createCore(opened: Opened) {
     proposals: new Proposals({ member: self, boot }, requestTimeoutMs),
     headers: new ResponseHeaders(identity, raft),
     statistics: new Statistics(identity, clock),
-    v2Counts: new V2Counts(),
+    v2Counts: new V2Stats(),
     /** The members of the cluster, as far as this one has applied the log. */
     members,
     /** Whether this is a lone member: the only one of its cluster. */

@@ -9,7 +9,7 @@ import {
   type Authenticator,
   type Author,
   type AuthRules,
-  confirmPermission,
+  recheckPermission,
 } from '../auth/index.js';
 import { countRemoved, memberName } from '../cluster/index.js';
 import type {
@@ -145,7 +145,7 @@ export class Member implements MemberService {
 
   range(request: rpc.RangeRequest, author = ANONYMOUS): Promise<rpc.RangeResponse> {
     const read = async () => {
-      confirmPermission(this.rules, author, this.#accesses.range, request);
+      recheckPermission(this.rules, author, this.#accesses.range, request);
       this.#parts.alarms.refuseIfCorrupt();
       const { store, clock, headers } = this.#parts;
       const result = await store.range(toRangeQuery(request));
@@ -190,9 +190,11 @@ export class Member implements MemberService {
 
   async #readTxn(request: rpc.TxnRequest, author: Author): Promise<rpc.TxnResponse> {
     if (!isSerializable(request)) await this.linearizable();
-    confirmPermission(this.rules, author, this.#accesses.txn, request);
+    recheckPermission(this.rules, author, this.#accesses.txn, request);
     this.#parts.alarms.refuseIfCorrupt();
-    return this.#parts.headers.complete(await this.#parts.store.reading((txn) => readTxn({ txn }, request)));
+    return this.#parts.headers.complete(
+      await this.#parts.store.withReadView((txn) => readTxn({ txn }, request)),
+    );
   }
 
   async compact(request: rpc.CompactionRequest, author = ANONYMOUS): Promise<rpc.CompactionResponse> {
@@ -206,7 +208,7 @@ export class Member implements MemberService {
 
   async changes(request: ChangesRequest, author = ANONYMOUS): Promise<ChangesResponse> {
     if (!request.serializable) await this.linearizable();
-    confirmPermission(this.rules, author, this.#accesses.range, request);
+    recheckPermission(this.rules, author, this.#accesses.range, request);
     this.#parts.alarms.refuseIfCorrupt();
     return this.#parts.headers.complete(await keyHistory(this.#parts.store, request));
   }

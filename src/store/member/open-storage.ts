@@ -49,7 +49,7 @@ export async function openState(options: MemberOptions, ports: MemberPorts): Pro
     clock,
     ...(options.applySliceRows === undefined ? {} : { sliceRows: options.applySliceRows }),
     onFailure: (error) => halt.because(error),
-    onFull: (full) => fullDisk.state(full),
+    onDiskFull: (full) => fullDisk.state(full),
     onStalled: (seconds) => fullDisk.stalled(seconds),
     ...(ports.stateWritten === undefined ? {} : { onWritten: ports.stateWritten }),
   });

@@ -26,11 +26,11 @@ export interface PeersParts extends Serving {
 
 /** Handles what the other members ask of this one. */
 export class Peers implements PeerHost {
-  readonly nameOf: (id: bigint) => string;
+  readonly memberName: (id: bigint) => string;
   readonly #parts: PeersParts;
 
   constructor(parts: PeersParts) {
-    this.nameOf = parts.nameOf;
+    this.memberName = parts.nameOf;
     this.#parts = parts;
   }
 
@@ -46,20 +46,20 @@ export class Peers implements PeerHost {
       const isStopping = codeOf(error) === 'unavailable';
       if (!isStopping && !this.#parts.halt.isDecided)
         this.#parts.log.error(
-          { peer: this.nameOf(hello.memberId) },
+          { peer: this.memberName(hello.memberId) },
           `could not record a peer: ${messageOf(error)}`,
         );
       return Refusal.STARTING;
     }
   }
 
-  refused(by: bigint, refusal: Refusal): void {
+  onRejected(by: bigint, refusal: Refusal): void {
     const { hello, log } = this.#parts;
     const reason = expulsion(refusal, hello.memberId, by);
     if (reason !== undefined) this.#parts.halt.because(reason);
     else if (refusal !== Refusal.STARTING) {
       log.warn(
-        { peer: this.nameOf(by), reason: Refusal[refusal] },
+        { peer: this.memberName(by), reason: Refusal[refusal] },
         WHY_REFUSED[refusal] ?? 'a peer refuses us',
       );
     }
@@ -75,7 +75,7 @@ export class Peers implements PeerHost {
 
   snapshotSent(to: bigint, succeeded: boolean): void {
     const { loop, retention, log } = this.#parts;
-    log.info({ peer: this.nameOf(to), succeeded }, 'sending the state to a member has ended');
+    log.info({ peer: this.memberName(to), succeeded }, 'sending the state to a member has ended');
     retention.sent(to, succeeded);
     loop.tell((raft) => raft.reportSnapshot(to, succeeded));
   }
@@ -86,13 +86,13 @@ export class Peers implements PeerHost {
 
   async receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
     const { install, loop, log } = this.#parts;
-    log.info({ peer: this.nameOf(message.from) }, 'receiving the state from the leader');
+    log.info({ peer: this.memberName(message.from) }, 'receiving the state from the leader');
     await install.stage(chunks, (metadata) => {
       loop.receive([{ ...message, snapshot: { data: Buffer.alloc(0), metadata } }]);
     });
   }
 
-  async answer(request: PeerRequest): Promise<PeerResponse> {
+  async handleCall(request: PeerRequest): Promise<PeerResponse> {
     try {
       // All other requests come from admitted peers, which a lone member doesn't have.
       if (request.kind?.$case === 'describe' && this.#parts.isAlone()) return ALONE;

@@ -52,8 +52,8 @@ async function run(opened: Opened): Promise<Member> {
 
   // What handles requests from clients and peers.
   const leases = new Leases(serving);
-  const refusals = sparingLog(log, clock);
-  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), refusals });
+  const failureLog = sparingLog(log, clock);
+  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), failureLog });
   const membership = new Membership(serving);
 
   // What the member does on its own.
@@ -105,7 +105,7 @@ async function run(opened: Opened): Promise<Member> {
     isAlone: serving.isAlone,
     knowsNoMembers: () =>
       directory.identity.joined && directory.peers.length === 0 && serving.members().length === 0,
-    isConnected: (id) => transport.answers(id),
+    isConnected: (id) => transport.isResponsive(id),
     duplicate: ({ memberId, peerUrls }) => {
       const kind = { $case: 'duplicate' as const, value: { peerUrls } };
       transport.call(memberId, { hello, to: memberId, kind }, serving.requestTimeoutMs).catch((error) => {

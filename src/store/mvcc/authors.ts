@@ -68,7 +68,7 @@ function numberKey(number: number): ByteString {
 }
 
 /** The origin of a revision, from what its first event records; undefined if that isn't known. */
-export function originOf(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
+export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
   return row === undefined ? undefined : { ...StoredAuthor.decode(row), timeMs };
 }

@@ -20,7 +20,7 @@ export interface WriterOptions {
    * Called with true if the disk is full, with the reason; applied entries then wait in memory. Called with false when
    * there is space again.
    */
-  readonly onFull?: (full: boolean, reason: string) => void;
+  readonly onDiskFull?: (full: boolean, reason: string) => void;
   /** A batch has been in progress for this many seconds and hasn't finished. */
   readonly onStalled?: (seconds: number) => void;
   /** A batch has become durable, after this time. */
@@ -46,7 +46,7 @@ export class BatchWriter {
   }
 
   /** Whether a batch is waiting for disk space. */
-  get full(): boolean {
+  get isDiskFull(): boolean {
     return this.#full;
   }
 
@@ -88,7 +88,7 @@ export class BatchWriter {
 
   #tellFull(full: boolean, reason: string): void {
     this.#full = full;
-    this.#options.onFull?.(full, reason);
+    this.#options.onDiskFull?.(full, reason);
   }
 
   #watch(sinceMs: number): void {

@@ -1,5 +1,5 @@
 import type { ByteString, Pace, Sliced } from '../../lib/index.js';
-import { originOf } from './authors.js';
+import { readOrigin } from './authors.js';
 import { decodeEvent } from './events.js';
 import {
   type Bounds,
@@ -11,7 +11,7 @@ import {
   subOfEvent,
 } from './keys.js';
 import { recordAt } from './read/single-key.js';
-import { decodeRecord, modRevisionOf, untilOf } from './record.js';
+import { decodeRecord, endRevisionOf, modRevisionOf } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
 
@@ -29,7 +29,7 @@ const PAGE_EVENTS = 20_000;
 const CHANGE_ROWS = 10;
 
 /** A revision, and a position within it. */
-export interface Place {
+export interface ChangePosition {
   readonly revision: number;
   readonly sub: number;
 }
@@ -51,12 +51,12 @@ export interface ChangesPage {
   /** The newest first. */
   readonly changes: readonly Change[];
   /** The next page has the changes before this place; undefined if there are none. */
-  readonly next: Place | undefined;
+  readonly next: ChangePosition | undefined;
 }
 
 export interface ChangesQuery extends KeyRange {
   /** Only changes before this place. */
-  readonly before: Place;
+  readonly before: ChangePosition;
   /** Maximum number of changes in the page; 0 for as many as fit. */
   readonly limit: number;
 }
@@ -69,7 +69,7 @@ export interface ChangesHost {
 
 /** One step of a search: a change, or an event of another key. */
 interface Step {
-  readonly place: Place;
+  readonly place: ChangePosition;
   readonly change?: Omit<Change, 'expired' | 'origin'>;
 }
 
@@ -80,7 +80,7 @@ interface Step {
 export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace): Sliced<ChangesPage> {
   const limit = query.limit > 0 ? Math.min(query.limit, PAGE_CHANGES) : PAGE_CHANGES;
   const changes: Change[] = [];
-  let next: Place | undefined;
+  let next: ChangePosition | undefined;
   let bytes = 0;
   let others = 0;
   for (const { place, change } of query.end === '' ? stepsOfKey(host, query) : stepsInRange(host, query)) {
@@ -104,7 +104,7 @@ export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace)
 export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
   const latest = latestBounds(key, end === '' ? `${key}\0` : end);
   const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
-    rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).cut !== undefined;
+    rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).resumeAfter !== undefined;
   return has('latest', latest) || has('past', pastBounds(latest));
 }
 
@@ -118,7 +118,7 @@ function* stepsOfKey(host: ChangesHost, { key, before }: ChangesQuery): Generato
   });
   for (const record of versionsOf(host, key, before.revision)) {
     const { value, modRevision } = decodeRecord(key, record);
-    const until = untilOf(record);
+    const until = endRevisionOf(record);
     if (put !== undefined) yield step(put.revision, put.value, put.revision === until ? value : undefined);
     if (until !== 0 && until < before.revision && until !== put?.revision) {
       yield step(until, undefined, value);
@@ -146,7 +146,7 @@ function* versionsOf(
     const range = { start: pastKey(key, 0), end: pastKey(key, end), limit: VERSION_ROWS, reverse: true };
     const { rows: versions } = rows.chunk('past', range);
     for (const { value: record } of versions) {
-      if (untilOf(record) <= compacted) return;
+      if (endRevisionOf(record) <= compacted) return;
       end = modRevisionOf(record);
       yield record;
     }
@@ -194,5 +194,5 @@ function circumstances(
   const first = decodeEvent(row);
   // The end of a lease is a revision of its own, and so is the end of a TTL.
   const expired = value === undefined && (first.expired || first.v2?.action === 'expire');
-  return { expired, origin: originOf(rows, first) };
+  return { expired, origin: readOrigin(rows, first) };
 }

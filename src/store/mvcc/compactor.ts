@@ -66,8 +66,8 @@ export class Compactor {
     for (;;) {
       // Always runs in a separate turn, so never in the middle of an entry.
       await clock.yield();
-      await tables.room(MEMTABLE_SHARE);
-      if (this.#stopped || tables.ended) break;
+      await tables.backpressure(MEMTABLE_SHARE);
+      if (this.#stopped || tables.isStopped) break;
       // Reads that began before the compaction may finish at their revision; new ones are refused, so the wait is
       // finite.
       if ((this.#ports.oldestRead() ?? this.#target) < this.#target) {
@@ -99,7 +99,7 @@ export class Compactor {
         this.#from = `${key}\0`;
       }
       if (rows.length < CHUNK_ROWS) return true;
-    } while (clock.monotonicMs() < until && tables.room(MEMTABLE_SHARE) === undefined);
+    } while (clock.monotonicMs() < until && tables.backpressure(MEMTABLE_SHARE) === undefined);
     return false;
   }
 

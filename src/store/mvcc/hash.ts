@@ -2,7 +2,7 @@ import { crc32c } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import { MAX_KEY_COST } from './keys.js';
 import type { Version, VersionScan } from './read/version-scan.js';
-import { copyHeader, HEADER_BYTES, modRevisionOf, untilOf, VALUE } from './record.js';
+import { copyHeader, endRevisionOf, HEADER_BYTES, modRevisionOf, VALUE_OFFSET } from './record.js';
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;
@@ -58,13 +58,13 @@ export class VersionHash {
   }
 
   add({ key, record }: Version): void {
-    const until = untilOf(record);
+    const until = endRevisionOf(record);
     if (modRevisionOf(record) > this.#revision || (until !== 0 && until <= this.#compacted)) return;
     const head = this.#head;
     let at = head.writeUInt32BE(key.length, 0);
     at += head.write(key, at, 'latin1');
     at = copyHeader(head, at, record, until > this.#revision ? 0 : until);
-    at = head.writeUInt32BE(record.length - VALUE, at);
-    this.#hash = crc32c(crc32c(this.#hash, head, 0, at), record, VALUE);
+    at = head.writeUInt32BE(record.length - VALUE_OFFSET, at);
+    this.#hash = crc32c(crc32c(this.#hash, head, 0, at), record, VALUE_OFFSET);
   }
 }

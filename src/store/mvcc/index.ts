@@ -26,16 +26,16 @@ export {
   revisionOfEvent,
   subOfEvent,
 } from './keys.js';
-export { Layer } from './layer.js';
-export { CONF_STATE_ROW, readApplied, readCompacted, writeCompacted } from './meta.js';
+export { CONF_STATE_ROW, encodeCompacted, readApplied, readCompacted } from './meta.js';
 export { rangeQuery } from './read/range-query.js';
 export type { ReadView } from './read/read-view.js';
 export { recordAt } from './read/single-key.js';
-export { decodeRecord, encodeRecord, endRecord, leaseOf, modRevisionOf, untilOf } from './record.js';
+export { decodeRecord, encodeRecord, endRecord, endRevisionOf, leaseOf, modRevisionOf } from './record.js';
 export { Store } from './store.js';
-export { chunksOf, type RowAccess, type RowReads, rowsOf } from './table-access.js';
+export { type RowAccess, type RowReads, scanChunks, tableRows } from './table-access.js';
 export { Tables } from './tables.js';
 export { clientLease, isTtlLease, ttlLease } from './ttl-leases.js';
+export { TxnBuffer } from './txn-buffer.js';
 export type {
   KeyRange,
   KeyValue,

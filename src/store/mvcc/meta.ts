@@ -31,7 +31,7 @@ export function readApplied(state: Pick<Backend, 'get'>): Applied {
   return { index, term, revision };
 }
 
-export function writeApplied(applied: Applied): Buffer {
+export function encodeApplied(applied: Applied): Buffer {
   return Buffer.from(JSON.stringify({ format: FORMAT, ...applied }));
 }
 
@@ -41,6 +41,6 @@ export function readCompacted(state: Pick<Backend, 'get'>): number {
   return row === undefined ? 0 : Number(row.toString());
 }
 
-export function writeCompacted(revision: number): Buffer {
+export function encodeCompacted(revision: number): Buffer {
   return Buffer.from(String(revision));
 }

@@ -20,7 +20,7 @@ const UNTIL = 19;
 const LEASE = 25;
 export const HEADER_BYTES = 33;
 /** Offset of the value in a record. */
-export const VALUE = HEADER_BYTES;
+export const VALUE_OFFSET = HEADER_BYTES;
 
 export const EMPTY_VALUE = Buffer.alloc(0);
 
@@ -80,13 +80,13 @@ export function createRevisionOf(record: Buffer): number {
 }
 
 /** The revision that ended this version; 0 if it is the latest. */
-export function untilOf(record: Buffer): number {
+export function endRevisionOf(record: Buffer): number {
   return record.readUIntBE(UNTIL, 6);
 }
 
 /** Whether a read at `revision` sees this version. At most one version of a key is visible at a revision. */
 export function visibleAt(record: Buffer, revision: number): boolean {
   if (modRevisionOf(record) > revision) return false;
-  const until = untilOf(record);
+  const until = endRevisionOf(record);
   return until === 0 || until > revision;
 }

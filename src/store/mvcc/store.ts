@@ -7,15 +7,15 @@ import type { WriterOptions } from './batch-writer.js';
 import { Compactor } from './compactor.js';
 import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.js';
 import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.js';
-import { Layer } from './layer.js';
-import { readCompacted, writeCompacted } from './meta.js';
+import { encodeCompacted, readCompacted } from './meta.js';
 import { LongReads } from './read/long-reads.js';
-import { RangeScan, SLICE_ROWS, singleResult } from './read/range-scan.js';
+import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.js';
 import { type ReadView, RevisionView } from './read/read-view.js';
-import { pairAt } from './read/single-key.js';
+import { keyValueAt } from './read/single-key.js';
 import { VersionScan } from './read/version-scan.js';
-import { chunksOf, type RowReads, rowsOf } from './table-access.js';
+import { type RowReads, scanChunks, tableRows } from './table-access.js';
 import { Tables } from './tables.js';
+import { TxnBuffer } from './txn-buffer.js';
 import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
 import { WatchHubs } from './watch/watch-hubs.js';
 import { type Committed, type ModuleTable, type TxnHost, WriteTxn } from './write-txn.js';
@@ -101,12 +101,12 @@ export class Store implements TxnHost {
   }
 
   /** Whether the backend is out of space; applied entries then wait in memory. */
-  get full(): boolean {
-    return this.#tables.full;
+  get isDiskFull(): boolean {
+    return this.#tables.isDiskFull;
   }
 
   /** Whether compacted history is being deleted, which will free space soon. */
-  get isFreeing(): boolean {
+  get isCompacting(): boolean {
     return this.#compactor.isRunning;
   }
 
@@ -122,8 +122,8 @@ export class Store implements TxnHost {
    * Undefined if more entries can be applied. Otherwise the caller must wait for the promise, because the backend is
    * behind.
    */
-  room(): Promise<void> | undefined {
-    return this.#tables.room();
+  backpressure(): Promise<void> | undefined {
+    return this.#tables.backpressure();
   }
 
   /** Resolves when everything applied so far is durable in the backend; rejects with `disk` if the disk is full. */
@@ -145,11 +145,11 @@ export class Store implements TxnHost {
 
   /**
    * Begins an entry that may take several turns. Its effects are invisible until it ends, and no other entry may begin
-   * meanwhile. If the state is closed or replaced first, the entry {@link WriteTxn.isOver | is over}.
+   * meanwhile. If the state is closed or replaced first, the entry {@link WriteTxn.isAbandoned | is over}.
    */
   beginSliced(origin?: Origin): WriteTxn {
-    this.#tables.beginLayer();
-    const layer = new Layer(this.#tables);
+    this.#tables.beginBufferedEntry();
+    const layer = new TxnBuffer(this.#tables);
     return new WriteTxn(this, { rows: layer, layer, pace: new Pace(this.#sliceRows), origin });
   }
 
@@ -166,7 +166,11 @@ export class Store implements TxnHost {
     this.checkRevision(query.revision);
     const revision = query.revision > 0 ? query.revision : this.#revision;
     if (query.end === '')
-      return singleResult(query, pairAt(this.#tables, query.key, revision, this.#revision), this.#revision);
+      return singleKeyResult(
+        query,
+        keyValueAt(this.#tables, query.key, revision, this.#revision),
+        this.#revision,
+      );
     const scan = new RangeScan(this.#tables, query, revision, this.#revision);
     scan.slice(SLICE_ROWS, this.#revision);
     return scan.done ? scan.result() : this.#finish(scan, revision);
@@ -176,7 +180,7 @@ export class Store implements TxnHost {
    * Runs several reads at the revision that is newest now, in as many turns as necessary. Rejects with any error that
    * `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
    */
-  async reading<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
+  async withReadView<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
     const slices = work(new RevisionView(this, new Pace(this.#sliceRows)));
     let step = slices.next();
     if (step.done !== true) {
@@ -213,7 +217,7 @@ export class Store implements TxnHost {
   /** Keys attached to a lease, sorted. */
   leaseKeys(lease: bigint): ByteString[] {
     const range = { ...leaseBounds(lease), limit: LEASE_KEY_ROWS, keysOnly: true };
-    const chunks = [...chunksOf(rowsOf(this.#tables, 'leaseKeys'), range)];
+    const chunks = [...scanChunks(tableRows(this.#tables, 'leaseKeys'), range)];
     return chunks.flatMap(({ rows }) => rows.map(({ key }) => keyOfLeaseKey(key)));
   }
 
@@ -222,11 +226,11 @@ export class Store implements TxnHost {
     const { end } = leaseBounds(lease);
     // Almost always, the first row is the answer. Only keys that were removed a moment ago hide it.
     for (let start = leaseKeyKey(lease, from), limit = 1; ; limit = LEASE_KEY_ROWS) {
-      const { rows, cut } = this.#tables.chunk('leaseKeys', { start, end, limit, keysOnly: true });
+      const { rows, resumeAfter } = this.#tables.chunk('leaseKeys', { start, end, limit, keysOnly: true });
       const [row] = rows;
       if (row !== undefined) return keyOfLeaseKey(row.key);
-      if (cut === undefined) return undefined;
-      start = `${cut}\0`;
+      if (resumeAfter === undefined) return undefined;
+      start = `${resumeAfter}\0`;
     }
   }
 
@@ -283,7 +287,7 @@ export class Store implements TxnHost {
     this.#resumeCompaction();
     this.#hubs.restored(previous.revision);
     // The previous state's pending batch is discarded.
-    if (previous.tables.full) this.#options.onFull?.(false, '');
+    if (previous.tables.isDiskFull) this.#options.onDiskFull?.(false, '');
     await previous.tables.halt();
     await previous.backend.close();
   }
@@ -308,7 +312,7 @@ export class Store implements TxnHost {
       if (!this.#failed) await this.flush();
     } catch (error) {
       // On a full disk the log keeps what couldn't be written.
-      if (!this.full) throw error;
+      if (!this.isDiskFull) throw error;
     }
     await this.halt();
     await this.#backend.close();
@@ -328,7 +332,7 @@ export class Store implements TxnHost {
     if (revision <= this.#compacted) throw etcdError('compacted');
     if (revision > this.#revision) throw etcdError('futureRevision');
     this.#compacted = revision;
-    this.#tables.put('meta', 'compacted', writeCompacted(revision));
+    this.#tables.put('meta', 'compacted', encodeCompacted(revision));
     return this.#compactor.compact(revision);
   }
 
@@ -336,7 +340,7 @@ export class Store implements TxnHost {
     const moved = revision > this.#revision;
     this.#revision = revision;
     if (layer === undefined) this.#tables.endEntry({ index, term, revision });
-    else this.#tables.endLayer(layer.overlay, { index, term, revision });
+    else this.#tables.endBufferedEntry(layer.memtable, { index, term, revision });
     if (moved) this.#hubs.commit(revision, events, whole);
   }
 

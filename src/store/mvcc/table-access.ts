@@ -1,6 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import type { Row, RowRange, TableName } from './backend/backend.js';
-import type { Chunk } from './overlay.js';
+import type { Chunk } from './memtable.js';
 
 /** Access to rows for reading and writing. */
 export interface TableAccess {
@@ -28,7 +28,7 @@ export interface RowAccess extends RowReads {
 }
 
 /** The rows of one table. */
-export function rowsOf(tables: TableAccess, name: TableName): RowAccess {
+export function tableRows(tables: TableAccess, name: TableName): RowAccess {
   return {
     get: (key) => tables.get(name, key),
     range: (range) => tables.range(name, range),
@@ -39,10 +39,10 @@ export function rowsOf(tables: TableAccess, name: TableName): RowAccess {
 }
 
 /** All rows of a range, in chunks of up to `range.limit`. Each is read when it is asked for, so the rows may change in between. */
-export function* chunksOf(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
+export function* scanChunks(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
   for (let start: ByteString | undefined = range.start; start !== undefined; ) {
     const chunk: Chunk = rows.chunk({ ...range, start });
     yield chunk;
-    start = chunk.cut === undefined ? undefined : `${chunk.cut}\0`;
+    start = chunk.resumeAfter === undefined ? undefined : `${chunk.resumeAfter}\0`;
   }
 }

@@ -5,13 +5,13 @@ import {
   type Backend,
   type Row,
   type RowRange,
-  stateClosed,
+  stateClosedError,
   type TableName,
   type Write,
 } from './backend/backend.js';
 import { BatchWriter, type WriterOptions } from './batch-writer.js';
-import { type Applied, readApplied, writeApplied } from './meta.js';
-import { type Chunk, chunkOver, Overlay, rangeOver } from './overlay.js';
+import { type Chunk, Memtable, mergedChunk, mergedRange } from './memtable.js';
+import { type Applied, encodeApplied, readApplied } from './meta.js';
 import type { TableAccess } from './table-access.js';
 
 /** A memtable with this many rows or bytes is written immediately. */
@@ -41,7 +41,7 @@ export interface TablesOptions extends WriterOptions {
 
 /** A frozen memtable: complete entries that wait to be written to the backend. */
 interface FrozenMemtable {
-  readonly overlay: Overlay;
+  readonly overlay: Memtable;
   /** The applied position after these entries. */
   readonly applied: Applied;
   /** Created by one long entry. */
@@ -60,11 +60,11 @@ export class Tables implements TableAccess {
   #writer: BatchWriter;
   /** Settles when no {@link replaceBackend} is in progress. */
   #replacing: Promise<unknown> = Promise.resolve();
-  #active = new Overlay();
+  #active = new Memtable();
   /** Newest first; the last one is being written to the backend. */
   #frozen: readonly FrozenMemtable[] = [];
   /** {@link #active} followed by {@link #frozen}: the overlays that a read consults. */
-  #overlays: readonly Overlay[] = [this.#active];
+  #overlays: readonly Memtable[] = [this.#active];
   #writing = false;
   #applied: Applied;
   #flushed: Applied;
@@ -87,10 +87,10 @@ export class Tables implements TableAccess {
         this.#stop();
         options.onFailure(error);
       },
-      onFull: (full, reason) => {
+      onDiskFull: (full, reason) => {
         // Release callers that wait for a flush.
         this.#wakeWaiting();
-        options.onFull?.(full, reason);
+        options.onDiskFull?.(full, reason);
       },
     };
     this.#writer = new BatchWriter(backend, this.#options);
@@ -115,13 +115,13 @@ export class Tables implements TableAccess {
     return bytes;
   }
 
-  get ended(): boolean {
+  get isStopped(): boolean {
     return this.#ended;
   }
 
   /** Whether the backend is out of space: the batch is retried, and memory fills up to its limit. */
-  get full(): boolean {
-    return this.#writer.full;
+  get isDiskFull(): boolean {
+    return this.#writer.isDiskFull;
   }
 
   get(table: TableName, key: ByteString): Buffer | undefined {
@@ -140,17 +140,17 @@ export class Tables implements TableAccess {
   }
 
   /** `top` is the layer of an open entry. */
-  range(table: TableName, range: RowRange, top?: Overlay): Row[] {
+  range(table: TableName, range: RowRange, top?: Memtable): Row[] {
     if (range.end !== undefined && range.end <= range.start) return [];
-    return rangeOver(this.#under(top), this.#backend, table, range);
+    return mergedRange(this.#under(top), this.#backend, table, range);
   }
 
-  chunk(table: TableName, range: RowRange, top?: Overlay): Chunk {
-    if (range.end !== undefined && range.end <= range.start) return { rows: [], cut: undefined };
-    return chunkOver(this.#under(top), this.#backend, table, range);
+  chunk(table: TableName, range: RowRange, top?: Memtable): Chunk {
+    if (range.end !== undefined && range.end <= range.start) return { rows: [], resumeAfter: undefined };
+    return mergedChunk(this.#under(top), this.#backend, table, range);
   }
 
-  #under(top: Overlay | undefined): readonly Overlay[] {
+  #under(top: Memtable | undefined): readonly Memtable[] {
     return top === undefined ? this.#overlays : [top, ...this.#overlays];
   }
 
@@ -175,12 +175,12 @@ export class Tables implements TableAccess {
   }
 
   /** Begins an entry whose writes go to a layer; until it ends, nothing else is affected. */
-  beginLayer(): void {
+  beginBufferedEntry(): void {
     this.#begin('apart');
   }
 
   /** Makes the entry's writes visible. A large layer isn't copied. */
-  endLayer(overlay: Overlay, applied: Applied): void {
+  endBufferedEntry(overlay: Memtable, applied: Applied): void {
     const before = this.#applied;
     this.#end(applied, 'apart');
     if (overlay.rows <= SMALL_LAYER_ROWS) {
@@ -211,7 +211,7 @@ export class Tables implements TableAccess {
    * Undefined if more can be written now. Otherwise it resolves once a batch has been written, or never will be.
    * `share` is the fraction of the total capacity that the caller may use: background work leaves the rest for entries.
    */
-  room(share = 1): Promise<void> | undefined {
+  backpressure(share = 1): Promise<void> | undefined {
     if (this.#ended || !this.#writing) return undefined;
     let { rows, bytes } = this.#active;
     // Layers of long entries have their own limit, so that they don't delay short entries.
@@ -236,7 +236,7 @@ export class Tables implements TableAccess {
     const last = this.#made + (this.#isPending(this.#applied) ? 1 : 0);
     for (;;) {
       if (this.#ended) throw new ConfetdError('disk', 'the state could not be written');
-      if (this.full) throw new ConfetdError('disk', "the state can't be written: its disk is full");
+      if (this.isDiskFull) throw new ConfetdError('disk', "the state can't be written: its disk is full");
       if (this.#written >= last) return;
       if (!this.#writing) this.#startFlush();
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -256,7 +256,7 @@ export class Tables implements TableAccess {
 
   async #replace(make: () => Promise<Backend>): Promise<void> {
     while (this.#writing && !this.#ended) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (this.#ended) throw stateClosed();
+    if (this.#ended) throw stateClosedError();
     // Prevents other writes, as an active batch does.
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -300,7 +300,7 @@ export class Tables implements TableAccess {
 
   #freeze(applied: Applied): void {
     const overlay = this.#active;
-    this.#active = new Overlay();
+    this.#active = new Memtable();
     this.#push({ overlay, applied, isLayer: false });
   }
 
@@ -351,14 +351,14 @@ export class Tables implements TableAccess {
 
 /** A frozen memtable as one batch. It may be needed more than once. */
 function writesOf({ overlay, applied }: FrozenMemtable): Iterable<Write> {
-  const last: Write = { table: 'meta', key: 'applied', value: writeApplied(applied) };
+  const last: Write = { table: 'meta', key: 'applied', value: encodeApplied(applied) };
   if (overlay.rows > LARGE_ROWS) return { [Symbol.iterator]: () => eachWrite(overlay, last) };
   const writes = overlay.writes();
   writes.push(last);
   return writes;
 }
 
-function* eachWrite(overlay: Overlay, last: Write): Generator<Write, void, void> {
+function* eachWrite(overlay: Memtable, last: Write): Generator<Write, void, void> {
   yield* overlay.eachWrite();
   yield last;
 }

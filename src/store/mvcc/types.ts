@@ -35,7 +35,7 @@ export interface RangeQuery extends KeyRange {
   readonly minCreateRevision: number;
   readonly maxCreateRevision: number;
   /** The caller doesn't need `count`, so the read may stop after the last pair that it returns. */
-  readonly uncounted?: boolean;
+  readonly skipCount?: boolean;
   /** For reads in the order of the keys: the result ends after this many bytes, but has at least one pair. */
   readonly maxBytes?: number;
 }

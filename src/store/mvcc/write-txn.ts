@@ -13,12 +13,12 @@ import {
   leaseKeyKey,
   pastKey,
 } from './keys.js';
-import type { Layer } from './layer.js';
-import { RangeScan, scanInSlices, singleResult } from './read/range-scan.js';
-import { pairAt } from './read/single-key.js';
+import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
+import { keyValueAt } from './read/single-key.js';
 import { decodeRecord, encodeRecord, endRecord } from './record.js';
 import type { TableAccess } from './table-access.js';
-import { chunksOf, type RowAccess, rowsOf } from './table-access.js';
+import { type RowAccess, scanChunks, tableRows } from './table-access.js';
+import type { TxnBuffer } from './txn-buffer.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
 
 /** Rows read at once while deleting keys; fewer if they are large. */
@@ -49,7 +49,7 @@ export interface Committed {
   /** What watchers of paths see instead of the events if the revision was made through the v2 API. */
   readonly whole: LiveEvent | undefined;
   /** The layer that contains its writes; undefined if they are in the tables. */
-  readonly layer: Layer | undefined;
+  readonly layer: TxnBuffer | undefined;
 }
 
 /** Where a transaction's writes go. */
@@ -57,7 +57,7 @@ export interface TxnRows {
   /** The tables, with the layer on top if there is one. */
   readonly rows: TableAccess;
   /** The transaction's own layer if it may take several turns; undefined if it ends in the turn in which it began. */
-  readonly layer: Layer | undefined;
+  readonly layer: TxnBuffer | undefined;
   readonly pace: Pace;
   /** Who proposed the entry; undefined if that isn't known. */
   readonly origin: Origin | undefined;
@@ -73,7 +73,7 @@ export class WriteTxn {
   readonly pace: Pace;
   readonly #host: TxnHost;
   readonly #rows: TableAccess;
-  readonly #layer: Layer | undefined;
+  readonly #layer: TxnBuffer | undefined;
   readonly #origin: Origin | undefined;
   /** The revision that the first write creates. */
   readonly #main: number;
@@ -113,8 +113,8 @@ export class WriteTxn {
    * The transaction was abandoned because the state was closed or replaced: it must not continue, and its writes are
    * discarded.
    */
-  get isOver(): boolean {
-    return this.#layer?.isOver === true;
+  get isAbandoned(): boolean {
+    return this.#layer?.isAbandoned === true;
   }
 
   get(key: ByteString): KeyValue | undefined {
@@ -128,16 +128,16 @@ export class WriteTxn {
   }
 
   /** Like {@link range} for a single key, but without slices. */
-  single(query: RangeQuery): RangeResult {
+  rangeSingleKey(query: RangeQuery): RangeResult {
     this.#host.checkRevision(query.revision);
     const { revision } = this;
     const at = query.revision > 0 ? query.revision : revision;
-    return singleResult(query, pairAt(this.#rows, query.key, at, revision), revision);
+    return singleKeyResult(query, keyValueAt(this.#rows, query.key, at, revision), revision);
   }
 
   /** Includes earlier writes of this transaction. Throws `out_of_range` for a compacted or future revision. */
   *range(query: RangeQuery): Sliced<RangeResult> {
-    if (query.end === '') return this.single(query);
+    if (query.end === '') return this.rangeSingleKey(query);
     this.#host.checkRevision(query.revision);
     const at = query.revision > 0 ? query.revision : this.revision;
     return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.pace, this);
@@ -182,16 +182,16 @@ export class WriteTxn {
     let limit = Math.min(FIRST_CHUNK_ROWS, most);
     // Each chunk starts after the deleted keys: from the start of the range, it would step over all of them again.
     for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
-      const { rows, cut } = this.#rows.chunk('latest', { ...bounds, start, limit });
+      const { rows, resumeAfter } = this.#rows.chunk('latest', { ...bounds, start, limit });
       let bytes = 0;
       for (const row of rows) {
         bytes += row.value.length;
         deleted.push(this.#delete(row.key, row.value, false));
       }
-      if (this.pace.spent(cut === undefined ? rows.length : limit, bytes)) yield;
+      if (this.pace.spent(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
       if (rows.length > 0)
         limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), most);
-      start = cut === undefined ? undefined : `${cut}\0`;
+      start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
     }
     return deleted;
   }
@@ -201,7 +201,7 @@ export class WriteTxn {
     const deleted: KeyValue[] = [];
     const limit = Math.min(CHUNK_ROWS, this.pace.rows);
     const range = { ...leaseBounds(lease), limit, keysOnly: true };
-    for (const { rows } of chunksOf(rowsOf(this.#rows, 'leaseKeys'), range)) {
+    for (const { rows } of scanChunks(tableRows(this.#rows, 'leaseKeys'), range)) {
       for (const row of rows) {
         const gone = this.delete(keyOfLeaseKey(row.key), true);
         if (gone !== undefined) deleted.push(gone);
@@ -213,7 +213,7 @@ export class WriteTxn {
 
   /** The rows of another module. */
   table(name: ModuleTable): RowAccess {
-    return rowsOf(this.#rows, name);
+    return tableRows(this.#rows, name);
   }
 
   /**
@@ -235,7 +235,7 @@ export class WriteTxn {
   }
 
   /** Runs `task` in the turn in which the entry's effects become visible; never if the entry is abandoned. */
-  whenEnded(task: () => void): void {
+  onCommit(task: () => void): void {
     this.#atEnd ??= [];
     this.#atEnd.push(task);
   }
@@ -244,7 +244,7 @@ export class WriteTxn {
    * Writes the events' rows in slices; otherwise {@link end} writes them in one turn. Nothing may be changed
    * afterwards.
    */
-  *settle(): Sliced<void> {
+  *writeEventRows(): Sliced<void> {
     while (this.#written < this.#events.length) {
       const rows = Math.min(this.#events.length - this.#written, CHUNK_ROWS, this.pace.rows);
       this.#writeEvents(this.#written + rows);
@@ -257,7 +257,7 @@ export class WriteTxn {
    * there are very many events).
    */
   end(index: number, term: number): void {
-    assert(!this.#ended && !this.isOver, 'a transaction ends once');
+    assert(!this.#ended && !this.isAbandoned, 'a transaction ends once');
     this.#ended = true;
     this.#writeEvents(this.#events.length);
     const events = this.#anyReplaced ? this.#events.filter(({ replaced }) => !replaced) : this.#events;

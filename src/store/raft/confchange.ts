@@ -2,7 +2,7 @@ import { assert } from '../../lib/index.js';
 import { type ConfChange, ConfChangeType, type ConfState } from '../../proto/generated/raft.js';
 import { Progress, type ProgressLimits } from './progress.js';
 import { quorumIndex } from './quorum.js';
-import { NOBODY, type NodeId } from './types.js';
+import { NONE, type NodeId } from './types.js';
 
 /**
  * The configuration after adding or removing one member (thesis, section 4.1: the majorities of two configurations that
@@ -15,7 +15,7 @@ export function nextConfState(conf: ConfState, change: ConfChange): ConfState | 
   const without = (ids: readonly NodeId[]) => ids.filter((other) => other !== id);
   const ordered = (ids: readonly NodeId[]) => ids.toSorted((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   let { voters, learners } = conf;
-  if (id !== NOBODY) {
+  if (id !== NONE) {
     switch (change.type) {
       case ConfChangeType.ADD_NODE:
         voters = [...without(voters), id];
@@ -76,7 +76,7 @@ export class Membership {
       if (!this.#voters.has(id) && !learners.has(id)) this.#progress.delete(id);
     }
     for (const id of [...this.#voters, ...learners]) {
-      assert(id !== NOBODY, 'a configuration contains member 0');
+      assert(id !== NONE, 'a configuration contains member 0');
       const isLearner = !this.#voters.has(id);
       const known = this.#progress.get(id);
       if (known !== undefined) {

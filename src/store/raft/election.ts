@@ -3,7 +3,7 @@ import { NO_BYTES } from './message.js';
 import { voteResult } from './quorum.js';
 import { acknowledgeOwnLog, appendEntries } from './replication.js';
 import type { RaftState } from './state.js';
-import { NOBODY, type NodeId } from './types.js';
+import { NONE, type NodeId } from './types.js';
 
 /**
  * - pre-vote: asks whether it could win, without increasing its term (thesis, section 9.6).
@@ -67,7 +67,7 @@ export function onVoteResponse(raft: RaftState, message: Message): void {
 function countVote(raft: RaftState, from: NodeId, granted: boolean): void {
   if (!raft.votes.has(from)) raft.votes.set(from, granted);
   const result = voteResult(raft.membership.voters, raft.votes);
-  if (result === 'lost') raft.becomeFollower(raft.term, NOBODY);
+  if (result === 'lost') raft.becomeFollower(raft.term, NONE);
   if (result !== 'won') return;
   if (raft.role === 'pre-candidate') campaign(raft, 'election');
   else becomeLeader(raft);
@@ -93,7 +93,7 @@ function becomeLeader(raft: RaftState): void {
  */
 export function isDisruptive(raft: RaftState, message: Message): boolean {
   return (
-    raft.leader !== NOBODY &&
+    raft.leader !== NONE &&
     raft.electionElapsed < raft.config.electionTicks &&
     !message.context.equals(TRANSFER_CONTEXT)
   );
@@ -105,7 +105,7 @@ export function onVoteRequest(raft: RaftState, message: Message): void {
   const response = isPreVote ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP;
   const free =
     raft.vote === message.from ||
-    (raft.vote === NOBODY && raft.leader === NOBODY) ||
+    (raft.vote === NONE && raft.leader === NONE) ||
     (isPreVote && message.term > raft.term);
   if (!free || !raft.log.isUpToDate(message.index, message.logTerm)) {
     raft.sendAfterWrite(response, message.from, { reject: true });

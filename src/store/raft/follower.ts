@@ -1,6 +1,6 @@
 import { assert } from '../../lib/index.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
-import { metadataOf } from './log.js';
+import { snapshotMetadata } from './log.js';
 import type { RaftState } from './state.js';
 
 /** Handles APP: entries of the leader that follow one that both logs should contain (Raft paper, figure 2). */
@@ -15,7 +15,7 @@ export function onAppend(raft: RaftState, message: Message): void {
   if (!log.matches(previous, logTerm)) {
     // The last index at which the logs may agree, that is, where our entry's term isn't higher than theirs. Saves one
     // round trip per entry.
-    const hint = log.lastNotAbove(previous, logTerm);
+    const hint = log.findConflictByTerm(previous, logTerm);
     raft.sendAfterWrite(MessageType.APP_RESP, message.from, {
       reject: true,
       index: previous,
@@ -50,7 +50,7 @@ export function onSnapshot(raft: RaftState, message: Message): void {
 function restore(raft: RaftState, { snapshot }: Message): number {
   const { log, membership } = raft;
   assert(snapshot !== undefined, 'a snapshot message without a snapshot');
-  const { index, term, confState } = metadataOf(snapshot);
+  const { index, term, confState } = snapshotMetadata(snapshot);
   assert(confState !== undefined, 'a snapshot without a configuration');
   if (index <= log.committed) return log.committed;
   if (log.matches(index, term)) {

@@ -4,7 +4,7 @@ import type { Progress } from './progress.js';
 import type { ConfirmedReads } from './readonly.js';
 import { advanceCommit, sendAppend, sendHeartbeats } from './replication.js';
 import type { RaftState } from './state.js';
-import { NOBODY, type NodeId } from './types.js';
+import { NONE, type NodeId } from './types.js';
 
 /** One tick of a leader's clock: sends heartbeats and checks that a majority still responds. */
 export function tickLeader(raft: RaftState): void {
@@ -13,11 +13,11 @@ export function tickLeader(raft: RaftState): void {
   if (raft.electionElapsed >= raft.config.electionTicks) {
     raft.electionElapsed = 0;
     // The transfer took too long, so proposals are accepted again (thesis, section 3.10).
-    raft.transferee = NOBODY;
+    raft.transferee = NONE;
     if (!raft.membership.checkQuorum(raft.id)) {
       // Without a quorum the leader can't serve requests, and its clients should try another member (thesis, section
       // 6.2).
-      raft.becomeFollower(raft.term, NOBODY);
+      raft.becomeFollower(raft.term, NONE);
       return;
     }
   }
@@ -39,7 +39,7 @@ export function onAppendResponse(raft: RaftState, message: Message): void {
 function onRejection(raft: RaftState, progress: Progress, { index, rejectHint, logTerm }: Message): void {
   // The follower's hint includes its term at that index: our entries with a higher term can't be in its log (paper,
   // 5.3).
-  const hint = logTerm > 0 ? raft.log.lastNotAbove(rejectHint, logTerm) : rejectHint;
+  const hint = logTerm > 0 ? raft.log.findConflictByTerm(rejectHint, logTerm) : rejectHint;
   if (progress.decreaseTo(index, hint)) sendAppend(raft, progress, true);
 }
 
@@ -73,7 +73,7 @@ export function onHeartbeatResponse(raft: RaftState, message: Message): void {
     if (progress.match < log.lastIndex || progress.state === 'probe') sendAppend(raft, progress, true);
   }
   const confirmed = raft.reads.acknowledge(message.from, message.context, membership.voters);
-  if (confirmed !== undefined) answerReads(raft, confirmed);
+  if (confirmed !== undefined) respondToReads(raft, confirmed);
 }
 
 /** Handles READ_INDEX: a follower asks on behalf of its clients. */
@@ -84,20 +84,22 @@ export function onReadIndex(raft: RaftState, message: Message): void {
 
 /** Whether {@link advanceReads} has anything to do. */
 export function readsDue(raft: RaftState): boolean {
-  return raft.role === 'leader' && raft.reads.hasWaiting && !raft.reads.underWay && raft.hasCommittedInTerm;
+  return (
+    raft.role === 'leader' && raft.reads.hasWaiting && !raft.reads.isRoundActive && raft.hasCommittedInTerm
+  );
 }
 
 /** Starts a round for all reads that arrived since the last one. */
 export function advanceReads(raft: RaftState): void {
   if (raft.isOnlyVoter) {
-    answerReads(raft, raft.reads.takeWaiting(raft.log.committed));
+    respondToReads(raft, raft.reads.takeWaiting(raft.log.committed));
     return;
   }
   raft.reads.begin(raft.id, raft.log.committed);
   sendHeartbeats(raft, 'read round');
 }
 
-export function answerReads(raft: RaftState, { index, requests }: ConfirmedReads): void {
+export function respondToReads(raft: RaftState, { index, requests }: ConfirmedReads): void {
   for (const { context, from } of requests) {
     if (from === raft.id) raft.readStates.push({ context, index });
     else raft.send(MessageType.READ_INDEX_RESP, from, { context, index });

@@ -1,6 +1,6 @@
 import { assert } from '../../lib/index.js';
 import { type Entry, EntryType, type Snapshot, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import type { LogStorage, Unavailable } from './types.js';
+import type { EntriesUnavailable, LogStorage } from './types.js';
 import { Unstable } from './unstable.js';
 
 /** Thrown if this member's log lacks entries that it had acknowledged. */
@@ -9,13 +9,13 @@ export class LogLostError extends Error {
 }
 
 /** The index and term of a snapshot. */
-export function metadataOf(snapshot: Snapshot): SnapshotMetadata {
+export function snapshotMetadata(snapshot: Snapshot): SnapshotMetadata {
   assert(snapshot.metadata !== undefined, 'a snapshot without metadata');
   return snapshot.metadata;
 }
 
 /** Total size of the entries' data, which is what the limits here refer to. */
-export function bytesOf(entries: readonly Entry[]): number {
+export function payloadBytes(entries: readonly Entry[]): number {
   let bytes = 0;
   for (const { data } of entries) bytes += data.length;
   return bytes;
@@ -55,7 +55,7 @@ export class RaftLog {
 
   get firstIndex(): number {
     const snapshot = this.#unstable.snapshot;
-    return snapshot === undefined ? this.#storage.firstIndex() : metadataOf(snapshot).index + 1;
+    return snapshot === undefined ? this.#storage.firstIndex() : snapshotMetadata(snapshot).index + 1;
   }
 
   get lastIndex(): number {
@@ -84,7 +84,7 @@ export class RaftLog {
     if (index >= this.#unstable.offset) return this.#unstable.at(index)?.term;
     const snapshot = this.#unstable.snapshot;
     if (snapshot === undefined) return this.#storage.term(index);
-    const metadata = metadataOf(snapshot);
+    const metadata = snapshotMetadata(snapshot);
     return index === metadata.index ? metadata.term : undefined;
   }
 
@@ -104,7 +104,7 @@ export class RaftLog {
    * The last index at or before `index` whose term isn't above `term`: after it, the two logs can't agree. Stops at the
    * first entry held.
    */
-  lastNotAbove(index: number, term: number): number {
+  findConflictByTerm(index: number, term: number): number {
     let at = Math.min(index, this.lastIndex);
     for (const first = this.firstIndex - 1; at > first; at--) {
       if ((this.term(at) ?? 0) <= term) break;
@@ -139,9 +139,9 @@ export class RaftLog {
   }
 
   /** The entries from `low` on, at least one if there is any, or the reason why the first one isn't available. */
-  entriesFrom(low: number, maxBytes: number): Entry[] | Unavailable {
+  entriesFrom(low: number, maxBytes: number): Entry[] | EntriesUnavailable {
     if (low > this.lastIndex) return [];
-    if (low < this.firstIndex) return 'cut off';
+    if (low < this.firstIndex) return 'compacted';
     const { offset } = this.#unstable;
     const entries: Entry[] = [];
     let bytes = 0;
@@ -149,7 +149,7 @@ export class RaftLog {
       const durable = this.#storage.entries(low, offset, maxBytes);
       if (typeof durable === 'string') return durable;
       for (const entry of durable) entries.push(entry);
-      bytes = bytesOf(entries);
+      bytes = payloadBytes(entries);
       if (entries.length < offset - low) return entries;
     }
     for (let index = Math.max(low, offset); index <= this.lastIndex; index++) {
@@ -195,7 +195,7 @@ export class RaftLog {
     const last = entries.at(-1);
     assert(last !== undefined, `entry ${this.#handedOut + 1} is committed, and the log has none`);
     this.#handedOut = last.index;
-    this.#handedOutBytes += bytesOf(entries);
+    this.#handedOutBytes += payloadBytes(entries);
     return entries;
   }
 
@@ -223,7 +223,7 @@ export class RaftLog {
 
   /** Replaces the log with a leader's snapshot. */
   restore(snapshot: Snapshot): void {
-    const { index } = metadataOf(snapshot);
+    const { index } = snapshotMetadata(snapshot);
     this.#unstable.restore(snapshot, index);
     this.#committed = index;
   }
@@ -241,7 +241,7 @@ export class RaftLog {
   written(snapshot: Snapshot | undefined): void {
     this.#unstable.written();
     if (snapshot === undefined) return;
-    const { index } = metadataOf(snapshot);
+    const { index } = snapshotMetadata(snapshot);
     this.#applied = Math.max(this.#applied, index);
     this.#handedOut = Math.max(this.#handedOut, index);
     if (this.#applied === this.#handedOut) this.#handedOutBytes = 0;

@@ -1,6 +1,6 @@
 import { assert } from '../../lib/index.js';
 import { type Entry, EntryType } from '../../proto/generated/raft.js';
-import type { Unavailable } from './types.js';
+import type { EntriesUnavailable } from './types.js';
 
 /**
  * Removed slots stay in the array until there are this many and they are half of it, so that compaction costs O(1) per
@@ -18,7 +18,7 @@ function heldBytes({ data }: Entry): number {
 }
 
 /** Entries [from, end) of a list: at least one if there is any, and at most `maxBytes` of data beyond that. */
-export function sliceWithin(list: readonly Entry[], from: number, end: number, maxBytes: number): Entry[] {
+export function limitSize(list: readonly Entry[], from: number, end: number, maxBytes: number): Entry[] {
   let to = from;
   for (let bytes = 0; to < end; to++) {
     bytes += (list[to] as Entry).data.length;
@@ -61,10 +61,10 @@ export class MemoryStorage {
   }
 
   /** `maxBytes` refers to the entries' data. The caller owns the returned array. */
-  entries(low: number, high: number, maxBytes: number): Entry[] | Unavailable {
-    if (low <= this.#baseIndex) return 'cut off';
+  entries(low: number, high: number, maxBytes: number): Entry[] | EntriesUnavailable {
+    if (low <= this.#baseIndex) return 'compacted';
     const end = Math.min(this.#position(high), this.#entries.length);
-    return sliceWithin(this.#entries, this.#position(low), end, maxBytes);
+    return limitSize(this.#entries, this.#position(low), end, maxBytes);
   }
 
   /** Adds entries that have become durable; they replace everything from the first one's index on. */

@@ -9,19 +9,19 @@ import {
 } from '../../proto/generated/raft.js';
 import { nextConfState } from './confchange.js';
 import { campaign, countOwnVote } from './election.js';
-import { advanceReads, answerReads, readsDue, tickLeader, transferLeadership } from './leader.js';
-import { metadataOf } from './log.js';
+import { advanceReads, readsDue, respondToReads, tickLeader, transferLeadership } from './leader.js';
+import { snapshotMetadata } from './log.js';
 import type { ProgressState } from './progress.js';
 import { acknowledgeOwnLog, advanceCommit, appendEntries, sendAppends } from './replication.js';
 import { RaftState } from './state.js';
 import { step } from './step.js';
 import {
-  type ConfChangeRefusal,
+  type ConfChangeRejection,
   type HardState,
   type LogAppend,
-  NOBODY,
+  NONE,
   type NodeId,
-  type ProposalRefusal,
+  type ProposalRejection,
   type RaftConfig,
   type Ready,
   type SoftState,
@@ -66,7 +66,7 @@ export class RawNode {
   #out: LogAppend | undefined;
   /** The hard state as of the last write. */
   #hardState: HardState;
-  #softState: SoftState = { leader: NOBODY, role: 'follower' };
+  #softState: SoftState = { leader: NONE, role: 'follower' };
 
   constructor(config: RaftConfig) {
     this.#state = new RaftState(config);
@@ -86,7 +86,7 @@ export class RawNode {
     campaign(state, 'pre-vote');
     // A member that can't campaign also has no leader now: it must report that, and must not prevent others from
     // electing one.
-    if (state.role === 'follower') state.leader = NOBODY;
+    if (state.role === 'follower') state.leader = NONE;
   }
 
   /** Starts an election without waiting for the timeout; it still begins with a pre-vote. */
@@ -98,7 +98,7 @@ export class RawNode {
    * Appends one entry for each element of `data`, all or none. Refused unless this member is the leader: the owner must
    * find the leader. A single entry is accepted whatever its size if nothing else is uncommitted.
    */
-  propose(data: readonly Buffer[]): ProposalRefusal | undefined {
+  propose(data: readonly Buffer[]): ProposalRejection | undefined {
     const state = this.#state;
     const refusal = this.#refusal();
     if (refusal !== undefined || data.length === 0) return refusal;
@@ -116,7 +116,7 @@ export class RawNode {
    * Proposes to add, promote, demote or remove one member (thesis, section 4.1). The change takes effect when it is
    * applied.
    */
-  proposeConfChange(change: ConfChange): ConfChangeRefusal | undefined {
+  proposeConfChange(change: ConfChange): ConfChangeRejection | undefined {
     const state = this.#state;
     const refusal = this.#refusal();
     if (refusal !== undefined) return refusal;
@@ -127,10 +127,10 @@ export class RawNode {
     return undefined;
   }
 
-  #refusal(): ProposalRefusal | undefined {
+  #refusal(): ProposalRejection | undefined {
     const { role, membership, id, transferee } = this.#state;
     if (role !== 'leader') return membership.isVoter(id) ? 'no leader' : 'not a voter';
-    return transferee === NOBODY ? undefined : 'leadership is being transferred';
+    return transferee === NONE ? undefined : 'leadership is being transferred';
   }
 
   /**
@@ -145,16 +145,16 @@ export class RawNode {
     membership.set(conf, log.lastIndex);
     if (!membership.isVoter(state.id)) {
       // A removed leader steps down once this entry is committed (thesis, section 4.2.2).
-      if (state.role !== 'follower') state.becomeFollower(state.term, NOBODY);
+      if (state.role !== 'follower') state.becomeFollower(state.term, NONE);
       return conf;
     }
     if (state.role !== 'leader') return conf;
-    if (!membership.isVoter(state.transferee)) state.transferee = NOBODY;
+    if (!membership.isVoter(state.transferee)) state.transferee = NONE;
     // A smaller majority may already have been reached, and a new member needs its first append.
     advanceCommit(state);
     state.sendDue = true;
     const confirmed = state.reads.confirmed(membership.voters);
-    if (confirmed !== undefined) answerReads(state, confirmed);
+    if (confirmed !== undefined) respondToReads(state, confirmed);
     return conf;
   }
 
@@ -166,7 +166,7 @@ export class RawNode {
   readIndex(context: Buffer): boolean {
     const state = this.#state;
     if (state.role === 'leader') return state.reads.add({ context, from: state.id });
-    if (state.leader === NOBODY) return false;
+    if (state.leader === NONE) return false;
     state.send(MessageType.READ_INDEX, state.leader, { context });
     return true;
   }
@@ -309,7 +309,7 @@ export class RawNode {
       `entry ${last?.index} was reported durable before the storage held it`,
     );
     if (append.snapshot !== undefined) {
-      const { index, term } = metadataOf(append.snapshot);
+      const { index, term } = snapshotMetadata(append.snapshot);
       assert(
         state.config.storage.term(index) === term,
         `the snapshot at ${index} was reported durable before the storage began after it`,

@@ -33,7 +33,7 @@ export class ReadRounds {
     return this.#waiting.length > 0;
   }
 
-  get underWay(): boolean {
+  get isRoundActive(): boolean {
     return this.#round !== undefined;
   }
 

@@ -1,5 +1,5 @@
 import { type Entry, type EntryType, MessageType } from '../../proto/generated/raft.js';
-import { bytesOf, metadataOf } from './log.js';
+import { payloadBytes, snapshotMetadata } from './log.js';
 import type { Progress } from './progress.js';
 import type { RaftState } from './state.js';
 
@@ -41,7 +41,7 @@ export function sendAppend(raft: RaftState, progress: Progress, evenEmpty: boole
   const previousTerm = log.term(previous);
   if (previousTerm === undefined) return sendSnapshot(raft, progress);
   const entries = hasEntries ? log.entriesFrom(progress.next, config.maxMessageBytes) : NO_ENTRIES;
-  if (entries === 'cut off') return sendSnapshot(raft, progress);
+  if (entries === 'compacted') return sendSnapshot(raft, progress);
   // Wait until the entries have been fetched: the response to an empty append would only lead back here.
   if (entries === 'on disk') return false;
   raft.send(MessageType.APP, progress.id, {
@@ -52,7 +52,7 @@ export function sendAppend(raft: RaftState, progress: Progress, evenEmpty: boole
     // The follower has confirmed its entries, or will. A lost confirmation is found by the next check after a heartbeat.
     unanswered: entries.length === 0 && !evenEmpty && progress.state === 'replicate',
   });
-  progress.sent(previous + entries.length, bytesOf(entries), log.committed);
+  progress.sent(previous + entries.length, payloadBytes(entries), log.committed);
   return true;
 }
 
@@ -62,7 +62,7 @@ function sendSnapshot(raft: RaftState, progress: Progress): boolean {
   const snapshot = raft.log.snapshot();
   if (snapshot === undefined) return false;
   raft.send(MessageType.SNAP, progress.id, { snapshot });
-  progress.becomeSnapshot(metadataOf(snapshot).index);
+  progress.becomeSnapshot(snapshotMetadata(snapshot).index);
   return true;
 }
 

@@ -3,7 +3,7 @@ import { Membership } from './confchange.js';
 import { RaftLog } from './log.js';
 import { createMessage } from './message.js';
 import { ReadRounds } from './readonly.js';
-import { type Message, NOBODY, type NodeId, type RaftConfig, type ReadState, type Role } from './types.js';
+import { type Message, NONE, type NodeId, type RaftConfig, type ReadState, type Role } from './types.js';
 
 /**
  * One member's state (Raft paper, figure 2) and the messages it wants to send. The state transitions are in
@@ -17,7 +17,7 @@ export class RaftState {
 
   term: number;
   vote: NodeId;
-  leader: NodeId = NOBODY;
+  leader: NodeId = NONE;
   role: Role = 'follower';
 
   /** Ticks since the leader was last heard from; on a leader, ticks since its last quorum check. */
@@ -40,7 +40,7 @@ export class RaftState {
    */
   pendingConfIndex = 0;
   /** The target of a leadership transfer (thesis, section 3.10). */
-  transferee: NodeId = NOBODY;
+  transferee: NodeId = NONE;
   /** Whether there may be something to send to followers. */
   sendDue = false;
 
@@ -59,7 +59,7 @@ export class RaftState {
     // A write interrupted by a crash may have left entries of a term without the hard state that follows them. No vote
     // in that term was sent in this case.
     this.term = Math.max(term, this.log.lastTerm);
-    this.vote = this.term === term ? vote : NOBODY;
+    this.vote = this.term === term ? vote : NONE;
     this.electionTimeout = this.#drawTimeout();
     this.#commitSettledConfChanges();
   }
@@ -104,16 +104,16 @@ export class RaftState {
   reset(term: number): void {
     if (term !== this.term) {
       this.term = term;
-      this.vote = NOBODY;
+      this.vote = NONE;
     }
-    this.leader = NOBODY;
+    this.leader = NONE;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
     this.electionTimeout = this.#drawTimeout();
     this.votes.clear();
     this.reads.reset();
     this.uncommittedBytes = 0;
-    this.transferee = NOBODY;
+    this.transferee = NONE;
     this.sendDue = false;
   }
 

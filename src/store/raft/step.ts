@@ -4,7 +4,7 @@ import { isDisruptive, onTimeoutNow, onVoteRequest, onVoteResponse } from './ele
 import { onAppend, onHeartbeat, onSnapshot } from './follower.js';
 import { onAppendResponse, onHeartbeatResponse, onReadIndex } from './leader.js';
 import type { RaftState } from './state.js';
-import { NOBODY } from './types.js';
+import { NONE } from './types.js';
 
 type Handler = (raft: RaftState, message: Message) => void;
 /** Messages without a handler are late responses from an earlier role, or irrelevant for this one. */
@@ -76,7 +76,7 @@ function enterTerm(raft: RaftState, message: Message): boolean {
   if (type === MessageType.PRE_VOTE_RESP && !message.reject) {
     return raft.role === 'pre-candidate' && term === raft.term + 1;
   }
-  raft.becomeFollower(term, NOBODY);
+  raft.becomeFollower(term, NONE);
   return true;
 }
 

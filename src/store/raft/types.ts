@@ -10,7 +10,7 @@ import type {
 
 /** A member's ID; 0n means no member. */
 export type NodeId = bigint;
-export const NOBODY: NodeId = 0n;
+export const NONE: NodeId = 0n;
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
@@ -60,7 +60,7 @@ export interface Ready {
  * - cut off: they were compacted; a follower that needs them needs a snapshot.
  * - on disk: they aren't in memory and are being fetched; {@link RawNode.entriesFetched} must be called when done.
  */
-export type Unavailable = 'cut off' | 'on disk';
+export type EntriesUnavailable = 'compacted' | 'on disk';
 
 /**
  * The durable part of the log as the core reads it. Everything in it was written by an earlier {@link LogAppend}. All
@@ -73,7 +73,7 @@ export interface LogStorage {
   /** Undefined for an index before `firstIndex() - 1` or after `lastIndex()`. */
   term(index: number): number | undefined;
   /** Entries [low, high): at least one if there is any, and at most `maxBytes` of data beyond that. */
-  entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unavailable;
+  entries(low: number, high: number, maxBytes: number): readonly Entry[] | EntriesUnavailable;
   /**
    * Describes the state that a follower older than `firstIndex()` needs: index, term and configuration at the applied
    * index. The state that is actually sent may be newer. Undefined if it isn't ready yet.
@@ -109,15 +109,15 @@ export interface RaftConfig {
 }
 
 /** Why a proposal was refused; no part of it is in the log. */
-export type ProposalRefusal =
+export type ProposalRejection =
   | 'no leader'
   | 'uncommitted log is full'
   | 'leadership is being transferred'
   | 'not a voter';
 
 /** Why a configuration change was refused. */
-export type ConfChangeRefusal =
-  | ProposalRefusal
+export type ConfChangeRejection =
+  | ProposalRejection
   /** A change is in the log but not applied, or this leader hasn't applied an entry of its own term yet. */
   | 'a configuration change is pending'
   | 'no voter would be left';

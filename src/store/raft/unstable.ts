@@ -1,7 +1,7 @@
 import { assert } from '../../lib/index.js';
 import type { Entry, Snapshot } from './types.js';
 
-const NONE: readonly Entry[] = [];
+const NO_ENTRIES: readonly Entry[] = [];
 
 /**
  * The end of the log that isn't durable yet: the batch being written, followed by entries waiting for the next write.
@@ -11,7 +11,7 @@ const NONE: readonly Entry[] = [];
 export class Unstable {
   /** Index of the first entry of `writing`, or of `waiting` if `writing` is empty. */
   #offset: number;
-  #writing: readonly Entry[] = NONE;
+  #writing: readonly Entry[] = NO_ENTRIES;
   #waiting: Entry[] = [];
   #snapshot: Snapshot | undefined;
   #snapshotWriting = false;
@@ -53,7 +53,7 @@ export class Unstable {
   truncate(index: number): void {
     if (index <= this.#offset) {
       this.#offset = index;
-      this.#writing = NONE;
+      this.#writing = NO_ENTRIES;
       this.#waiting = [];
     } else {
       const kept = index - this.#offset;
@@ -69,7 +69,7 @@ export class Unstable {
   /** Replaces the log with a snapshot; later entries follow it. */
   restore(snapshot: Snapshot, index: number): void {
     this.#offset = index + 1;
-    this.#writing = NONE;
+    this.#writing = NO_ENTRIES;
     this.#waiting = [];
     this.#snapshot = snapshot;
     this.#snapshotWriting = false;
@@ -93,6 +93,6 @@ export class Unstable {
       this.#snapshotWriting = false;
     }
     this.#offset += this.#writing.length;
-    this.#writing = NONE;
+    this.#writing = NO_ENTRIES;
   }
 }

@@ -7,6 +7,7 @@ import type { Backend, Row, TableName } from '../mvcc/index.js';
 import {
   decodeEvent,
   decodeRecord,
+  endRevisionOf,
   eventKey,
   keyOfPast,
   modRevisionOf,
@@ -16,7 +17,6 @@ import {
   revisionBytes,
   revisionOfEvent,
   subOfEvent,
-  untilOf,
 } from '../mvcc/index.js';
 import { BoltWriter } from './bbolt/writer.js';
 import {
@@ -111,7 +111,7 @@ async function writeSurvivors(options: ExportOptions, writer: BoltWriter, compac
   const { state, openScratch } = options;
   const sort = new RevisionSort(openScratch);
   const add = (key: ByteString, record: Buffer): Promise<void> | undefined => {
-    const until = untilOf(record);
+    const until = endRevisionOf(record);
     const revision = modRevisionOf(record);
     const survives = revision < compacted && (until === 0 || until > compacted);
     return survives ? sort.add({ revision, key }) : undefined;

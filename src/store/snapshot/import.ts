@@ -57,8 +57,8 @@ export async function importState(
   const importRows = async (bucket: string, take: (row: Pair) => void): Promise<void> => {
     for await (const pairs of database.pairs(bucket)) {
       for (const pair of pairs) take(pair);
-      await tables.room();
-      if (tables.ended) throw new ConfetdError('disk', 'the state can no longer be written');
+      await tables.backpressure();
+      if (tables.isStopped) throw new ConfetdError('disk', 'the state can no longer be written');
     }
   };
   const copy = (bucket: string, table: TableName) =>

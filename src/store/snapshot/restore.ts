@@ -11,7 +11,7 @@ import {
   stagingDirectory,
 } from '../member/index.js';
 import type { Backend } from '../mvcc/index.js';
-import { CONF_STATE_ROW, rowsOf, Tables, writeCompacted } from '../mvcc/index.js';
+import { CONF_STATE_ROW, encodeCompacted, Tables, tableRows } from '../mvcc/index.js';
 import type { BoltReader } from './bbolt/reader.js';
 import { importState, lastEntryOf } from './import.js';
 
@@ -78,7 +78,7 @@ export async function restoreMember(
       backend,
       clock,
       onFailure: failed,
-      onFull: (full, why) => {
+      onDiskFull: (full, why) => {
         if (full) failed(new ConfetdError('disk', `can't write ${directory}: ${why}`));
       },
     });
@@ -90,10 +90,10 @@ export async function restoreMember(
       restored = revision + options.bumpRevision;
       const compaction = options.bumpRevision > 0 ? restored : compacted;
       tables.beginEntry();
-      if (compaction > 0) tables.put('meta', 'compacted', writeCompacted(compaction));
+      if (compaction > 0) tables.put('meta', 'compacted', encodeCompacted(compaction));
       tables.put('meta', CONF_STATE_ROW, ConfState.encode(confState).finish());
       for (const { data } of entries)
-        applyMemberChange({ table: (name) => rowsOf(tables, name) }, ConfChange.decode(data));
+        applyMemberChange({ table: (name) => tableRows(tables, name) }, ConfChange.decode(data));
       tables.endEntry({ index, term, revision: restored });
       await Promise.race([tables.flush(), failure]);
     } finally {

@@ -2,18 +2,18 @@
 
 export { connectError } from './calls/connect-error.js';
 export { connectHttp2, dial, type PeerTls } from './calls/dial.js';
-export { acceptUpgrade, answerPing, requestedTicket } from './calls/direct.js';
-export { nameOf } from './calls/handshake.js';
+export { acceptUpgrade, requestedTicket, respondToPing } from './calls/direct.js';
+export { rejectionName } from './calls/handshake.js';
 export { parsePeerUrl } from './calls/peer-url.js';
 export { unaryCall } from './calls/unary-call.js';
 export { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.js';
 export { MessageEncoder } from './message-encoder.js';
-export { type PeerCounts, PeerTraffic } from './peer-traffic.js';
+export { type PeerStats, PeerTraffic } from './peer-traffic.js';
 export { snapshotChunks } from './snapshots/snapshot-stream.js';
 export { PeerTransport } from './transport.js';
 export type {
+  IncomingPeerListener,
   IncomingPeers,
-  Meetings,
   OutgoingSnapshot,
   Peer,
   PeerHost,

@@ -1,3 +1,4 @@
+import type { Backoff } from '../../lib/index.js';
 import type { KeepAliveLimits } from '../../lib/io/index.js';
 
 const KiB = 1024;
@@ -25,15 +26,14 @@ export interface PeerLimits {
   /** Time limit from the first packet until both sides have admitted each other. */
   readonly handshakeMs: number;
   /** The time without a sign of life after which a peer is pinged, and after which a connection is closed. */
-  readonly pingMs: number;
-  readonly silenceMs: number;
-  /** Delay before reconnecting after a failure: doubles from least to most, and half of it is random. */
-  readonly backoffLeastMs: number;
-  readonly backoffMostMs: number;
+  readonly pingAfterMs: number;
+  readonly closeAfterMs: number;
+  /** Backoff between failed connection attempts. Jitter is added. */
+  readonly reconnectBackoff: Backoff;
   /** Maximum number of connected members that aren't in the local configuration yet. */
-  readonly learnedPeers: number;
+  readonly maxUnlistedPeers: number;
   /** Maximum number of concurrent calls to members without a connection, each on a connection of its own. */
-  readonly dialledCalls: number;
+  readonly maxOneOffCalls: number;
   /** Rate limit for all snapshot transfers from this member together; 0 for none. */
   readonly snapshotBytesPerSecond: number;
   readonly snapshotPartBytes: number;
@@ -43,8 +43,8 @@ export interface PeerLimits {
   readonly snapshotReceiptMs: number;
 }
 
-export function keepAliveOf({ pingMs, silenceMs }: PeerLimits): KeepAliveLimits {
-  return { intervalMs: pingMs, timeoutMs: silenceMs - pingMs };
+export function keepAliveLimits({ pingAfterMs, closeAfterMs }: PeerLimits): KeepAliveLimits {
+  return { intervalMs: pingAfterMs, timeoutMs: closeAfterMs - pingAfterMs };
 }
 
 export const DEFAULT_PEER_LIMITS: PeerLimits = {
@@ -54,12 +54,11 @@ export const DEFAULT_PEER_LIMITS: PeerLimits = {
   receiveBytes: 64 * MiB,
   windowBytes: 2 * MiB,
   handshakeMs: 5_000,
-  pingMs: 2_000,
-  silenceMs: 6_000,
-  backoffLeastMs: 50,
-  backoffMostMs: 1_000,
-  learnedPeers: 8,
-  dialledCalls: 64,
+  pingAfterMs: 2_000,
+  closeAfterMs: 6_000,
+  reconnectBackoff: { initialMs: 50, maxMs: 1_000 },
+  maxUnlistedPeers: 8,
+  maxOneOffCalls: 64,
   snapshotBytesPerSecond: 0,
   snapshotPartBytes: 128 * KiB,
   snapshotStallMs: 30_000,

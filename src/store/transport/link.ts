@@ -1,4 +1,4 @@
-import { messageOf } from '../../lib/index.js';
+import { backoffMs, messageOf } from '../../lib/index.js';
 import type { Log, Random } from '../../lib/io/index.js';
 import { sleep, type Timer } from '../../lib/io/index.js';
 import {
@@ -11,11 +11,11 @@ import {
 import type { Message } from '../../proto/generated/raft.js';
 import { type DialPorts, dial, type PeerSession } from './calls/dial.js';
 import { connectDirectly, type DirectConnection } from './calls/direct.js';
-import { greet, RefusedError } from './calls/handshake.js';
+import { HandshakeRejectedError, handshake } from './calls/handshake.js';
 import type { OutgoingCall } from './calls/outgoing-call.js';
 import type { MessageEncoder } from './message-encoder.js';
 import { Outbox } from './outbox.js';
-import type { PeerCounts, PeerTraffic } from './peer-traffic.js';
+import type { PeerStats, PeerTraffic } from './peer-traffic.js';
 import type { Peer, PeerHost } from './types.js';
 
 /** Dependencies shared by all links of a member. */
@@ -35,7 +35,7 @@ type Stream = OutgoingCall<MessageBatch, Welcome> | DirectConnection;
 export class Link {
   readonly id: bigint;
   readonly #ports: LinkPorts;
-  readonly #counts: PeerCounts;
+  readonly #counts: PeerStats;
   readonly #outbox = new Outbox();
   readonly #running: Promise<void>;
   #urls: readonly string[];
@@ -60,8 +60,8 @@ export class Link {
   constructor({ id, peerUrls }: Peer, ports: LinkPorts) {
     this.id = id;
     this.#urls = peerUrls;
-    this.#counts = ports.traffic.of(id);
-    this.#ports = { ...ports, pinged: (ms) => this.#counts.roundTrips.observe(ms / 1000) };
+    this.#counts = ports.traffic.forPeer(id);
+    this.#ports = { ...ports, onRoundTrip: (ms) => this.#counts.roundTrips.observe(ms / 1000) };
     this.#running = this.#run();
   }
 
@@ -113,7 +113,7 @@ export class Link {
     const { bytes } = prepared;
     if (bytes > limits.receiveBytes) {
       log.error(
-        { peer: host.nameOf(this.id), bytes },
+        { peer: host.memberName(this.id), bytes },
         `a message of ${bytes} bytes exceeds the limit of ${limits.receiveBytes} and is not sent`,
       );
     } else if (
@@ -156,10 +156,8 @@ export class Link {
       // Before the host hears of it, who may close this link at once.
       this.#retry = new AbortController();
       this.#lost(url, failure, wasActive);
-      const most = Math.min(limits.backoffMostMs, limits.backoffLeastMs * 2 ** Math.min(this.#failures, 20));
-      const jitter = (this.#ports.random?.float() ?? 0) / 2;
-      this.#failures++;
-      await sleep(clock, most * (1 - jitter), this.#retry.signal);
+      const delayMs = backoffMs(this.#failures++, limits.reconnectBackoff, this.#ports.random);
+      await sleep(clock, delayMs, this.#retry.signal);
     }
   }
 
@@ -174,14 +172,14 @@ export class Link {
       if (this.#closed) return undefined;
       timer = clock.schedule(limits.handshakeMs, () => session.destroy(new Error('the handshake timed out')));
       const call = session.call(PeerService.messages);
-      const { hello, ticket } = await greet(call, this.id, host).catch((error: unknown) => {
+      const { hello, ticket } = await handshake(call, this.id, host).catch((error: unknown) => {
         throw session.failure ?? error;
       });
       timer.cancel();
       direct = await this.#connectDirectly(url, ticket);
       // The call shows when the peer ends the stream, and the connection would only follow.
       direct?.onceClosed(() => call.cancel());
-      if (!call.isOver) this.#opened(url, direct ?? call);
+      if (!call.isClosed) this.#opened(url, direct ?? call);
       this.hint(hello);
       return (await call.ended) ?? session.failure;
     } catch (error) {
@@ -196,7 +194,7 @@ export class Link {
   #connectDirectly(url: string, ticket: string): Promise<DirectConnection | undefined> {
     const { limits, log, host } = this.#ports;
     return connectDirectly(url, ticket, this.#ports, limits, this.#closing.signal).catch((error: unknown) => {
-      log.debug({ peer: host.nameOf(this.id), url }, `no direct connection: ${messageOf(error)}`);
+      log.debug({ peer: host.memberName(this.id), url }, `no direct connection: ${messageOf(error)}`);
       return undefined;
     });
   }
@@ -209,20 +207,20 @@ export class Link {
     this.#told = undefined;
     this.#toldRefusal = undefined;
     this.#blocked = false;
-    log.info({ peer: host.nameOf(this.id), url }, 'connected to a member');
+    log.info({ peer: host.memberName(this.id), url }, 'connected to a member');
     this.flush();
   }
 
   #lost(url: string | undefined, failure: Error | undefined, wasActive: boolean): void {
     const { log, host } = this.#ports;
-    const peer = host.nameOf(this.id);
+    const peer = host.memberName(this.id);
     if (!this.#outbox.isEmpty || wasActive) host.unreachable(this.id);
     this.#outbox.clear();
     this.#dropping = false;
     this.#turn++;
-    if (failure instanceof RefusedError) {
+    if (failure instanceof HandshakeRejectedError) {
       // Reported once for consecutive identical refusals: the host logs it, or stops.
-      if (failure.refusal !== this.#toldRefusal) host.refused(this.id, failure.refusal);
+      if (failure.refusal !== this.#toldRefusal) host.onRejected(this.id, failure.refusal);
       this.#toldRefusal = failure.refusal;
     }
     const why = failure === undefined ? 'the member closed the connection' : messageOf(failure);
@@ -248,7 +246,7 @@ export class Link {
   flush(): void {
     const stream = this.#stream;
     const { encoder, limits } = this.#ports;
-    while (stream !== undefined && !stream.isOver && !this.#blocked && !this.#outbox.isEmpty) {
+    while (stream !== undefined && !stream.isClosed && !this.#blocked && !this.#outbox.isEmpty) {
       this.#dropping = false;
       const frame = encoder.encode(this.#outbox.take(limits.batchBytes));
       this.#counts.sentBytes += frame.length;
@@ -257,7 +255,7 @@ export class Link {
       stream.onceDrained(() => {
         if (stream !== this.#stream) return;
         this.#blocked = false;
-        this.#session?.heard();
+        this.#session?.markAlive();
         this.flush();
       });
     }
@@ -266,5 +264,5 @@ export class Link {
 
 /** Whether the failure is normal while a cluster is starting. */
 function isStarting(failure: Error | undefined): boolean {
-  return failure instanceof RefusedError && failure.refusal === Refusal.STARTING;
+  return failure instanceof HandshakeRejectedError && failure.refusal === Refusal.STARTING;
 }

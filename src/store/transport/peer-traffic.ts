@@ -4,7 +4,7 @@ import { Histogram } from '../../lib/index.js';
 const BOUNDS = Array.from({ length: 16 }, (_, power) => 0.0001 * 2 ** power);
 
 /** What was exchanged with one member since the start. */
-export interface PeerCounts {
+export interface PeerStats {
   sentBytes: number;
   receivedBytes: number;
   /** Losses of the connection, and messages that were dropped because the queue was full. */
@@ -14,9 +14,9 @@ export interface PeerCounts {
 
 /** Counts for metrics, by member. Only members that this one has connected to, or admitted, may be counted. */
 export class PeerTraffic {
-  readonly #peers = new Map<bigint, PeerCounts>();
+  readonly #peers = new Map<bigint, PeerStats>();
 
-  of(id: bigint): PeerCounts {
+  forPeer(id: bigint): PeerStats {
     let counts = this.#peers.get(id);
     if (counts === undefined) {
       counts = { sentBytes: 0, receivedBytes: 0, sendFailures: 0, roundTrips: new Histogram(BOUNDS) };
@@ -25,7 +25,7 @@ export class PeerTraffic {
     return counts;
   }
 
-  get all(): ReadonlyMap<bigint, PeerCounts> {
+  get all(): ReadonlyMap<bigint, PeerStats> {
     return this.#peers;
   }
 }

@@ -5,7 +5,7 @@ import { formatId } from '../cluster/index.js';
 import { unaryCall } from './calls/unary-call.js';
 import { Link, type LinkPorts } from './link.js';
 import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
-import type { IncomingPeers, Meetings, Peer, PeerHost, Transport } from './types.js';
+import type { IncomingPeerListener, IncomingPeers, Peer, PeerHost, Transport } from './types.js';
 
 const MAX_HINTED_URLS = 16;
 
@@ -13,7 +13,7 @@ const MAX_HINTED_URLS = 16;
 export type CallUrl = (url: string, request: PeerRequest, timeoutMs: number) => Promise<PeerResponse>;
 
 /** A member's connections to the others; each is independent of the rest. */
-export class PeerTransport implements Transport, Meetings {
+export class PeerTransport implements Transport, IncomingPeerListener {
   readonly #options: Omit<LinkPorts, 'host'>;
   #connected: { readonly ports: LinkPorts; readonly snapshots: OutgoingSnapshots } | undefined;
   readonly #callUrl: CallUrl;
@@ -82,8 +82,8 @@ export class PeerTransport implements Transport, Meetings {
     return this.#links.get(id)?.activeSince;
   }
 
-  answers(id: bigint): Promise<boolean> {
-    return this.#incoming.answers(id);
+  isResponsive(id: bigint): Promise<boolean> {
+    return this.#incoming.isResponsive(id);
   }
 
   async close(): Promise<void> {
@@ -98,18 +98,18 @@ export class PeerTransport implements Transport, Meetings {
    * A leader may be a member whose addition hasn't been applied here, because only the leader can send that entry. So
    * every admitted member can be sent responses.
    */
-  met(hello: Hello): void {
+  onPeerConnected(hello: Hello): void {
     if (this.#closed) return;
     const { memberId: id, peerUrls } = hello;
     const link = this.#links.get(id);
     if (link !== undefined) link.hint({ ...hello, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) });
-    else if (this.#learned.size < this.#ports.limits.learnedPeers && peerUrls.length > 0) {
+    else if (this.#learned.size < this.#ports.limits.maxUnlistedPeers && peerUrls.length > 0) {
       this.#learned.add(id);
       this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) }, this.#ports));
     }
   }
 
-  parted(id: bigint): void {
+  onPeerDisconnected(id: bigint): void {
     if (this.#learned.delete(id)) this.#drop(id);
   }
 
@@ -117,6 +117,6 @@ export class PeerTransport implements Transport, Meetings {
     const link = this.#links.get(id);
     this.#links.delete(id);
     void link?.close();
-    this.#incoming.part(id);
+    this.#incoming.disconnect(id);
   }
 }

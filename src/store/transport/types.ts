@@ -50,7 +50,7 @@ export interface Transport {
    */
   activeSince(id: bigint): number | undefined;
   /** Checks now whether the process that opened a connection as this member still responds on it. */
-  answers(id: bigint): Promise<boolean>;
+  isResponsive(id: bigint): Promise<boolean>;
   /** Discards the queues. */
   close(): Promise<void>;
 }
@@ -58,17 +58,17 @@ export interface Transport {
 /** The connections that other members open to this one. */
 export interface IncomingPeers {
   /** Ends the stream of a removed member; it learns the reason when it reconnects. */
-  part(id: bigint): void;
-  /** See {@link Transport.answers}. */
-  answers(id: bigint): Promise<boolean>;
+  disconnect(id: bigint): void;
+  /** See {@link Transport.isResponsive}. */
+  isResponsive(id: bigint): Promise<boolean>;
 }
 
 /** Is told who opens and loses such connections. */
-export interface Meetings {
+export interface IncomingPeerListener {
   /** A peer was admitted. */
-  met(hello: Hello): void;
+  onPeerConnected(hello: Hello): void;
   /** The peer's stream has ended, and no newer one has replaced it. */
-  parted(id: bigint): void;
+  onPeerDisconnected(id: bigint): void;
 }
 
 /** A copy of the state that is being sent (store/'s BackendCopy). */
@@ -86,7 +86,7 @@ export interface OutgoingSnapshot {
 /** The member behind a transport, which handles everything that arrives. Methods don't throw unless documented. */
 export interface PeerHost {
   /** A member's name for the log, or its ID. */
-  nameOf(id: bigint): string;
+  memberName(id: bigint): string;
   /** Sent at the start of each connection; only its peer URLs and references may change. */
   readonly hello: Hello;
   /**
@@ -99,7 +99,7 @@ export interface PeerHost {
    * A peer has refused this member. If the reason is that its data directory can't be used, this member stops;
    * otherwise it retries.
    */
-  refused(by: bigint, refusal: Refusal): void;
+  onRejected(by: bigint, refusal: Refusal): void;
   /** Raft messages from an admitted peer, in the order of its stream. */
   receive(messages: readonly Message[]): void;
   /** Messages to this member may have been lost. */
@@ -116,5 +116,5 @@ export interface PeerHost {
    */
   receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void>;
   /** Handles a call from an admitted peer; errors are in the response. Anyone may ask for `describe`. */
-  answer(request: PeerRequest): Promise<PeerResponse>;
+  handleCall(request: PeerRequest): Promise<PeerResponse>;
 }

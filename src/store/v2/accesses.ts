@@ -1,7 +1,7 @@
 import { type ByteString, toByteString } from '../../lib/index.js';
 import { type V2Request, V2Request_Kind } from '../../proto/generated/member.js';
 import type { KeyAccess } from '../auth/index.js';
-import { endOf, prefixOf } from './paths.js';
+import { subtreeEnd, subtreePrefix } from './paths.js';
 
 interface Node {
   readonly path: ByteString;
@@ -14,14 +14,14 @@ export function nodeAccesses({ path }: Node): readonly KeyAccess[] {
 
 /** A read or a watch of a node and everything below it. */
 export function treeAccesses({ path }: Node): readonly KeyAccess[] {
-  return [...nodeAccesses({ path }), { key: prefixOf(path), end: endOf(path), access: 'read' }];
+  return [...nodeAccesses({ path }), { key: subtreePrefix(path), end: subtreeEnd(path), access: 'read' }];
 }
 
 /** A change also reads: its response contains the previous value, and a failed comparison the current one. */
 export function changeAccesses(request: V2Request): readonly KeyAccess[] {
   const path = toByteString(request.path);
   const node = { key: path, end: '' };
-  const below = { key: prefixOf(path), end: endOf(path) };
+  const below = { key: subtreePrefix(path), end: subtreeEnd(path) };
   const ranges =
     request.kind === V2Request_Kind.CREATE_IN_ORDER
       ? [below]

@@ -9,17 +9,17 @@ import { V2Error } from './errors.js';
 import { toRecord } from './events.js';
 import {
   directoryNode,
-  type Found,
   type FoundFile,
-  failure,
+  type FoundNode,
   findNode,
   isEmpty,
-  leaseOf,
+  nodeLease,
+  pathError,
   requireNode,
   toNode,
   withExpiry,
 } from './nodes.js';
-import { parentsOf, prefixOf, ROOT } from './paths.js';
+import { ancestorPaths, ROOT, subtreePrefix } from './paths.js';
 import type { V2Action, V2Context, V2Event, V2Node } from './types.js';
 
 /** Length of the name of an in-order key: a revision with leading zeros. */
@@ -31,7 +31,7 @@ const ORDER_DIGITS = 20;
  */
 export function* applyChange(context: V2Context, request: V2Request): Sliced<V2Event> {
   const path = toByteString(request.path);
-  const action = actionOf(request);
+  const action = requestedAction(request);
   switch (action) {
     case 'delete':
       return yield* remove(context, request, path);
@@ -53,14 +53,14 @@ export function* applyChange(context: V2Context, request: V2Request): Sliced<V2E
 /** An in-order key is named after the revision that creates it. */
 function createdPath(txn: ReadView, { kind }: V2Request, path: ByteString): ByteString {
   if (kind !== V2Request_Kind.CREATE_IN_ORDER) return path;
-  return prefixOf(path) + String(txn.revision + 1).padStart(ORDER_DIGITS, '0');
+  return subtreePrefix(path) + String(txn.revision + 1).padStart(ORDER_DIGITS, '0');
 }
 
 function* create(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
   refuseRoot(txn, path);
   const parents = yield* missingParents(txn, path);
-  if ((yield* findNode(txn, path)) !== undefined) throw failure(txn, 105, path);
+  if ((yield* findNode(txn, path)) !== undefined) throw pathError(txn, 105, path);
   return write(context, request, { action: 'create', path, parents });
 }
 
@@ -70,7 +70,7 @@ function* set(context: V2Context, request: V2Request, path: ByteString): Sliced<
   refuseRoot(txn, path);
   const previous = request.refresh ? yield* requireNode(txn, path) : yield* findNode(txn, path);
   const parents = yield* missingParents(txn, path);
-  if (previous?.isDirectory === true) throw failure(txn, 102, path);
+  if (previous?.isDirectory === true) throw pathError(txn, 102, path);
   return write(context, request, { action: 'set', path, parents, previous });
 }
 
@@ -79,7 +79,7 @@ function* update(context: V2Context, request: V2Request, path: ByteString): Slic
   const { txn } = context;
   refuseRoot(txn, path);
   const previous = yield* requireNode(txn, path);
-  if (previous.isDirectory && request.value.length > 0) throw failure(txn, 102, path);
+  if (previous.isDirectory && request.value.length > 0) throw pathError(txn, 102, path);
   const parents = yield* missingParents(txn, path);
   return write(context, request, { action: 'update', path, parents, previous });
 }
@@ -97,20 +97,20 @@ function* remove(context: V2Context, request: V2Request, path: ByteString): Slic
   refuseRoot(txn, path);
   const node = yield* requireNode(txn, path);
   if (node.isDirectory && !request.recursive) {
-    if (!request.dir) throw failure(txn, 102, path);
-    if (!(yield* isEmpty(txn, path))) throw failure(txn, 108, path);
+    if (!request.dir) throw pathError(txn, 102, path);
+    if (!(yield* isEmpty(txn, path))) throw pathError(txn, 108, path);
   }
   return yield* deleteNode(context, node, 'delete', request.recursive);
 }
 
 function refuseRoot(txn: ReadView, path: ByteString): void {
-  if (path === ROOT) throw failure(txn, 107, ROOT);
+  if (path === ROOT) throw pathError(txn, 107, ROOT);
 }
 
 /** The file at a path if it has the value and index that the request expects. */
 function* requireMatch(txn: ReadView, request: V2Request, path: ByteString): Sliced<FoundFile> {
   const node = yield* requireNode(txn, path);
-  if (node.isDirectory) throw failure(txn, 102, path);
+  if (node.isDirectory) throw pathError(txn, 102, path);
   const { value, modRevision } = node.kv;
   const { prevValue, prevIndex } = request;
   const causes: string[] = [];
@@ -137,12 +137,12 @@ interface Parent {
  */
 function* missingParents(txn: ReadView, path: ByteString): Sliced<Parent[]> {
   const rows = txn.table('directories');
-  const parents = parentsOf(path);
+  const parents = ancestorPaths(path);
   const known = parents.findLastIndex((parent) => getDirectory(rows, parent) !== undefined);
   const missing: Parent[] = [];
   for (const parent of parents.slice(known + 1)) {
     const node = yield* findNode(txn, parent);
-    if (node?.isDirectory === false) throw failure(txn, 104, parent);
+    if (node?.isDirectory === false) throw pathError(txn, 104, parent);
     missing.push({ path: parent, created: node?.created ?? txn.revision + 1 });
   }
   return missing;
@@ -153,7 +153,7 @@ interface Write {
   readonly path: ByteString;
   /** The directories to create first. */
   readonly parents: readonly Parent[];
-  readonly previous?: Found | undefined;
+  readonly previous?: FoundNode | undefined;
 }
 
 /** Writes a node. Nothing can be refused any more, except a path that is too long. */
@@ -165,7 +165,7 @@ function write(context: V2Context, request: V2Request, { action, path, parents, 
   const directories = txn.table('directories');
   for (const parent of parents)
     putDirectory(directories, parent.path, { created: parent.created, lease: 0n });
-  if (previous !== undefined) lessor.endTtl(txn, leaseOf(previous));
+  if (previous !== undefined) lessor.endTtl(txn, nodeLease(previous));
   const lease = request.ttl === undefined ? 0n : lessor.grantTtl(txn, index, path, request.ttl);
 
   // `dir` says what to create. An update or a swap changes what is there.
@@ -197,7 +197,7 @@ function write(context: V2Context, request: V2Request, { action, path, parents, 
 }
 
 /** The action that a request asks for. As in etcd 3.4, including which conditions are ignored. */
-export function actionOf(request: V2Request): Exclude<V2Action, 'get' | 'expire'> {
+export function requestedAction(request: V2Request): Exclude<V2Action, 'get' | 'expire'> {
   const { kind, prevExist, prevIndex, prevValue } = request;
   const compares = prevIndex > 0 || (prevValue?.length ?? 0) > 0;
   switch (kind) {

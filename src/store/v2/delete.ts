@@ -1,10 +1,10 @@
 import type { ByteString, Sliced } from '../../lib/index.js';
-import { ttlNode } from '../lease/index.js';
-import { chunksOf } from '../mvcc/index.js';
+import { ttlNodePath } from '../lease/index.js';
+import { scanChunks } from '../mvcc/index.js';
 import { getDirectory } from './directories.js';
 import { toRecord } from './events.js';
-import { deletedFile, directoryNode, type Found, toNode } from './nodes.js';
-import { endOf, prefixOf } from './paths.js';
+import { deletedFile, directoryNode, type FoundNode, toNode } from './nodes.js';
+import { subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Action, V2Context, V2Event } from './types.js';
 
 /**
@@ -13,7 +13,7 @@ import type { V2Action, V2Context, V2Event } from './types.js';
  */
 export function* deleteNode(
   context: V2Context,
-  found: Found,
+  found: FoundNode,
   action: V2Action,
   recursive = false,
 ): Sliced<V2Event> {
@@ -25,7 +25,7 @@ export function* deleteNode(
   deleteFile(context, path);
   if (isDirectory && recursive) {
     yield* deleteDirectoriesBelow(context, path);
-    yield* lessor.endTtls(txn, yield* txn.deleteRange(prefixOf(path), endOf(path)));
+    yield* lessor.endTtls(txn, yield* txn.deleteRange(subtreePrefix(path), subtreeEnd(path)));
   }
   const { createdIndex } = previous;
   const node = isDirectory
@@ -52,17 +52,17 @@ function deleteDirectory({ txn, lessor }: V2Context, path: ByteString): void {
 function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<void> {
   const { txn } = context;
   const limit = txn.pace.rows;
-  const range = { start: prefixOf(path), end: endOf(path), limit, keysOnly: true };
-  for (const { rows, cut } of chunksOf(txn.table('directories'), range)) {
+  const range = { start: subtreePrefix(path), end: subtreeEnd(path), limit, keysOnly: true };
+  for (const { rows, resumeAfter } of scanChunks(txn.table('directories'), range)) {
     for (const { key } of rows) deleteDirectory(context, key);
-    if (txn.pace.spent(cut === undefined ? rows.length : limit)) yield;
+    if (txn.pace.spent(resumeAfter === undefined ? rows.length : limit)) yield;
   }
 }
 
 /** Applies the end of a node's TTL: deletes the node, a directory with its contents, unless the TTL was replaced. */
 export function* expireNode(context: V2Context, lease: bigint): Sliced<void> {
   const { txn, lessor } = context;
-  const path = ttlNode(txn.table('leases'), lease);
+  const path = ttlNodePath(txn.table('leases'), lease);
   // The node was changed or deleted after the leader had decided that its time was over.
   if (path === undefined) return;
   if (path === '') {

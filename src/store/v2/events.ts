@@ -2,7 +2,7 @@ import { toByteString, toBytes } from '../../lib/index.js';
 import type { V2Record } from '../../proto/generated/store.js';
 import type { StoreEvent } from '../mvcc/index.js';
 import { deletedFile, directoryNode, fileNode, withExpiry } from './nodes.js';
-import { isPath } from './paths.js';
+import { isValidPath } from './paths.js';
 import type { V2Action, V2Event, V2Node } from './types.js';
 
 /** Translates events for watchers. Watchers of the same path receive the same object. */
@@ -18,7 +18,7 @@ export class EventTranslator {
 
 function toEvent(event: StoreEvent, revision: number): V2Event | undefined {
   const { v2, kv } = event;
-  if (v2 === undefined) return isPath(kv.key) ? fromKeys(event, revision) : undefined;
+  if (v2 === undefined) return isValidPath(kv.key) ? fromKeys(event, revision) : undefined;
   return v2.refresh ? undefined : fromRecord(event, v2, revision);
 }
 

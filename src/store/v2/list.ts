@@ -2,8 +2,8 @@ import type { ByteString, Sliced } from '../../lib/index.js';
 import { StoredDirectory } from '../../proto/generated/store.js';
 import type { KeyValue, ReadView } from '../mvcc/index.js';
 import { rangeQuery } from '../mvcc/index.js';
-import { type FoundDirectory, failure, requireNode, toNode } from './nodes.js';
-import { afterUnclean, endOf, isHiddenName, isPath, isText, prefixOf } from './paths.js';
+import { type FoundDirectory, pathError, requireNode, toNode } from './nodes.js';
+import { isHiddenName, isValidPath, isValidUtf8, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Event, V2Node } from './types.js';
 
 /** Rows read at once: few if most are skipped because they are below a directory that isn't listed itself. */
@@ -48,7 +48,7 @@ function* readKeys(
   start: ByteString,
   limit: number,
 ): Sliced<Part<KeyValue>> {
-  const query = rangeQuery({ key: start, end: endOf(path) }, { limit, uncounted: true });
+  const query = rangeQuery({ key: start, end: subtreeEnd(path) }, { limit, skipCount: true });
   const { kvs, more } = yield* view.range(query);
   return { rows: kvs, next: more ? `${kvs.at(-1)?.key}\0` : undefined };
 }
@@ -60,14 +60,14 @@ function* readDirectories(
   limit: number,
 ): Sliced<Part<DirectoryAt>> {
   const table = view.table('directories');
-  const { rows, cut } = table.chunk({ start, end: endOf(path), limit });
+  const { rows, resumeAfter } = table.chunk({ start, end: subtreeEnd(path), limit });
   const directories: DirectoryAt[] = [];
   for (const { key, value } of rows) {
     const row = StoredDirectory.decode(value);
     if (row.created <= view.revision) directories.push({ key, ...row });
   }
-  if (view.pace.spent(cut === undefined ? rows.length : limit)) yield;
-  return { rows: directories, next: cut === undefined ? undefined : `${cut}\0` };
+  if (view.pace.spent(resumeAfter === undefined ? rows.length : limit)) yield;
+  return { rows: directories, next: resumeAfter === undefined ? undefined : `${resumeAfter}\0` };
 }
 
 /** Reads everything below a directory. `add` may return a later key at which to continue. */
@@ -78,7 +78,7 @@ function* scan<T extends { readonly key: ByteString }>(
 ): Sliced<void> {
   let limit = FEWEST_ROWS;
   let skipTo = '';
-  let start: ByteString | undefined = prefixOf(path);
+  let start: ByteString | undefined = subtreePrefix(path);
   while (start !== undefined) {
     const part: Part<T> = yield* read(start, limit);
     const { rows, next } = part;
@@ -131,7 +131,7 @@ class Tree {
 
   /** Keys must be added in order. Returns the key at which to continue if the following ones would change nothing. */
   addFile(kv: KeyValue): ByteString | undefined {
-    const next = afterUnclean(kv.key);
+    const next = skipUnclean(kv.key);
     if (next !== undefined) return next;
     return this.#add(kv.key, kv.createRevision, (parent) => parent.files.push(kv));
   }
@@ -148,12 +148,12 @@ class Tree {
   #add(path: ByteString, created: number, add: (parent: Branch) => void): ByteString | undefined {
     let parent = this.#last;
     while (parent.parent !== undefined && !isBelow(path, parent.path)) parent = parent.parent;
-    let at = prefixOf(parent.path).length;
+    let at = subtreePrefix(parent.path).length;
     for (let slash = path.indexOf('/', at); slash >= 0; slash = path.indexOf('/', at)) {
       const directory = path.slice(0, slash);
       const isShown = isListed(path.slice(at, slash));
       if (isShown) parent = parent.directory(directory, created);
-      if (!isShown || !this.#recursive) return endOf(directory);
+      if (!isShown || !this.#recursive) return subtreeEnd(directory);
       at = slash + 1;
     }
     this.#last = parent;
@@ -167,7 +167,7 @@ function isBelow(path: ByteString, directory: ByteString): boolean {
 }
 
 function isListed(name: ByteString): boolean {
-  return !isHiddenName(name) && isText(name);
+  return !isHiddenName(name) && isValidUtf8(name);
 }
 
 function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boolean): Sliced<V2Node[]> {
@@ -198,7 +198,7 @@ function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boo
 
 /** Reads a node: a directory with its children, or with everything below it. Throws a V2Error if there is none. */
 export function* readNode(view: ReadView, path: ByteString, recursive: boolean): Sliced<V2Event> {
-  if (!isPath(path)) throw failure(view, 100, path);
+  if (!isValidPath(path)) throw pathError(view, 100, path);
   const found = yield* requireNode(view, path);
   const node = toNode(view, found);
   const index = view.revision;

@@ -2,14 +2,14 @@ import type { Sliced } from '../../lib/index.js';
 import { type ByteString, byteStringToUtf8 } from '../../lib/index.js';
 import { nodeExpiry } from '../lease/index.js';
 import type { KeyValue, ReadView } from '../mvcc/index.js';
-import { chunksOf, keyFits, rangeQuery } from '../mvcc/index.js';
+import { keyFits, rangeQuery, scanChunks } from '../mvcc/index.js';
 import { getDirectory } from './directories.js';
 import { V2Error, type V2ErrorCode } from './errors.js';
-import { afterUnclean, endOf, parentsOf, prefixOf, ROOT } from './paths.js';
+import { ancestorPaths, ROOT, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Node } from './types.js';
 
 /** What exists at a path. */
-export type Found = FoundFile | FoundDirectory;
+export type FoundNode = FoundFile | FoundDirectory;
 
 export interface FoundFile {
   readonly path: ByteString;
@@ -29,7 +29,7 @@ export interface FoundDirectory {
  * The node at a path. A key is a file unless there are also keys below it: the v3 API allows that, and the path is then
  * a directory.
  */
-export function* findNode(view: ReadView, path: ByteString): Sliced<Found | undefined> {
+export function* findNode(view: ReadView, path: ByteString): Sliced<FoundNode | undefined> {
   if (path === ROOT) return { path, isDirectory: true, created: 0, lease: 0n };
   if (!keyFits(path)) return undefined;
   const row = getDirectory(view.table('directories'), path);
@@ -42,30 +42,30 @@ export function* findNode(view: ReadView, path: ByteString): Sliced<Found | unde
 }
 
 /** Like {@link findNode}, but throws etcd's error for a path without a node. */
-export function* requireNode(view: ReadView, path: ByteString): Sliced<Found> {
+export function* requireNode(view: ReadView, path: ByteString): Sliced<FoundNode> {
   const node = yield* findNode(view, path);
   if (node !== undefined) return node;
-  for (const parent of parentsOf(path)) {
+  for (const parent of ancestorPaths(path)) {
     const above = yield* findNode(view, parent);
-    if (above === undefined) throw failure(view, 100, parent);
-    if (!above.isDirectory) throw failure(view, 104, parent);
+    if (above === undefined) throw pathError(view, 100, parent);
+    if (!above.isDirectory) throw pathError(view, 104, parent);
   }
-  throw failure(view, 100, path);
+  throw pathError(view, 100, path);
 }
 
 /** An error about a path. */
-export function failure(view: Pick<ReadView, 'revision'>, code: V2ErrorCode, path: ByteString): V2Error {
+export function pathError(view: Pick<ReadView, 'revision'>, code: V2ErrorCode, path: ByteString): V2Error {
   return new V2Error(code, byteStringToUtf8(path), view.revision);
 }
 
 /** The first key below a directory that is the path of a node. */
 function* firstBelow(view: ReadView, directory: ByteString): Sliced<KeyValue | undefined> {
-  const end = endOf(directory);
-  for (let start = prefixOf(directory); ; ) {
-    const query = rangeQuery({ key: start, end }, { limit: 1, keysOnly: true, uncounted: true });
+  const end = subtreeEnd(directory);
+  for (let start = subtreePrefix(directory); ; ) {
+    const query = rangeQuery({ key: start, end }, { limit: 1, keysOnly: true, skipCount: true });
     const [kv] = (yield* view.range(query)).kvs;
     if (kv === undefined) return undefined;
-    const next = afterUnclean(kv.key);
+    const next = skipUnclean(kv.key);
     if (next === undefined) return kv;
     start = next;
   }
@@ -73,22 +73,27 @@ function* firstBelow(view: ReadView, directory: ByteString): Sliced<KeyValue | u
 
 /** Whether a directory contains anything, hidden nodes included. */
 export function* isEmpty(view: ReadView, directory: ByteString): Sliced<boolean> {
-  const range = { start: prefixOf(directory), end: endOf(directory), limit: view.pace.rows, keysOnly: true };
-  for (const { rows, cut } of chunksOf(view.table('directories'), range)) {
+  const range = {
+    start: subtreePrefix(directory),
+    end: subtreeEnd(directory),
+    limit: view.pace.rows,
+    keysOnly: true,
+  };
+  for (const { rows, resumeAfter } of scanChunks(view.table('directories'), range)) {
     if (rows.length > 0) return false;
-    if (cut !== undefined && view.pace.spent(view.pace.rows)) yield;
+    if (resumeAfter !== undefined && view.pace.spent(view.pace.rows)) yield;
   }
   return (yield* firstBelow(view, directory)) === undefined;
 }
 
 /** A node as clients see it, without what it contains. */
-export function toNode(view: Pick<ReadView, 'table'>, found: Found): V2Node {
+export function toNode(view: Pick<ReadView, 'table'>, found: FoundNode): V2Node {
   const node = found.isDirectory ? directoryNode(found.path, found.created) : fileNode(found.kv);
-  const lease = leaseOf(found);
+  const lease = nodeLease(found);
   return lease === 0n ? node : withExpiry(node, nodeExpiry(view.table('leases'), lease));
 }
 
-export function leaseOf(found: Found): bigint {
+export function nodeLease(found: FoundNode): bigint {
   return found.isDirectory ? found.lease : found.kv.lease;
 }
 

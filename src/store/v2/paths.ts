@@ -10,17 +10,17 @@ const AFTER_SLASH = '0';
 const ASCII = /^[\0-\x7f]*$/;
 
 /** What every path below a directory begins with. */
-export function prefixOf(directory: ByteString): ByteString {
+export function subtreePrefix(directory: ByteString): ByteString {
   return directory === ROOT ? ROOT : `${directory}/`;
 }
 
 /** The end of the range of all paths below a directory. */
-export function endOf(directory: ByteString): ByteString {
+export function subtreeEnd(directory: ByteString): ByteString {
   return directory === ROOT ? AFTER_SLASH : directory + AFTER_SLASH;
 }
 
 /** The directories that contain a path, from the top, without the root. */
-export function parentsOf(path: ByteString): ByteString[] {
+export function ancestorPaths(path: ByteString): ByteString[] {
   const parents: ByteString[] = [];
   for (let at = path.indexOf('/', 1); at > 0; at = path.indexOf('/', at + 1)) parents.push(path.slice(0, at));
   return parents;
@@ -30,11 +30,11 @@ export function parentsOf(path: ByteString): ByteString[] {
 const UNCLEAN = /\/(\.{0,2})(\/|$)/;
 
 /** Whether etcd's v2 API can address this path. */
-export function isPath(path: ByteString): boolean {
-  return path === ROOT || (path.startsWith('/') && !UNCLEAN.test(path) && isText(path));
+export function isValidPath(path: ByteString): boolean {
+  return path === ROOT || (path.startsWith('/') && !UNCLEAN.test(path) && isValidUtf8(path));
 }
 
-export function isText(name: ByteString): boolean {
+export function isValidUtf8(name: ByteString): boolean {
   return ASCII.test(name) || isUtf8(toBytes(name));
 }
 
@@ -45,7 +45,7 @@ export function isHiddenName(name: ByteString): boolean {
 
 /** Whether a watcher of `watched` doesn't see `path` because there is a hidden name between them. */
 export function isHiddenFrom(watched: ByteString, path: ByteString): boolean {
-  const prefix = prefixOf(watched);
+  const prefix = subtreePrefix(watched);
   return path.startsWith(prefix) && path.includes('/_', prefix.length - 1);
 }
 
@@ -53,7 +53,7 @@ export function isHiddenFrom(watched: ByteString, path: ByteString): boolean {
  * Undefined if a key is a clean path. Otherwise the key at which a scan can continue: all keys before it are unclean as
  * well.
  */
-export function afterUnclean(key: ByteString): ByteString | undefined {
+export function skipUnclean(key: ByteString): ByteString | undefined {
   const match = UNCLEAN.exec(key);
   if (match === null) return undefined;
   const [, name = '', slash] = match;

@@ -31,7 +31,7 @@ export type V2Action =
   | 'expire';
 
 /** How often each action succeeded and failed. */
-export type V2Outcomes = ReadonlyMap<V2Action, { readonly succeeded: number; readonly failed: number }>;
+export type V2ActionCounts = ReadonlyMap<V2Action, { readonly succeeded: number; readonly failed: number }>;
 
 /** The result of a request, and what a watcher receives. */
 export interface V2Event {
@@ -80,7 +80,7 @@ export interface V2Keys {
   change(request: V2Request, author?: Author): Promise<V2Event>;
   watch(spec: V2WatchSpec, sink: V2WatchSink): Watcher;
   /** Since the member's start. Changes count on every member, reads on the one that served them. */
-  readonly outcomes: V2Outcomes;
+  readonly counts: V2ActionCounts;
 }
 
 /** What a change is applied to. The transaction has no writes yet. */

@@ -1,7 +1,7 @@
 import { prefixEnd } from '../../lib/index.js';
 import type { Store, StoreEvent, WatchBatch, Watcher, WatchSink } from '../mvcc/index.js';
 import type { EventTranslator } from './events.js';
-import { isHiddenFrom, prefixOf } from './paths.js';
+import { isHiddenFrom, subtreePrefix } from './paths.js';
 import type { V2WatchSink, V2WatchSpec } from './types.js';
 
 /** Watches a path in the store's history and delivers one event at a time. */
@@ -18,7 +18,7 @@ export class NodeWatcher implements Watcher, WatchSink {
     this.#events = events;
     this.#spec = spec;
     this.#sink = sink;
-    const key = prefixOf(spec.path);
+    const key = subtreePrefix(spec.path);
     const end = spec.recursive ? prefixEnd(key) : '';
     this.#watcher = store.watchPaths({ key, end, startRevision: spec.startIndex }, this);
   }

@@ -7,7 +7,7 @@ const UNIT_BYTES = 8;
 const FIRST_CAPACITY = 64;
 
 /** The location of a record: bytes [offset, end) of the segment with this sequence number. */
-export interface Place {
+export interface RecordLocation {
   readonly sequence: number;
   readonly offset: number;
   readonly end: number;
@@ -46,7 +46,7 @@ class SegmentEntries {
     return this.first + this.count;
   }
 
-  push({ offset, end }: Place): void {
+  push({ offset, end }: RecordLocation): void {
     if (this.count === this.#offsets.length) {
       const grown = new Uint32Array(this.count * 2);
       grown.set(this.#offsets);
@@ -119,7 +119,7 @@ export class EntryIndex {
   }
 
   /** An entry was written at `place`; its index is at most `lastIndex` + 1. */
-  add(index: number, term: number, place: Place): void {
+  add(index: number, term: number, place: RecordLocation): void {
     assert(index <= this.#last + 1, `entry ${index} follows entry ${this.#last}`);
     if (index <= this.#last) this.#truncate(index);
     this.#last = index;
@@ -145,7 +145,7 @@ export class EntryIndex {
   }
 
   /** A snapshot was recorded at this place. Returns true if the log restarts after it. */
-  addSnapshot({ index, term }: SnapshotMetadata, { sequence, offset }: Place): boolean {
+  addSnapshot({ index, term }: SnapshotMetadata, { sequence, offset }: RecordLocation): boolean {
     // Every log begins with an empty snapshot.
     if (index === 0) return false;
     const known = this.term(index);

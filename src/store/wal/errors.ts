@@ -4,7 +4,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
  * For a record that is missing or was damaged after it was written: truncating the log there would lose acknowledged
  * entries.
  */
-export function corrupt(path: string, offset: number, what: string): ConfetdError {
+export function corruptError(path: string, offset: number, what: string): ConfetdError {
   return new ConfetdError(
     'wal_corrupt',
     `${path}: bad record at byte ${offset}: ${what}; the entries from there on can't be trusted, and nothing was ` +
@@ -14,7 +14,7 @@ export function corrupt(path: string, offset: number, what: string): ConfetdErro
 }
 
 /** For a failed write or sync of the log, after which the contents of the disk are unknown. */
-export function writeFailed(path: string, cause: unknown): ConfetdError {
+export function writeError(path: string, cause: unknown): ConfetdError {
   return new ConfetdError(
     'disk',
     `${path}: writing the log failed (${messageOf(cause)}), and what reached the disk is unknown: check the disk ` +
@@ -24,7 +24,7 @@ export function writeFailed(path: string, cause: unknown): ConfetdError {
 }
 
 /** For entries that couldn't be read back; an error that already explains this is returned unchanged. */
-export function readFailed(path: string, cause: unknown): ConfetdError {
+export function readError(path: string, cause: unknown): ConfetdError {
   if (cause instanceof ConfetdError) return cause;
   return new ConfetdError(
     'disk',
@@ -34,6 +34,6 @@ export function readFailed(path: string, cause: unknown): ConfetdError {
   );
 }
 
-export function closed(directory: string): ConfetdError {
+export function closedError(directory: string): ConfetdError {
   return new ConfetdError('cancelled', `the log in ${directory} was closed`);
 }

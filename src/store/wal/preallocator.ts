@@ -1,8 +1,8 @@
 import { systemCode } from '../../lib/index.js';
 import type { Disk } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
-import { closed } from './errors.js';
-import { makeStage, type Stage } from './stage.js';
+import { closedError } from './errors.js';
+import { type PreallocatedFile, preallocateFile } from './stage.js';
 import type { WalOptions } from './types.js';
 
 const FIRST_RETRY_MS = 100;
@@ -20,7 +20,7 @@ export class Preallocator {
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #onDiskFull: WalOptions['onDiskFull'];
-  #stage: Promise<Stage> | undefined;
+  #stage: Promise<PreallocatedFile> | undefined;
   #full = false;
   readonly #closing = new AbortController();
 
@@ -36,7 +36,7 @@ export class Preallocator {
   }
 
   /** Starts preparing segment `sequence`; rejects like {@link take}. */
-  start(sequence: number, bytes: number): Promise<Stage> {
+  start(sequence: number, bytes: number): Promise<PreallocatedFile> {
     this.#stage ??= this.#prepare(sequence, bytes);
     return this.#stage;
   }
@@ -45,7 +45,7 @@ export class Preallocator {
    * The prepared file for segment `sequence`, at least `bytes` long. Rejects with the disk's error (except for a full
    * disk, which is retried), or with `cancelled` once closed.
    */
-  async take(sequence: number, bytes: number): Promise<Stage> {
+  async take(sequence: number, bytes: number): Promise<PreallocatedFile> {
     let stage = await this.start(sequence, bytes);
     // A batch larger than a whole segment gets a segment of its own size.
     if (stage.bytes < bytes) {
@@ -67,16 +67,16 @@ export class Preallocator {
     await stage?.file.close();
   }
 
-  async #enlarge(small: Stage, sequence: number, bytes: number): Promise<Stage> {
+  async #enlarge(small: PreallocatedFile, sequence: number, bytes: number): Promise<PreallocatedFile> {
     await small.file.close();
     return this.#prepare(sequence, bytes);
   }
 
-  async #prepare(sequence: number, bytes: number): Promise<Stage> {
+  async #prepare(sequence: number, bytes: number): Promise<PreallocatedFile> {
     for (let pause = FIRST_RETRY_MS; ; pause = Math.min(pause * 2, LAST_RETRY_MS)) {
-      if (this.#closing.signal.aborted) throw closed(this.#directory);
+      if (this.#closing.signal.aborted) throw closedError(this.#directory);
       try {
-        const stage = await makeStage(this.#disk, this.#directory, sequence, bytes);
+        const stage = await preallocateFile(this.#disk, this.#directory, sequence, bytes);
         this.#tell(false);
         return stage;
       } catch (error) {

@@ -3,7 +3,7 @@ import type { Disk } from '../../lib/io/index.js';
 import { Entry } from '../../proto/generated/raft.js';
 import type { Record } from '../../proto/generated/wal.js';
 import type { Extent } from './entry-index.js';
-import { corrupt, readFailed } from './errors.js';
+import { corruptError, readError } from './errors.js';
 import { RecordType } from './record.js';
 import { scanFrames } from './scanner.js';
 import type { TermRuns } from './term-runs.js';
@@ -42,7 +42,7 @@ export async function readExtent(
     return undefined;
   };
   const file = await disk.open(path, 'read').catch((error: unknown) => {
-    throw readFailed(path, error);
+    throw readError(path, error);
   });
   try {
     const size = await file.size();
@@ -50,10 +50,10 @@ export async function readExtent(
     const end = await scanFrames(file, range, check);
     const found = entries.length;
     if (end.problem !== undefined || found < extent.offsets.length) {
-      throw corrupt(path, end.offset, end.problem ?? `entry ${extent.first + found} is missing`);
+      throw corruptError(path, end.offset, end.problem ?? `entry ${extent.first + found} is missing`);
     }
   } catch (error) {
-    throw readFailed(path, error);
+    throw readError(path, error);
   } finally {
     await file.close();
   }

@@ -4,12 +4,12 @@ import type { Disk, DiskFile } from '../../lib/io/index.js';
 import { Entry, HardState } from '../../proto/generated/raft.js';
 import { Metadata, type Record } from '../../proto/generated/wal.js';
 import { BinaryReader } from '../../proto/index.js';
-import type { EntryIndex, Place } from './entry-index.js';
-import { corrupt } from './errors.js';
+import type { EntryIndex, RecordLocation } from './entry-index.js';
+import { corruptError } from './errors.js';
 import { RecordType, readSnapshot } from './record.js';
 import { Replay } from './replay.js';
 import { endOfData, scanFrames } from './scanner.js';
-import { isStageName, parseSegmentName, type Segment } from './segment.js';
+import { isTemporaryName, parseSegmentName, type Segment } from './segment.js';
 import { fillZeros } from './stage.js';
 import { WAL_FORMAT, type WalContents } from './types.js';
 
@@ -42,7 +42,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
   for (const [at, segment] of segments.entries()) {
     const before = segments[at - 1];
     if (before !== undefined && segment.sequence !== before.sequence + 1) {
-      throw corrupt(
+      throw corruptError(
         `${directory}/${segment.name}`,
         0,
         `the segment between it and ${before.name} is missing`,
@@ -70,7 +70,7 @@ export async function recover(disk: Disk, directory: string, afterIndex: number)
     const file = await disk.open(path, 'read');
     try {
       const end = await scanSegment(file, await file.size(), path, segment, chain);
-      if (end.problem !== undefined) throw corrupt(path, end.offset, end.problem);
+      if (end.problem !== undefined) throw corruptError(path, end.offset, end.problem);
     } finally {
       await file.close();
     }
@@ -83,13 +83,14 @@ export async function recover(disk: Disk, directory: string, afterIndex: number)
     const end = await scanSegment(file, size, path, last, chain);
     const dataEnd = await endOfData(file, end.offset, size);
     if (dataEnd > end.offset) {
-      if (!end.torn) throw corrupt(path, end.offset, end.problem ?? 'a zero length field followed by data');
+      if (!end.torn)
+        throw corruptError(path, end.offset, end.problem ?? 'a zero length field followed by data');
       await fillZeros(file, end.offset, dataEnd);
     }
     const contents = contentsOf(path, chain, afterIndex, dataEnd - end.offset);
     await file.sync();
     for (const name of await disk.list(directory)) {
-      if (isStageName(name)) await disk.remove(`${directory}/${name}`);
+      if (isTemporaryName(name)) await disk.remove(`${directory}/${name}`);
     }
     await disk.syncDirectory(directory);
     await disk.syncDirectory(dirname(directory));
@@ -126,12 +127,13 @@ async function scanSegment(file: DiskFile, size: number, path: string, segment: 
       problem = addRecord(record, segment, place, chain.replay);
     }
     // The record's CRC is correct, so this is what was written and not a torn write, however many zeros it contains.
-    if (problem !== undefined) throw corrupt(path, offset, problem);
+    if (problem !== undefined) throw corruptError(path, offset, problem);
     records++;
     return undefined;
   });
   // A segment gets its name only after its header is durable, so a torn write can't explain a missing one.
-  if (records < 2) throw corrupt(path, end.offset, end.problem ?? 'the header of the segment is missing');
+  if (records < 2)
+    throw corruptError(path, end.offset, end.problem ?? 'the header of the segment is missing');
   return end;
 }
 
@@ -177,7 +179,7 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
 function addRecord(
   { type, data }: Record,
   segment: Segment,
-  place: Place,
+  place: RecordLocation,
   replay: Replay,
 ): string | undefined {
   switch (type) {
@@ -211,7 +213,7 @@ function contentsOf(path: string, chain: Chain, afterIndex: number, tornBytes: n
   const { firstIndex } = replay.index;
   const installed = snapshot !== undefined && snapshot.index >= firstIndex - 1;
   if (firstIndex > afterIndex + 1 && !installed) {
-    throw corrupt(
+    throw corruptError(
       path,
       0,
       `the log begins at entry ${firstIndex}, but the state contains only entries up to ${afterIndex}`,

@@ -1,5 +1,5 @@
 import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
-import { EntryIndex, type Place } from './entry-index.js';
+import { EntryIndex, type RecordLocation } from './entry-index.js';
 
 /**
  * Combines a log's records in the order in which they were written: an entry replaces all from its index on, and a
@@ -24,7 +24,7 @@ export class Replay {
    * Adds the entry at `index`; `decode` is called only if the entry is kept. Returns an error description if the entry
    * is invalid.
    */
-  addEntry(index: number, term: number, place: Place, decode: () => Entry): string | undefined {
+  addEntry(index: number, term: number, place: RecordLocation, decode: () => Entry): string | undefined {
     if (index === 0) return 'an entry without an index';
     const { lastIndex } = this.index;
     if (index > lastIndex + 1) return `entry ${index} follows entry ${lastIndex}`;
@@ -34,7 +34,7 @@ export class Replay {
     return undefined;
   }
 
-  addSnapshot(snapshot: SnapshotMetadata, place: Place): void {
+  addSnapshot(snapshot: SnapshotMetadata, place: RecordLocation): void {
     this.snapshot = snapshot;
     if (this.index.addSnapshot(snapshot, place)) this.entries = [];
   }

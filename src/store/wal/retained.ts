@@ -2,7 +2,7 @@ import { assert } from '../../lib/index.js';
 import type { Disk } from '../../lib/io/index.js';
 import type { Entry } from '../../proto/generated/raft.js';
 import type { EntryIndex } from './entry-index.js';
-import { closed, writeFailed } from './errors.js';
+import { closedError, writeError } from './errors.js';
 import { readExtent } from './read-back.js';
 import type { Segment } from './segment.js';
 
@@ -37,7 +37,7 @@ export class RetainedSegments {
 
   /** See {@link Wal.read}. */
   read(low: number, high: number, maxBytes: number): Promise<Entry[]> {
-    if (this.#closed) return Promise.reject(closed(this.#directory));
+    if (this.#closed) return Promise.reject(closedError(this.#directory));
     const located = this.#index.locate(low, high, maxBytes);
     const reading = this.#read(located).finally(() => this.#reads.delete(reading));
     this.#reads.add(reading);
@@ -49,7 +49,7 @@ export class RetainedSegments {
     const paths = extents.map(({ sequence }) => this.#pathOf(sequence));
     const entries: Entry[] = [];
     for (const [at, extent] of extents.entries()) {
-      if (this.#closed) throw closed(this.#directory);
+      if (this.#closed) throw closedError(this.#directory);
       for (const entry of await readExtent(this.#disk, paths[at] as string, extent, terms))
         entries.push(entry);
     }
@@ -64,7 +64,7 @@ export class RetainedSegments {
   }
 
   /** Whether the oldest segment has no entry after `index`, and isn't the last one. */
-  hasSpare(index: number): boolean {
+  canDeleteOldest(index: number): boolean {
     return this.#list.length > 1 && (this.#list[0] as Segment).maxIndex <= index;
   }
 
@@ -80,7 +80,7 @@ export class RetainedSegments {
       // Sync after each removal: if a power loss undid only the first of two removals, the chain would have a gap.
       await this.#disk.syncDirectory(this.#directory);
     } catch (error) {
-      throw writeFailed(path, error);
+      throw writeError(path, error);
     }
     this.#list.shift();
   }

@@ -11,10 +11,10 @@ const WINDOW_BYTES = 512 * 1024;
  * Checks a record, whose frame is at bytes [offset, end) of the file. Its data is valid only during the call. Returns an
  * error description if the record is invalid.
  */
-export type Visit = (record: Record, offset: number, end: number) => string | undefined;
+export type RecordVisitor = (record: Record, offset: number, end: number) => string | undefined;
 
 /** The part of a file to scan, from the start of a frame up to `size`. */
-export interface Range {
+export interface ScanRange {
   readonly from: number;
   readonly size: number;
   /** Bytes processed at once, if the records need more work than a CRC check. */
@@ -32,7 +32,7 @@ export interface ScanEnd {
 }
 
 /** Reads a segment's frames in order, in slices, and passes each record to `visit` until one is invalid. */
-export async function scanFrames(file: DiskFile, range: Range, visit: Visit): Promise<ScanEnd> {
+export async function scanFrames(file: DiskFile, range: ScanRange, visit: RecordVisitor): Promise<ScanEnd> {
   const { from, size, windowBytes = WINDOW_BYTES } = range;
   let base = from;
   let buffer: Buffer = Buffer.alloc(0);

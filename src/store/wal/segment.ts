@@ -24,12 +24,12 @@ export function segmentName(sequence: number, firstIndex: number): string {
 }
 
 /** The temporary name under which a segment is prepared; the contents of such a file are ignored. */
-export function stageName(sequence: number): string {
+export function temporaryName(sequence: number): string {
   return `${hex16(sequence)}.tmp`;
 }
 
 /** Whether this is the name of a segment in preparation. */
-export function isStageName(name: string): boolean {
+export function isTemporaryName(name: string): boolean {
   return STAGE.test(name);
 }
 

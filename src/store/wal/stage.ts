@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../../lib/io/index.js';
 import type { Encoder } from './encoder.js';
-import { type Segment, stageName } from './segment.js';
+import { type Segment, temporaryName } from './segment.js';
 
 /** Bytes per write, small enough that other writes can run in between. */
 const SLICE_BYTES = 256 * 1024;
@@ -24,20 +24,20 @@ export async function fillZeros(file: DiskFile, from: number, to: number): Promi
 }
 
 /** A file that will become a segment: filled with zeros, synced, and still under its temporary name. */
-export interface Stage {
+export interface PreallocatedFile {
   readonly file: DiskFile;
   readonly path: string;
   readonly bytes: number;
 }
 
 /** Creates such a file durably, or removes it and rejects with the disk's error. */
-export async function makeStage(
+export async function preallocateFile(
   disk: Disk,
   directory: string,
   sequence: number,
   bytes: number,
-): Promise<Stage> {
-  const path = `${directory}/${stageName(sequence)}`;
+): Promise<PreallocatedFile> {
+  const path = `${directory}/${temporaryName(sequence)}`;
   await disk.remove(path);
   const file = await disk.open(path, 'create');
   try {
@@ -71,7 +71,7 @@ export interface Tail {
 export async function activate(
   disk: Disk,
   directory: string,
-  stage: Stage,
+  stage: PreallocatedFile,
   segment: Segment,
   encoder: Encoder,
 ): Promise<Tail> {

@@ -5,13 +5,13 @@ import { DirectWrites } from '../../lib/io/index.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
 import { Metadata } from '../../proto/generated/wal.js';
 import { Encoder, FRAME_OVERHEAD } from './encoder.js';
-import { EntryIndex, type Place } from './entry-index.js';
-import { closed, writeFailed } from './errors.js';
+import { EntryIndex, type RecordLocation } from './entry-index.js';
+import { closedError, writeError } from './errors.js';
 import { Preallocator } from './preallocator.js';
 import { recover } from './recovery.js';
 import { RetainedSegments } from './retained.js';
 import { newSegment, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.js';
-import { activate, makeStage, type Tail } from './stage.js';
+import { activate, preallocateFile, type Tail } from './stage.js';
 import { WAL_FORMAT, type WalContents, type WalOptions } from './types.js';
 
 /** Approximate number of bytes encoded in one turn of the event loop: 1 ms. */
@@ -98,13 +98,13 @@ export class Wal {
     const bytes = Math.max(options.segmentBytes ?? SEGMENT_BYTES, encoder.batch.length);
     const path = `${directory}/${segment.name}`;
     try {
-      const stage = await makeStage(disk, directory, 0, bytes);
+      const stage = await preallocateFile(disk, directory, 0, bytes);
       const tail = await activate(disk, directory, stage, segment, encoder);
       await disk.syncDirectory(dirname(directory));
       const start = { segments: [segment], metadata: encoded, tail, encoder, index: new EntryIndex(1) };
       return new Wal(disk, directory, options, start);
     } catch (error) {
-      throw writeFailed(path, error);
+      throw writeError(path, error);
     }
   }
 
@@ -222,7 +222,7 @@ export class Wal {
   #exclusive<Work extends Promise<void> | undefined>(work: () => Work): Work | Promise<void> {
     assert(this.#writing === undefined, 'only one write to the log at a time');
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed) return Promise.reject(closed(this.#directory));
+    if (this.#closed) return Promise.reject(closedError(this.#directory));
     const writing = work();
     if (writing === undefined) return writing;
     this.#writing = writing.finally(() => {
@@ -253,7 +253,7 @@ export class Wal {
     bytes: number,
   ): Promise<void> {
     await this.#makeRoom(bytes);
-    const places: Place[] = [];
+    const places: RecordLocation[] = [];
     let yieldAt = SLICE_BYTES;
     for (const entry of entries) {
       if (this.#encoder.length > yieldAt) {
@@ -268,7 +268,7 @@ export class Wal {
   /** Adds the hard state to the batch of these entries, and writes it. */
   #finish(
     entries: readonly Entry[],
-    places: readonly Place[],
+    places: readonly RecordLocation[],
     hardState: HardState | undefined,
   ): Promise<void> | undefined {
     if (hardState !== undefined) this.#encoder.addHardState(hardState);
@@ -278,24 +278,28 @@ export class Wal {
     return undefined;
   }
 
-  #appended(entries: readonly Entry[], places: readonly Place[], hardState: HardState | undefined): void {
+  #appended(
+    entries: readonly Entry[],
+    places: readonly RecordLocation[],
+    hardState: HardState | undefined,
+  ): void {
     this.#hardState = hardState ?? this.#hardState;
     const segment = this.#segments.last;
     for (const [at, { index, term }] of entries.entries()) {
-      this.#index.add(index, term, places[at] as Place);
+      this.#index.add(index, term, places[at] as RecordLocation);
       segment.maxIndex = Math.max(segment.maxIndex, index);
     }
   }
 
   /** Adds an entry to the batch. */
-  #encode(entry: Entry): Place {
+  #encode(entry: Entry): RecordLocation {
     const begin = this.#encoder.length;
     this.#encoder.addEntry(entry);
     return this.#place(begin, this.#encoder.length);
   }
 
   /** The location of bytes [begin, end) of the batch. */
-  #place(begin: number, end: number): Place {
+  #place(begin: number, end: number): RecordLocation {
     const { used } = this.#tail;
     const { sequence } = this.#segments.last;
     return { sequence, offset: used + begin, end: used + end };
@@ -314,14 +318,14 @@ export class Wal {
       return file.write(used, batch).then(
         () => this.#written(beganMs, 'waited'),
         (error) => {
-          throw this.#fail(writeFailed(path, error));
+          throw this.#fail(writeError(path, error));
         },
       );
     }
     try {
       file.writeBlocking(used, batch);
     } catch (error) {
-      return Promise.reject(this.#fail(writeFailed(path, error)));
+      return Promise.reject(this.#fail(writeError(path, error)));
     }
     this.#written(beganMs, 'blocked');
     return undefined;
@@ -358,7 +362,7 @@ export class Wal {
       await full.file.close();
     } catch (error) {
       if (this.#closed && error instanceof ConfetdError) throw error;
-      throw this.#fail(writeFailed(`${this.#directory}/${segment.name}`, error));
+      throw this.#fail(writeError(`${this.#directory}/${segment.name}`, error));
     }
   }
 
@@ -367,14 +371,14 @@ export class Wal {
     if (this.#closed || this.#preallocator.started || this.#tail.used * 2 < this.#tail.bytes) return;
     const sequence = this.#segments.last.sequence + 1;
     this.#preallocator.start(sequence, this.#segmentBytes).catch((error: unknown) => {
-      if (!this.#closed) this.#fail(writeFailed(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
+      if (!this.#closed) this.#fail(writeError(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
     });
   }
 
   async #deleteReleased(): Promise<void> {
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
-      if (this.#closed || !this.#segments.hasSpare(this.#releaseIndex)) return;
+      if (this.#closed || !this.#segments.canDeleteOldest(this.#releaseIndex)) return;
       await this.#segments.deleteOldest().catch((error: ConfetdError) => {
         throw this.#fail(error);
       });

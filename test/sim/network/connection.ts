@@ -142,7 +142,7 @@ export class Connection {
     if (host === undefined) return;
     if (refusal !== Refusal.ADMITTED || theirs === undefined) {
       wires.trace.add(machine, `refused by ${target.machine}: ${Refusal[refusal]}`);
-      if (refusal !== Refusal.STARTING) host.refused(this.#id, refusal);
+      if (refusal !== Refusal.STARTING) host.onRejected(this.#id, refusal);
       this.#retry();
       return;
     }

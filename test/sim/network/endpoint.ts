@@ -136,7 +136,7 @@ export class Endpoint implements PeerNetwork, Transport {
     const refusal = request.kind?.$case === 'describe' ? Refusal.ADMITTED : await this.admit(request);
     const response: PeerResponse =
       refusal === Refusal.ADMITTED
-        ? await host.answer(request)
+        ? await host.handleCall(request)
         : { refusal, error: refusedError(refusal), kind: undefined };
     return Buffer.from(PeerResponse.encode(response).finish());
   }
@@ -165,7 +165,7 @@ export class Endpoint implements PeerNetwork, Transport {
   }
 
   /** A machine runs one process at a time, never two copies. */
-  answers(): Promise<boolean> {
+  isResponsive(): Promise<boolean> {
     return Promise.resolve(false);
   }
 

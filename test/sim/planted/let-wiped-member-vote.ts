@@ -22,16 +22,16 @@ function forgetful(host: PeerHost): PeerHost {
     get hello() {
       return host.hello;
     },
-    nameOf: (id) => host.nameOf(id),
+    memberName: (id) => host.memberName(id),
     admit: () => Promise.resolve(Refusal.ADMITTED),
-    refused: (by, refusal) => host.refused(by, refusal),
+    onRejected: (by, refusal) => host.onRejected(by, refusal),
     receive: (messages) => host.receive(messages),
     unreachable: (id) => host.unreachable(id),
     snapshotSent: (to, succeeded) => host.snapshotSent(to, succeeded),
     openSnapshot: () => host.openSnapshot(),
     receiveSnapshot: (message, chunks) => host.receiveSnapshot(message, chunks),
-    answer: async (request) => {
-      const response = await host.answer(request);
+    handleCall: async (request) => {
+      const response = await host.handleCall(request);
       if (response.kind?.$case !== 'description') return response;
       return { ...response, kind: { ...response.kind, value: { ...response.kind.value, instance: 0n } } };
     },

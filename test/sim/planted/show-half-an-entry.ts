@@ -1,5 +1,5 @@
-import { Layer } from '../../../src/store/mvcc/layer.js';
 import { Tables } from '../../../src/store/mvcc/tables.js';
+import { TxnBuffer } from '../../../src/store/mvcc/txn-buffer.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 
@@ -10,15 +10,15 @@ export const showHalfAnEntry: Planted = {
   seeds: 20,
   plant: () => {
     const begun: Tables[] = [];
-    const open = new WeakMap<Layer, Tables | undefined>();
-    const of = (layer: Layer): Tables | undefined => {
+    const open = new WeakMap<TxnBuffer, Tables | undefined>();
+    const of = (layer: TxnBuffer): Tables | undefined => {
       if (!open.has(layer)) open.set(layer, begun.pop());
       return open.get(layer);
     };
     const undo = [
       wrap(
         Tables.prototype,
-        'beginLayer',
+        'beginBufferedEntry',
         (begin) =>
           function (this: Tables) {
             begin.call(this);
@@ -26,19 +26,19 @@ export const showHalfAnEntry: Planted = {
           },
       ),
       wrap(
-        Layer.prototype,
+        TxnBuffer.prototype,
         'put',
         (put) =>
-          function (this: Layer, table, key, value) {
+          function (this: TxnBuffer, table, key, value) {
             put.call(this, table, key, value);
             of(this)?.put(table, key, value);
           },
       ),
       wrap(
-        Layer.prototype,
+        TxnBuffer.prototype,
         'remove',
         (remove) =>
-          function (this: Layer, table, key) {
+          function (this: TxnBuffer, table, key) {
             remove.call(this, table, key);
             of(this)?.remove(table, key);
           },

@@ -74,7 +74,7 @@ export class FakeMember implements MemberService {
     watch: () => {
       throw new Error('not faked');
     },
-    outcomes: new Map(),
+    counts: new Map(),
   };
   readonly #keys = new FakeKeys((lease, key) => void this.#lease(lease).keys.add(key));
   readonly #leases = new Map<bigint, Lease>();

@@ -47,7 +47,7 @@ async function listen(id: bigint, tls?: ListenerTls, dialTls: PeerTls | undefine
   const network = new GrpcNetwork({
     clock,
     log,
-    limits: { ...QUICK, handshakeMs: 3_000, silenceMs: 3_000 },
+    limits: { ...QUICK, handshakeMs: 3_000, closeAfterMs: 3_000 },
     ...(dialTls === undefined ? {} : { tls: async () => dialTls }),
   });
   const api = new PeerApi({

@@ -10,7 +10,7 @@ import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/gen
 import { listMembers } from '../../cluster/index.js';
 import type { Origin, WriteTxn } from '../../mvcc/index.js';
 import { CONF_STATE_ROW, isTtlLease } from '../../mvcc/index.js';
-import { actionOf } from '../../v2/index.js';
+import { requestedAction } from '../../v2/index.js';
 import type { Core } from '../core.js';
 import { decodeRequest, type RequestKind } from '../log/entry-codec.js';
 import { applyInSlices, applyRequest, type LongKind, mayBeLong } from './apply.js';
@@ -124,7 +124,7 @@ export class EntryApplier {
   async #goOn(txn: WriteTxn, slices: Sliced<Applied>): Promise<Applied | undefined> {
     for (;;) {
       await this.#parts.clock.yield();
-      if (txn.isOver) return undefined;
+      if (txn.isAbandoned) return undefined;
       const next = slices.next();
       if (next.done === true) return next.value;
     }
@@ -138,7 +138,7 @@ export class EntryApplier {
       applied = { id, refused: refusalOf(error) };
     }
     this.#countV2(kind, applied.refused === undefined);
-    yield* txn.settle();
+    yield* txn.writeEventRows();
     txn.end(entry.index, entry.term);
     if (kind.$case === 'auth') this.#parts.auth.load();
     return applied;
@@ -146,8 +146,8 @@ export class EntryApplier {
 
   #countV2(kind: LongKind, succeeded: boolean): void {
     const { v2Counts } = this.#parts;
-    if (kind.$case === 'v2') v2Counts.count(actionOf(kind.value), succeeded);
-    else if (kind.$case === 'leaseRevoke' && isTtlLease(kind.value.ID)) v2Counts.count('expire', succeeded);
+    if (kind.$case === 'v2') v2Counts.record(requestedAction(kind.value), succeeded);
+    else if (kind.$case === 'leaseRevoke' && isTtlLease(kind.value.ID)) v2Counts.record('expire', succeeded);
   }
 
   #applyConfChange(entry: Entry): Applied {

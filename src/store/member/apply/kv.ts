@@ -78,7 +78,7 @@ export function* applyDeleteRange(
 
 /** Reads a single key. */
 export function applyGet({ txn }: ReadContext, request: rpc.RangeRequest): rpc.RangeResponse {
-  return toRangeResponse(txn.single(toRangeQuery(request)));
+  return toRangeResponse(txn.rangeSingleKey(toRangeQuery(request)));
 }
 
 export function* applyRange({ txn }: ReadContext, request: rpc.RangeRequest): Sliced<rpc.RangeResponse> {

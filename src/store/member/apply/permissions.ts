@@ -1,18 +1,18 @@
 import {
   Accesses,
+  type AccessPolicy,
   ANONYMOUS,
   type Author,
   type AuthRules,
-  confirmPermission,
   type NextLeaseKey,
-  type Permission,
+  recheckPermission,
   requirePermission,
 } from '../../auth/index.js';
 import { changeAccesses } from '../../v2/index.js';
 import type { RequestKind } from '../log/entry-codec.js';
 
 type Permissions = {
-  readonly [Kind in RequestKind as Kind['$case']]: Permission<Kind['value']>;
+  readonly [Kind in RequestKind as Kind['$case']]: AccessPolicy<Kind['value']>;
 };
 
 /**
@@ -46,9 +46,9 @@ export class AppliedPermissions {
   /** Throws etcd's error if the request isn't permitted any more. */
   confirm(kind: RequestKind, author: Author = ANONYMOUS): void {
     if (!this.#rules.isEnabled || author.byMember) return;
-    const permission = this.#permissions[kind.$case] as Permission<RequestKind['value']>;
+    const permission = this.#permissions[kind.$case] as AccessPolicy<RequestKind['value']>;
     if (hasLease(kind)) requirePermission(this.#rules, author.user, permission, kind.value);
-    else confirmPermission(this.#rules, author, permission, kind.value);
+    else recheckPermission(this.#rules, author, permission, kind.value);
   }
 }
 

@@ -1,6 +1,6 @@
 import { EntryType, type Message, MessageType } from '../../../proto/generated/raft.js';
 import type { RawNode } from '../../raft/index.js';
-import { createMessage, NOBODY, type ProposalRefusal } from '../../raft/index.js';
+import { createMessage, NONE, type ProposalRejection } from '../../raft/index.js';
 import type { Transport } from '../../transport/index.js';
 import { proposalRefusal } from '../log/member-changes.js';
 import type { Proposal } from './proposal.js';
@@ -74,14 +74,14 @@ export class ProposalForwarder {
   }
 
   /** Raft refused the proposal for a reason that waiting doesn't remove. */
-  #refuse(proposal: Proposal, why: ProposalRefusal): void {
+  #refuse(proposal: Proposal, why: ProposalRejection): void {
     this.#parts.proposals.refuse(proposal, proposalRefusal(why));
   }
 
   #forward(queued: readonly Proposal[]): void {
     const { raft, proposals, transport } = this.#parts;
     const { leader, term, id } = raft.status;
-    if (leader === NOBODY || leader === id || transport.activeSince(leader) === undefined) {
+    if (leader === NONE || leader === id || transport.activeSince(leader) === undefined) {
       proposals.putBack(queued);
       return;
     }

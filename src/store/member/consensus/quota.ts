@@ -26,7 +26,7 @@ export interface QuotaParts {
   readonly limitBytes: number;
   readonly clock: Clock;
   readonly log: Log;
-  readonly store: Pick<Store, 'size' | 'pendingBytes' | 'isFreeing'>;
+  readonly store: Pick<Store, 'size' | 'pendingBytes' | 'isCompacting'>;
 }
 
 /**
@@ -91,7 +91,7 @@ export class Quota {
 
   #fits(cost: number): boolean {
     const { limitBytes, store } = this.#parts;
-    const limit = store.isFreeing ? limitBytes * OVERDRAFT : limitBytes;
+    const limit = store.isCompacting ? limitBytes * OVERDRAFT : limitBytes;
     return this.#measuredBytes + this.#admittedBytes + cost < limit;
   }
 }

@@ -3,7 +3,7 @@ import type { Timer } from '../../../lib/io/index.js';
 import { MessageType, type SnapshotMetadata } from '../../../proto/generated/raft.js';
 import type {
   ConfChange,
-  ConfChangeRefusal,
+  ConfChangeRejection,
   Entry,
   LogAppend,
   Message,
@@ -55,7 +55,7 @@ export class RaftLoop {
       {
         clock,
         apply: (entry) => applier.apply(entry),
-        applyRoom: () => store.room(),
+        applyRoom: () => store.backpressure(),
         applied: (entry, applied) => this.#applied(entry, applied),
         leads: () => this.#leads,
         wake: () => this.wake(),
@@ -107,7 +107,7 @@ export class RaftLoop {
   }
 
   /** Proposes a membership change; only a leader can do that. */
-  proposeConfChange(change: ConfChange): ConfChangeRefusal | undefined {
+  proposeConfChange(change: ConfChange): ConfChangeRejection | undefined {
     if (this.#ended) return 'no leader';
     const refused = this.#parts.raft.proposeConfChange(change);
     this.wake();

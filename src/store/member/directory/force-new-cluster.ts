@@ -3,7 +3,7 @@ import { MemberChange_Kind } from '../../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
 import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
 import type { ModuleTable, Store } from '../../mvcc/index.js';
-import { Layer, rowsOf } from '../../mvcc/index.js';
+import { TxnBuffer, tableRows } from '../../mvcc/index.js';
 import type { Wal, WalContents } from '../../wal/index.js';
 import { applyMemberChange } from '../apply/membership.js';
 import { toConfChange } from '../log/member-changes.js';
@@ -30,8 +30,8 @@ export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalC
   const { identity, wal, contents, store, peerUrls } = parts;
   const { memberId } = identity;
   // The changes in the log are only tried here: the layer is dropped, so the tables stay as they are.
-  const layer = new Layer(store.tables);
-  const txn = { table: (name: ModuleTable) => rowsOf(layer, name) };
+  const layer = new TxnBuffer(store.tables);
+  const txn = { table: (name: ModuleTable) => tableRows(layer, name) };
   for (const { type, data } of contents.entries) {
     if (type === EntryType.CONF_CHANGE) applyMemberChange(txn, ConfChange.decode(data));
   }

@@ -1,7 +1,7 @@
 import { ConfetdError, codeOf } from '../../../lib/index.js';
 import type { Entry, Snapshot, SnapshotMetadata } from '../../../proto/generated/raft.js';
-import type { LogStorage, Unavailable } from '../../raft/index.js';
-import { ENTRY_OVERHEAD_BYTES, MemoryStorage, sliceWithin } from '../../raft/index.js';
+import type { EntriesUnavailable, LogStorage } from '../../raft/index.js';
+import { ENTRY_OVERHEAD_BYTES, limitSize, MemoryStorage } from '../../raft/index.js';
 import type { Wal } from '../../wal/index.js';
 
 const MiB = 1024 * 1024;
@@ -99,9 +99,9 @@ export class MemberLog implements LogStorage {
     return index >= this.firstIndex() - 1 ? this.#options.wal.term(index) : undefined;
   }
 
-  entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unavailable {
+  entries(low: number, high: number, maxBytes: number): readonly Entry[] | EntriesUnavailable {
     if (low >= this.#memory.firstIndex()) return this.#memory.entries(low, high, maxBytes);
-    if (low < this.firstIndex()) return 'cut off';
+    if (low < this.firstIndex()) return 'compacted';
     const at = this.#pages.findIndex(({ first, entries }) => low >= first && low < first + entries.length);
     if (at < 0) {
       this.#fetch(low);
@@ -110,7 +110,7 @@ export class MemberLog implements LogStorage {
     const [page] = this.#pages.splice(at, 1) as [Page];
     this.#pages.push(page);
     const { first, entries } = page;
-    return sliceWithin(entries, low - first, Math.min(high - first, entries.length), maxBytes);
+    return limitSize(entries, low - first, Math.min(high - first, entries.length), maxBytes);
   }
 
   #fetch(low: number): void {

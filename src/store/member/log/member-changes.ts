@@ -1,7 +1,7 @@
 import { ConfetdError, etcdError, unreachable } from '../../../lib/index.js';
 import { MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
 import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.js';
-import type { ConfChangeRefusal, ProposalRefusal } from '../../raft/index.js';
+import type { ConfChangeRejection, ProposalRejection } from '../../raft/index.js';
 
 /** Creates the raft entry for a membership change. */
 export function toConfChange(change: MemberChange): ConfChange {
@@ -29,7 +29,7 @@ function confChangeType({ kind, member }: MemberChange): ConfChangeType {
 }
 
 /** Converts raft's reason for refusing a proposal into etcd's error. */
-export function proposalRefusal(why: ProposalRefusal): ConfetdError {
+export function proposalRefusal(why: ProposalRejection): ConfetdError {
   switch (why) {
     case 'uncommitted log is full':
       return etcdError('tooManyRequests');
@@ -43,7 +43,7 @@ export function proposalRefusal(why: ProposalRefusal): ConfetdError {
   }
 }
 
-export function confChangeRefusal(why: ConfChangeRefusal): ConfetdError {
+export function confChangeRefusal(why: ConfChangeRejection): ConfetdError {
   if (why === 'a configuration change is pending') {
     return new ConfetdError('unavailable', 'another membership change is in progress: try again');
   }

@@ -22,7 +22,7 @@ export async function keyHistory(store: Store, request: ChangesRequest): Promise
     before: next ?? { revision: (revision || store.revision) + 1, sub: 0 },
     limit,
   };
-  return await store.reading(function* (view: ReadView): Sliced<ChangesResponse> {
+  return await store.withReadView(function* (view: ReadView): Sliced<ChangesResponse> {
     const page = yield* readChanges({ rows: store.tables, compacted }, query, view.pace);
     const members = view.table('members');
     return {

@@ -23,7 +23,7 @@ export async function* readInParts(
   let header = revisionHeader(0);
   for (let sent = 0; ; ) {
     const limit = query.limit > 0 ? query.limit - sent : 0;
-    const part = await read({ ...query, key, revision, limit, maxBytes: PART_BYTES, uncounted: true });
+    const part = await read({ ...query, key, revision, limit, maxBytes: PART_BYTES, skipCount: true });
     if (sent === 0) header = revisionHeader(part.revision);
     if (revision <= 0) revision = part.revision;
     sent += part.kvs.length;

@@ -4,7 +4,7 @@ import { Permission_Type } from '../../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import type { MemberAuthenticator, TokenLog } from '../../auth/index.js';
 import { ANONYMOUS, getRole, ROOT, type UserChange } from '../../auth/index.js';
-import { chunksOf } from '../../mvcc/index.js';
+import { scanChunks } from '../../mvcc/index.js';
 import type { AppliedAuthChange } from '../apply/apply.js';
 import { revisionHeader } from '../apply/convert.js';
 import type { RequestKind } from '../log/entry-codec.js';
@@ -35,7 +35,7 @@ export class Users implements UserService {
   ): Promise<rpc.AuthenticateResponse> {
     const { authenticator, loop } = this.#parts;
     const client = { user: name, address };
-    await authenticator.refuseSurplus(client, password);
+    await authenticator.rejectIfOverloaded(client, password);
     await loop.readIndex();
     const token = await authenticator.logIn(client, password);
     return this.#respond({ token });
@@ -90,10 +90,10 @@ export class Users implements UserService {
   async #names(table: 'users' | 'roles'): Promise<string[]> {
     const { loop, store } = this.#parts;
     await loop.readIndex();
-    return await store.reading(function* (view): Sliced<string[]> {
+    return await store.withReadView(function* (view): Sliced<string[]> {
       const names: string[] = [];
       const range = { start: '', end: undefined, limit: CHUNK_ROWS, keysOnly: true };
-      for (const { rows } of chunksOf(view.table(table), range)) {
+      for (const { rows } of scanChunks(view.table(table), range)) {
         for (const { key } of rows) names.push(byteStringToUtf8(key));
         if (view.pace.spent(rows.length)) yield;
       }

@@ -2,8 +2,8 @@ import { type ByteString, byteStringToUtf8, ConfetdError, toByteString } from '.
 import type { V2Request } from '../../../proto/generated/member.js';
 import { ANONYMOUS } from '../../auth/index.js';
 import type { Watcher } from '../../mvcc/index.js';
-import type { V2Event, V2Keys, V2Outcomes, V2Query, V2WatchSink, V2WatchSpec } from '../../v2/index.js';
-import { EventTranslator, isPath, NodeWatcher, readNode } from '../../v2/index.js';
+import type { V2ActionCounts, V2Event, V2Keys, V2Query, V2WatchSink, V2WatchSpec } from '../../v2/index.js';
+import { EventTranslator, isValidPath, NodeWatcher, readNode } from '../../v2/index.js';
 import type { Serving } from '../serving.js';
 
 /** A member's keys, as etcd's v2 API shows them. */
@@ -20,17 +20,17 @@ export class MemberV2Keys implements V2Keys {
     if (quorum) await loop.readIndex();
     alarms.refuseIfCorrupt();
     try {
-      const event = await store.reading((view) => readNode(view, path, recursive));
-      v2Counts.count('get', true);
+      const event = await store.withReadView((view) => readNode(view, path, recursive));
+      v2Counts.record('get', true);
       return event;
     } catch (error) {
-      v2Counts.count('get', false);
+      v2Counts.record('get', false);
       throw error;
     }
   }
 
-  get outcomes(): V2Outcomes {
-    return this.#parts.v2Counts.outcomes;
+  get counts(): V2ActionCounts {
+    return this.#parts.v2Counts.counts;
   }
 
   async change(request: V2Request, author = ANONYMOUS): Promise<V2Event> {
@@ -45,7 +45,7 @@ export class MemberV2Keys implements V2Keys {
 }
 
 function checkPath(path: ByteString): void {
-  if (isPath(path)) return;
+  if (isValidPath(path)) return;
   throw new ConfetdError(
     'invalid_argument',
     `the key ${JSON.stringify(byteStringToUtf8(path))} must be UTF-8 and a clean path that begins with '/'`,

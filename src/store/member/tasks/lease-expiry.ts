@@ -39,7 +39,7 @@ export class LeaseExpiry implements Duty {
     // again.
     if (leads) {
       // The time as a follower was no stall.
-      this.#parts.leaseClock.progressed();
+      this.#parts.leaseClock.recordProgress();
       this.#parts.lessor.promote();
     } else this.#parts.lessor.demote();
   }
@@ -56,7 +56,7 @@ export class LeaseExpiry implements Duty {
     const isStuck = appliedIndex === before.appliedIndex && appliedIndex < before.lastIndex;
     if (isStuck || !loop.hasQuorumSince(before.atMs)) return;
     this.#progress = { atMs: nowMs, appliedIndex, lastIndex: raft.status.lastIndex };
-    const stallMs = Math.round(leaseClock.progressed());
+    const stallMs = Math.round(leaseClock.recordProgress());
     if (stallMs < options.electionMs) return;
     lessor.extend(RECONNECT_MS);
     log.warn(

@@ -85,13 +85,13 @@ export class BackendFullError extends Error {
 }
 
 /** The error of whoever still uses a state that a snapshot has replaced, or whose member is stopping. */
-export function stateClosed(): ConfetdError {
+export function stateClosedError(): ConfetdError {
   return new ConfetdError('unavailable', 'the state was closed or replaced; retry');
 }
 
 /**
  * Ordered tables of bytes that change in atomic, durable batches. Reads are synchronous, see at least the newest
- * resolved batch, and hold no resources after they return. After {@link close} they throw {@link stateClosed}.
+ * resolved batch, and hold no resources after they return. After {@link close} they throw {@link stateClosedError}.
  */
 export interface Backend {
   /** Keys and bounds of reads may have any length. */

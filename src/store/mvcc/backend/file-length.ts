@@ -1,6 +1,6 @@
 import type { Disk } from '../../../lib/io/index.js';
-import { leastLength, META_BYTES } from './copy-check.js';
 import { damagedDatabase } from './lmdb-errors.js';
+import { META_BYTES, minFileLength } from './lmdb-file.js';
 
 /**
  * Fails with `data_folder` if a database file is clearly truncated: LMDB maps the file, and reading past its end would
@@ -13,8 +13,8 @@ export async function checkLength(disk: Disk, directory: string, name: string): 
   try {
     const size = await file.size();
     if (size === 0) return;
-    const first = leastLength(await file.read(0, META_BYTES));
-    const second = first && leastLength(await file.read(first.pageBytes, META_BYTES));
+    const first = minFileLength(await file.read(0, META_BYTES));
+    const second = first && minFileLength(await file.read(first.pageBytes, META_BYTES));
     // After a power loss the newer state may be incomplete; LMDB then uses the older one.
     const needed = Math.min(first?.fileBytes ?? 0, second?.fileBytes ?? 0);
     if (needed === 0 || size < needed) {

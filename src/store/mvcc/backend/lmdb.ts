@@ -5,10 +5,10 @@ import type { ByteString } from '../../../lib/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Disk, writeFile } from '../../../lib/io/index.js';
 import type { Backend, BackendCopy, Row, RowRange, StateSize, TableName, Write } from './backend.js';
-import { BackendFullError, HISTORY_TABLES, stateClosed, TABLES } from './backend.js';
-import { CopyCheck } from './copy-check.js';
+import { BackendFullError, HISTORY_TABLES, stateClosedError, TABLES } from './backend.js';
 import { checkLength } from './file-length.js';
 import { causeOf, fullMessage, isFull, openFailure } from './lmdb-errors.js';
+import { CopyValidator } from './lmdb-file.js';
 import { closeAfterFailedWrite, loadLmdb, QueueMemory, WriteStart } from './lmdb-internals.js';
 import { CODING, readRow, readRows, type Table } from './lmdb-rows.js';
 import { makeLockFile } from './lock-file.js';
@@ -223,7 +223,7 @@ export class LmdbBackend implements Backend {
 
   /** After a read from a closed database, lmdb would throw in a timer of its own, which ends the process. */
   #refuseIfClosed(): void {
-    if (this.#closing !== undefined) throw stateClosed();
+    if (this.#closing !== undefined) throw stateClosedError();
   }
 
   close(): Promise<void> {
@@ -262,7 +262,7 @@ export class LmdbBackend implements Backend {
 }
 
 async function* checkedCopy(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
-  const check = new CopyCheck();
+  const check = new CopyValidator();
   for await (const chunk of chunks) {
     check.add(chunk);
     yield chunk;

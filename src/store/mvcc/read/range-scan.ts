@@ -17,7 +17,7 @@ const SLICE_BYTES = 4 * 1024 * 1024;
 const PRUNE_SLACK = 1_000;
 
 /** The result of reading a single key; `kv` is its value at the requested revision. */
-export function singleResult(
+export function singleKeyResult(
   query: RangeQuery,
   kv: KeyValue | undefined,
   storeRevision: number,
@@ -88,7 +88,7 @@ export class RangeScan {
     while (!this.#done && visited < rows && this.#sliceBytes < SLICE_BYTES) {
       const limit = Math.min(this.#chunkRows, rows - visited);
       visited += storeRevision === this.#revision ? this.#readLatest(limit) : this.#readVersions(limit);
-      if (this.#query.uncounted === true && this.#cut) this.#done = true;
+      if (this.#query.skipCount === true && this.#cut) this.#done = true;
     }
     return visited;
   }
@@ -111,15 +111,15 @@ export class RangeScan {
   #readLatest(limit: number): number {
     const keysOnly = this.#query.countOnly || this.#cut;
     const { end } = this.#bounds;
-    const { rows, cut } = this.#tables.chunk('latest', { start: this.#next, end, limit, keysOnly });
+    const { rows, resumeAfter } = this.#tables.chunk('latest', { start: this.#next, end, limit, keysOnly });
     for (const { key, value } of rows) {
       if (keysOnly) this.#count++;
       else this.#take(key, value);
     }
     this.#sizeChunks(rows, ({ value }) => value);
-    if (cut === undefined) this.#done = true;
-    else this.#next = `${cut}\0`;
-    return cut === undefined ? Math.max(rows.length, 1) : limit;
+    if (resumeAfter === undefined) this.#done = true;
+    else this.#next = `${resumeAfter}\0`;
+    return resumeAfter === undefined ? Math.max(rows.length, 1) : limit;
   }
 
   /** Reads at an older revision, or after the store has moved on since the read began. */

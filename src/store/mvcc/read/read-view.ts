@@ -3,11 +3,11 @@ import { etcdError } from '../../../lib/index.js';
 import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
 import type { ModuleTable, WriteTxn } from '../write-txn.js';
-import { RangeScan, scanInSlices, singleResult } from './range-scan.js';
-import { pairAt } from './single-key.js';
+import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
+import { keyValueAt } from './single-key.js';
 
 /** Reads at one revision. */
-export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'single' | 'range'> {
+export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'rangeSingleKey' | 'range'> {
   /** The current rows of another module, which have no history. */
   table(name: ModuleTable): RowReads;
 }
@@ -40,12 +40,12 @@ export class RevisionView implements ReadView {
     return this.#getAt(key, this.revision);
   }
 
-  single(query: RangeQuery): RangeResult {
-    return singleResult(query, this.#getAt(query.key, this.#revisionOf(query)), this.revision);
+  rangeSingleKey(query: RangeQuery): RangeResult {
+    return singleKeyResult(query, this.#getAt(query.key, this.#revisionOf(query)), this.revision);
   }
 
   *range(query: RangeQuery): Sliced<RangeResult> {
-    if (query.end === '') return this.single(query);
+    if (query.end === '') return this.rangeSingleKey(query);
     const scan = new RangeScan(this.#host.tables, query, this.#revisionOf(query), this.revision);
     return yield* scanInSlices(scan, this.pace, this.#host);
   }
@@ -55,7 +55,7 @@ export class RevisionView implements ReadView {
   }
 
   #getAt(key: ByteString, revision: number): KeyValue | undefined {
-    return pairAt(this.#host.tables, key, revision, this.#host.revision);
+    return keyValueAt(this.#host.tables, key, revision, this.#host.revision);
   }
 
   /** Everything readable when the view was created remains readable. */

@@ -5,7 +5,7 @@ import type { TableAccess } from '../table-access.js';
 import type { KeyValue } from '../types.js';
 
 /** A key's pair at a revision. `newest` is the revision of the store or of the open transaction. */
-export function pairAt(
+export function keyValueAt(
   rows: TableAccess,
   key: ByteString,
   revision: number,

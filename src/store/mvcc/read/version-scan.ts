@@ -39,8 +39,8 @@ export class VersionScan {
   slice(limit: number): Version[] {
     const latest = this.#tables.chunk('latest', { start: this.#latestFrom, end: this.#latestEnd, limit });
     const past = this.#tables.chunk('past', { start: this.#pastFrom, end: this.#pastEnd, limit });
-    const lastLatest = latest.cut;
-    const lastPast = past.cut;
+    const lastLatest = latest.resumeAfter;
+    const lastPast = past.resumeAfter;
     const lastPastKey = lastPast === undefined ? undefined : keyOfPast(lastPast);
 
     // If one table was cut off, the other must not get ahead of it: its remaining rows belong to a later slice.

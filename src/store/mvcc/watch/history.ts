@@ -1,7 +1,7 @@
 import type { ByteString } from '../../../lib/index.js';
 import { assert } from '../../../lib/index.js';
 import type { V2Record } from '../../../proto/generated/store.js';
-import { originOf } from '../authors.js';
+import { readOrigin } from '../authors.js';
 import type { Row } from '../backend/backend.js';
 import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
 import { eventKey, pastKey, revisionOfEvent } from '../keys.js';
@@ -126,7 +126,7 @@ class PastEvent implements EventSource, StoreEvent {
   }
 
   get origin(): Origin | undefined {
-    return originOf(this.#host.tables, this.#record);
+    return readOrigin(this.#host.tables, this.#record);
   }
 
   get kv(): KeyValue {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../lib/io/index.js';
 import type { Watcher, WatchSink, WatchSpec } from '../types.js';
 import type { EventSource, EventView } from './event-view.js';
 import { type HistoryHost, readHistory } from './history.js';
-import { LongRevision } from './long-revision.js';
+import { LargeRevision } from './large-revision.js';
 import { HubWatcher, type WatcherHost } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
@@ -24,7 +24,7 @@ export interface WatchHubPorts {
 interface Cohort {
   readonly watchers: ReadonlySet<HubWatcher>;
   readonly index: WatcherIndex;
-  readonly long: LongRevision;
+  readonly long: LargeRevision;
 }
 
 /**
@@ -42,7 +42,7 @@ export class WatchHub implements WatcherHost {
    * Undefined if synced watchers have received everything. Otherwise the last revision delivered to them, and the one
    * in progress.
    */
-  #behind: { delivered: number; long: LongRevision | undefined } | undefined;
+  #behind: { delivered: number; long: LargeRevision | undefined } | undefined;
   /** Replaying watchers by position: those at the same position read history together. Cohorts take turns. */
   readonly #cohorts = new Map<number, Set<HubWatcher>>();
   readonly #longCohorts = new Set<Cohort>();
@@ -85,7 +85,7 @@ export class WatchHub implements WatcherHost {
     if (this.#behind !== undefined || this.#synced.isEmpty) return;
     const now = this.#ports.clock.monotonicMs();
     if (events.length > this.#ports.sliceRows) {
-      this.#behind = { delivered: revision - 1, long: LongRevision.live(revision, events, now) };
+      this.#behind = { delivered: revision - 1, long: LargeRevision.live(revision, events, now) };
       this.#start();
     } else {
       this.#synced.tell(revision, events, now, (watcher) => this.#isFull(watcher, revision));
@@ -215,7 +215,7 @@ export class WatchHub implements WatcherHost {
         this.#synced.tell(revision, events, undefined, (watcher) => this.#isFull(watcher, revision));
       }
       behind.delivered = next - 1;
-      if (isLong) behind.long = LongRevision.past(history, view, next);
+      if (isLong) behind.long = LargeRevision.past(history, view, next);
     }
     if (this.#behind === behind && behind.delivered === history.revision) this.#behind = undefined;
   }
@@ -228,7 +228,7 @@ export class WatchHub implements WatcherHost {
     for (const watcher of cohort) index.add(watcher);
     if (isLong) {
       // Watchers at `next` may start before it, because there is nothing in between.
-      this.#longCohorts.add({ watchers: cohort, index, long: LongRevision.past(history, view, next) });
+      this.#longCohorts.add({ watchers: cohort, index, long: LargeRevision.past(history, view, next) });
       return;
     }
     for (const { revision, events } of revisions) {

@@ -67,7 +67,7 @@ export class WatcherIndex {
     committedAtMs: number | undefined,
     full: (watcher: HubWatcher) => void,
   ): void {
-    const gathered = new Gathered(revision, committedAtMs);
+    const gathered = new PendingBatches(revision, committedAtMs);
     this.gather(gathered, events);
     gathered.tell(full);
   }
@@ -76,7 +76,7 @@ export class WatcherIndex {
    * Assigns events to the watchers of their keys, to be delivered when the revision is complete. One revision at a
    * time.
    */
-  gather(gathered: Gathered, events: readonly EventSource[]): void {
+  gather(gathered: PendingBatches, events: readonly EventSource[]): void {
     const view = this.#view;
     for (const event of events) {
       const key = view.keyOf(event);
@@ -123,7 +123,7 @@ export class WatcherIndex {
 }
 
 /** The events of one revision by watcher, delivered when all of them have been gathered. */
-export class Gathered {
+export class PendingBatches {
   readonly revision: number;
   readonly #committedAtMs: number | undefined;
   readonly #touched: Group[] = [];

@@ -6,7 +6,7 @@ import type { Clock } from '../../../lib/io/index.js';
 import { KeepAlive } from '../../../lib/io/index.js';
 import type { ConnectingTls } from '../../../lib/node/index.js';
 import { serverName } from '../../../lib/node/index.js';
-import { keepAliveOf, type PeerLimits } from '../limits.js';
+import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
 import { parsePeerUrl } from './peer-url.js';
@@ -23,7 +23,7 @@ export interface ConnectPorts {
 export interface DialPorts extends ConnectPorts {
   readonly limits: PeerLimits;
   /** For metrics: called with the time of each ping. */
-  readonly pinged?: (roundTripMs: number) => void;
+  readonly onRoundTrip?: (roundTripMs: number) => void;
 }
 
 /** Maximum number of unanswered pings before another one fails; the timeout normally triggers earlier. */
@@ -37,7 +37,7 @@ export class PeerSession {
   readonly #maxBytes: number;
   #failure: Error | undefined;
 
-  constructor(url: string, session: ClientHttp2Session, { clock, limits, pinged }: DialPorts) {
+  constructor(url: string, session: ClientHttp2Session, { clock, limits, onRoundTrip }: DialPorts) {
     this.url = url;
     this.#session = session;
     this.#maxBytes = limits.receiveBytes;
@@ -46,12 +46,12 @@ export class PeerSession {
       if (session.closed || session.destroyed) return;
       session.ping((error, roundTripMs) => {
         if (error !== null) return;
-        this.heard();
-        pinged?.(roundTripMs);
+        this.markAlive();
+        onRoundTrip?.(roundTripMs);
       });
     };
     const silent = () => this.destroy(new ConfetdError('unavailable', `${url} has stopped responding`));
-    this.#keepAlive = new KeepAlive(clock, keepAliveOf(limits), ping, silent);
+    this.#keepAlive = new KeepAlive(clock, keepAliveLimits(limits), ping, silent);
     session.on('error', (error) => {
       this.#failure ??= connectError(url, error);
     });
@@ -75,7 +75,7 @@ export class PeerSession {
   }
 
   /** To be called when data arrives from the peer. */
-  readonly heard = (): void => this.#keepAlive.heard();
+  readonly markAlive = (): void => this.#keepAlive.heard();
 
   /** Aborts all calls. */
   destroy(reason?: Error): void {

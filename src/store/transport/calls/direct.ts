@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { framed } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { KeepAlive } from '../../../lib/io/index.js';
-import { keepAliveOf, type PeerLimits } from '../limits.js';
+import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type ConnectPorts, connectSocket } from './dial.js';
 
@@ -30,7 +30,7 @@ export class DirectConnection {
     // A firewall may drop the packets of this connection only, while pings over HTTP/2 are still answered.
     this.#keepAlive = new KeepAlive(
       clock,
-      keepAliveOf(limits),
+      keepAliveLimits(limits),
       () => socket.write(PING),
       () => this.destroy(),
     );
@@ -38,7 +38,7 @@ export class DirectConnection {
     socket.on('close', () => this.#keepAlive.stop());
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#socket.destroyed;
   }
 
@@ -107,6 +107,6 @@ export function acceptUpgrade(socket: Duplex): void {
 }
 
 /** Responds to an empty message, unless the sender doesn't read the responses. */
-export function answerPing(socket: Duplex): void {
+export function respondToPing(socket: Duplex): void {
   if (!socket.writableNeedDrain) socket.write(PONG);
 }

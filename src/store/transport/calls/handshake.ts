@@ -5,7 +5,7 @@ import type { PeerHost } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
 /** One of the two members refuses the connection. */
-export class RefusedError extends Error {
+export class HandshakeRejectedError extends Error {
   override readonly name = 'RefusedError';
   readonly refusal: Refusal;
 
@@ -17,9 +17,9 @@ export class RefusedError extends Error {
 
 /**
  * Begins a stream of messages to member `to`: both sides check each other's hello before any other message. Rejects
- * with {@link RefusedError} if the peer refuses, and with `unavailable` for all other errors.
+ * with {@link HandshakeRejectedError} if the peer refuses, and with `unavailable` for all other errors.
  */
-export async function greet(
+export async function handshake(
   call: OutgoingCall<MessageBatch, Welcome>,
   to: bigint,
   host: PeerHost,
@@ -27,17 +27,20 @@ export async function greet(
   call.request({ hello: host.hello, to, messages: [] });
   const { refusal, hello, ticket } = await call.next();
   if (refusal !== Refusal.ADMITTED)
-    throw new RefusedError(refusal, `it refused this member: ${nameOf(refusal)}`);
+    throw new HandshakeRejectedError(refusal, `it refused this member: ${rejectionName(refusal)}`);
   if (hello?.memberId !== to)
-    throw new RefusedError(Refusal.OTHER_MEMBER, 'another member is listening there');
+    throw new HandshakeRejectedError(Refusal.OTHER_MEMBER, 'another member is listening there');
   const ours = await host.admit(hello);
   if (ours !== Refusal.ADMITTED) {
-    throw new ConfetdError('unavailable', `this member refuses member ${formatId(to)}: ${nameOf(ours)}`);
+    throw new ConfetdError(
+      'unavailable',
+      `this member refuses member ${formatId(to)}: ${rejectionName(ours)}`,
+    );
   }
   return { hello, ticket };
 }
 
 /** The name of a refusal for the log. */
-export function nameOf(refusal: Refusal): string {
+export function rejectionName(refusal: Refusal): string {
   return Refusal[refusal] ?? `unknown reason ${refusal}`;
 }

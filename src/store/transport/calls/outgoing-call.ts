@@ -89,7 +89,7 @@ export class OutgoingCall<Request, Response> {
     });
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#stream.destroyed || this.#stream.closed;
   }
 

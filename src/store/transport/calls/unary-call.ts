@@ -2,7 +2,7 @@ import { ConfetdError, isErrorCode } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { type PeerRequest, type PeerResponse, PeerService, Refusal } from '../../../proto/generated/peer.js';
 import type { PeerSession } from './dial.js';
-import { nameOf } from './handshake.js';
+import { rejectionName } from './handshake.js';
 
 /** Sends a request on an open connection. Fails like {@link PeerNetwork.call}. */
 export async function unaryCall(
@@ -39,7 +39,10 @@ function accepted(response: PeerResponse, url: string): PeerResponse {
     throw new ConfetdError(isErrorCode(error.code) ? error.code : 'unknown', message);
   }
   if (refusal !== Refusal.ADMITTED) {
-    throw new ConfetdError('unavailable', `${url}: the member refused the request: ${nameOf(refusal)}`);
+    throw new ConfetdError(
+      'unavailable',
+      `${url}: the member refused the request: ${rejectionName(refusal)}`,
+    );
   }
   return response;
 }

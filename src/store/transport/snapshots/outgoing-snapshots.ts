@@ -8,17 +8,17 @@ import {
 } from '../../../proto/generated/peer.js';
 import type { Message } from '../../../proto/generated/raft.js';
 import { dial } from '../calls/dial.js';
-import { nameOf } from '../calls/handshake.js';
+import { rejectionName } from '../calls/handshake.js';
 import type { OutgoingCall } from '../calls/outgoing-call.js';
 import type { LinkPorts } from '../link.js';
 import type { OutgoingSnapshot } from '../types.js';
-import { RateLimit } from './rate-limit.js';
-import { frameOf, snapshotParts } from './snapshot-stream.js';
+import { RateLimiter } from './rate-limit.js';
+import { framePart, snapshotParts } from './snapshot-stream.js';
 
 /** Snapshot transfers to other members: one at a time per receiver, each on its own connection. */
 export class OutgoingSnapshots {
   readonly #ports: LinkPorts;
-  readonly #rate: RateLimit;
+  readonly #rate: RateLimiter;
   readonly #underWay = new Map<bigint, Promise<void>>();
   /** Copies that are being removed. This takes time, and the end of a transfer doesn't wait for it. */
   readonly #freeing = new Set<Promise<void>>();
@@ -26,7 +26,7 @@ export class OutgoingSnapshots {
 
   constructor(ports: LinkPorts) {
     this.#ports = ports;
-    this.#rate = new RateLimit(ports.clock, ports.limits.snapshotBytesPerSecond);
+    this.#rate = new RateLimiter(ports.clock, ports.limits.snapshotBytesPerSecond);
   }
 
   /**
@@ -46,7 +46,7 @@ export class OutgoingSnapshots {
       () => true,
       (error: unknown) => {
         log.warn(
-          { peer: host.nameOf(to), url },
+          { peer: host.memberName(to), url },
           `sending a snapshot to a member failed: ${messageOf(error)}`,
         );
         return false;
@@ -89,7 +89,7 @@ export class OutgoingSnapshots {
       const abort = (): void => session.destroy(new ConfetdError('unavailable', 'this member is stopping'));
       this.#closing.signal.addEventListener('abort', abort, { once: true });
       try {
-        await this.#stream(message, copy, session.call(PeerService.installSnapshot), session.heard);
+        await this.#stream(message, copy, session.call(PeerService.installSnapshot), session.markAlive);
       } catch (error) {
         throw session.failure ?? error;
       } finally {
@@ -122,12 +122,12 @@ export class OutgoingSnapshots {
     answer.catch(() => {});
     const head = { hello: host.hello, to: message.to, message };
     const partBytes = this.#rate.partBytes(limits.snapshotPartBytes);
-    const counts = this.#ports.traffic.of(message.to);
+    const counts = this.#ports.traffic.forPeer(message.to);
     for await (const part of snapshotParts(head, copy.chunks(), partBytes)) {
-      if (call.isOver || receipt !== undefined) break;
-      if (part.data.length > 0) await this.#rate.take(part.data.length);
+      if (call.isClosed || receipt !== undefined) break;
+      if (part.data.length > 0) await this.#rate.acquire(part.data.length);
       const timer = giveUp(limits.snapshotStallMs, 'the receiver has accepted no data');
-      await call.send(frameOf(part));
+      await call.send(framePart(part));
       counts.sentBytes += part.data.length;
       timer.cancel();
       heard();
@@ -145,7 +145,7 @@ export class OutgoingSnapshots {
     if (receipt?.refusal !== Refusal.ADMITTED) {
       throw new ConfetdError(
         'unavailable',
-        `the receiver refused it: ${nameOf(receipt?.refusal ?? Refusal.STARTING)}`,
+        `the receiver refused it: ${rejectionName(receipt?.refusal ?? Refusal.STARTING)}`,
       );
     }
   }

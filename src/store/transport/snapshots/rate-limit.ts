@@ -4,7 +4,7 @@ import { type Clock, sleep } from '../../../lib/io/index.js';
 const BURST_MS = 50;
 
 /** A token bucket: callers wait until the rate allows their bytes. */
-export class RateLimit {
+export class RateLimiter {
   readonly #clock: Clock;
   readonly #bytesPerMs: number;
   /** The time at which everything taken so far is within the rate. */
@@ -22,7 +22,7 @@ export class RateLimit {
     return Math.max(1024, Math.min(most, Math.floor(this.#bytesPerMs * 100)));
   }
 
-  async take(bytes: number): Promise<void> {
+  async acquire(bytes: number): Promise<void> {
     const now = this.#clock.monotonicMs();
     this.#paidMs = Math.max(this.#paidMs, now - BURST_MS) + bytes / this.#bytesPerMs;
     const waitMs = this.#paidMs - now;

@@ -40,7 +40,7 @@ function part(data: Buffer, digest: Buffer): SnapshotPart {
  * A part as gRPC frames it, in pieces. Its data comes last and isn't copied: with a state of gigabytes, copies would cause
  * pauses of the garbage collector.
  */
-export function frameOf(part: SnapshotPart): readonly Buffer[] {
+export function framePart(part: SnapshotPart): readonly Buffer[] {
   const { data } = part;
   const writer = SnapshotPart.encode({ ...part, data: EMPTY });
   if (data.length > 0) writer.tag(DATA, WireType.LengthDelimited).uint32(data.length);

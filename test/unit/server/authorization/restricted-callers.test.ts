@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { AdminGroup } from '../../../../src/server/authorization/admin-group.js';
 import { MemberGate } from '../../../../src/server/methods/method.js';
-import { NOBODY } from '../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { FakeMember } from '../fake-member.js';
 import { Harness } from '../harness.js';
 import { ProxyRig } from '../proxy/harness.js';
@@ -21,7 +21,10 @@ test('a request that is waiting when authentication is disabled is refused for a
   ];
   for (const ask of methods) {
     member.rules.set('root', []);
-    const [restricted, other] = [ask({}, { ...NOBODY, restriction: 'not in the group' }), ask({}, NOBODY)];
+    const [restricted, other] = [
+      ask({}, { ...ANONYMOUS_CALLER, restriction: 'not in the group' }),
+      ask({}, ANONYMOUS_CALLER),
+    ];
     member.rules.disable();
     await expect(restricted).rejects.toThrow('not in the group');
     expect(await other).toBe('done');

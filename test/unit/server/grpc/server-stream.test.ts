@@ -5,7 +5,7 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { serverStream } from '../../../../src/server/grpc/server-stream.js';
 import { type GrpcStatus, Status } from '../../../../src/server/grpc/status.js';
 import type { Messages, StreamMethod } from '../../../../src/server/methods/method.js';
-import { NOBODY } from '../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 test('a message is not sent if the permission for it was revoked while it was made', async () => {
@@ -26,7 +26,13 @@ test('a message is not sent if the permission for it was revoked while it was ma
   const sent: string[] = [];
   const status = await new Promise<GrpcStatus | undefined>((end) => {
     const call = {
-      ...{ caller: NOBODY, unsentBytes: 0, mustWait: () => false, pause: () => {}, resume: () => {} },
+      ...{
+        caller: ANONYMOUS_CALLER,
+        unsentBytes: 0,
+        mustWait: () => false,
+        pause: () => {},
+        resume: () => {},
+      },
       send: (message: string) => void sent.push(message),
       end,
     };
@@ -54,7 +60,7 @@ test('a client that leaves before it has received a message leaves no timer behi
     { clock, log: silentLog },
     60_000,
   )({
-    ...{ caller: NOBODY, unsentBytes: 4, mustWait: () => false, pause: () => {}, resume: () => {} },
+    ...{ caller: ANONYMOUS_CALLER, unsentBytes: 4, mustWait: () => false, pause: () => {}, resume: () => {} },
     send: () => {},
     end: () => {},
   });

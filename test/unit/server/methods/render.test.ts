@@ -17,7 +17,7 @@ import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { MemberGate } from '../../../../src/server/methods/method.js';
 import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
-import { type Caller, NOBODY } from '../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
 import { FakeMember } from '../fake-member.js';
 
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
@@ -68,7 +68,7 @@ const DENIED = 'etcdserver: permission denied';
 describe('in a cluster with users', () => {
   let methods: RenderMethods;
   let member: FakeMember;
-  const as = (token: string): Caller => ({ ...NOBODY, credentials: { token, certificate: '' } });
+  const as = (token: string): Caller => ({ ...ANONYMOUS_CALLER, credentials: { token, certificate: '' } });
   beforeEach(() => {
     member = new FakeMember();
     member.rules.set('root', []);
@@ -144,8 +144,8 @@ describe('in a cluster with users', () => {
     const gate = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
     const { preview } = renderMethods(render, gate);
     const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
-    await expect(preview(request, NOBODY)).rejects.toThrow('it requires users');
-    const { files } = await preview({ ...request, revision: 7 }, NOBODY);
+    await expect(preview(request, ANONYMOUS_CALLER)).rejects.toThrow('it requires users');
+    const { files } = await preview({ ...request, revision: 7 }, ANONYMOUS_CALLER);
     expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
   });
 
@@ -170,23 +170,23 @@ describe('in a cluster with users', () => {
   });
 
   test('callers without a user see nothing', () => {
-    expect(() => methods.status({}, NOBODY)).toThrow('etcdserver: user name is empty');
+    expect(() => methods.status({}, ANONYMOUS_CALLER)).toThrow('etcdserver: user name is empty');
   });
 });
 
 test('without a member, only the host itself changes what is rendered', async () => {
   const methods = renderMethods(render, localRenderAuthorizer(false));
-  expect((await methods.status({}, NOBODY)).resources).toHaveLength(4);
-  await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, NOBODY)).rejects.toThrow(
+  expect((await methods.status({}, ANONYMOUS_CALLER)).resources).toHaveLength(4);
+  await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, ANONYMOUS_CALLER)).rejects.toThrow(
     'run the command there',
   );
-  await methods.pause({ dest: '/etc/web', forMs: 0 }, { ...NOBODY, address: '127.0.0.1' });
+  await methods.pause({ dest: '/etc/web', forMs: 0 }, { ...ANONYMOUS_CALLER, address: '127.0.0.1' });
   expect(paused).toEqual(['/etc/web']);
 });
 
 test('a daemon that logs in to its store shows its files only to root and its own account', async () => {
   const { status, why, wait, pause } = renderMethods(render, localRenderAuthorizer(true));
-  const remote = { ...NOBODY, address: '10.0.0.1' };
+  const remote = { ...ANONYMOUS_CALLER, address: '10.0.0.1' };
   expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
   await expect(why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, remote)).rejects.toThrow(
     DENIED,
@@ -194,7 +194,7 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
   expect(errors.join()).not.toContain('exit 1');
   const local = (account: number | undefined) => ({
-    ...NOBODY,
+    ...ANONYMOUS_CALLER,
     address: '127.0.0.1',
     account: async () => account,
   });
@@ -214,8 +214,10 @@ test('the status has no registrations or errors of the source for those who may 
     registrations: [{ key: '/secret/a', text: 'unhealthy' }],
   });
   const { status } = renderMethods({ ...render, status: async () => all }, localRenderAuthorizer(true));
-  expect(JSON.stringify(await status({}, NOBODY))).not.toContain('secret');
-  expect(await status({}, { ...NOBODY, address: '127.0.0.1', account: async () => 0 })).toEqual(all);
+  expect(JSON.stringify(await status({}, ANONYMOUS_CALLER))).not.toContain('secret');
+  expect(await status({}, { ...ANONYMOUS_CALLER, address: '127.0.0.1', account: async () => 0 })).toEqual(
+    all,
+  );
 });
 
 test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {
@@ -223,8 +225,12 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
     const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false };
-    return (await renderMethods(control, localRenderAuthorizer(false)).why(request, { ...NOBODY, address }))
-      .diff;
+    return (
+      await renderMethods(control, localRenderAuthorizer(false)).why(request, {
+        ...ANONYMOUS_CALLER,
+        address,
+      })
+    ).diff;
   };
   expect(await explain(false, '10.0.0.1')).toBe(diff);
   expect(await explain(true, '10.0.0.1')).toBe('');
@@ -235,7 +241,9 @@ test('whoever isn’t known sees no difference that may contain secrets of the h
 test('without a member, nobody can read files through a preview', async () => {
   const { preview } = renderMethods(render, localRenderAuthorizer(false));
   const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
-  await expect(preview(request, { ...NOBODY, address: '127.0.0.1' })).rejects.toThrow('it requires users');
+  await expect(preview(request, { ...ANONYMOUS_CALLER, address: '127.0.0.1' })).rejects.toThrow(
+    'it requires users',
+  );
 });
 
 test('health checks learn which files are not ready, but not why', async () => {

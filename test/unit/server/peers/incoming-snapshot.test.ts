@@ -5,7 +5,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { Refusal, SnapshotPart, type SnapshotReceipt } from '../../../../src/proto/generated/peer.js';
 import type { StreamCall } from '../../../../src/server/grpc/call.js';
 import { IncomingSnapshot } from '../../../../src/server/peers/incoming-snapshot.js';
-import { NOBODY } from '../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { DEFAULT_PEER_LIMITS } from '../../../../src/store/transport/limits.js';
 import { PeerTraffic } from '../../../../src/store/transport/peer-traffic.js';
 
@@ -20,7 +20,7 @@ test('a refused snapshot leaves no timer behind, which would delay the exit of t
   });
   const receipts: SnapshotReceipt[] = [];
   const call: StreamCall<SnapshotReceipt> = {
-    caller: NOBODY,
+    caller: ANONYMOUS_CALLER,
     unsentBytes: 0,
     mustWait: () => false,
     send: (receipt) => void receipts.push(receipt),

@@ -21,12 +21,12 @@ function setUp() {
     linearizable: async () => {},
   } satisfies TokenLog;
   const lines: string[] = [];
-  const refusals = logTo((_level, fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`));
+  const failureLog = logTo((_level, fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`));
   const authenticator = new MemberAuthenticator({
     state: cluster.state,
     logins: cluster.logins,
     log,
-    refusals,
+    failureLog,
   });
   const identify = (credentials: Partial<Credentials>) =>
     authenticator.identify({ ...NO_CREDENTIALS, ...credentials });
@@ -73,7 +73,7 @@ test('tokens end when they are not used, when the user changes, and when authent
   expect(() => identify({ token: ofRoot })).toThrow(invalid);
 });
 
-test('refusals are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
+test('failureLog are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
   const { authenticator, identify, lines } = setUp();
   expect(() => identify({ token: 'abcdefghijklmnop.1' })).toThrow('invalid auth token');
   await expect(authenticator.logIn({ user: 'u', address: '10.0.0.1' }, 'guess')).rejects.toThrow();

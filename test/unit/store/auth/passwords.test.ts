@@ -21,7 +21,7 @@ test('a password that was right is checked again only when it has changed', asyn
   expect(bcrypt.checked).toBe(1);
   expect(await checker.check(by('u'), HASH, 'wrong')).toBe(false);
   expect(await checker.check(by('u'), Buffer.from(quickHash('new')), 'secret')).toBe(false);
-  checker.forget('u');
+  checker.invalidate('u');
   expect(checker.check(by('u'), HASH, 'secret')).toBeInstanceOf(Promise);
 });
 

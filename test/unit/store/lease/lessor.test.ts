@@ -67,7 +67,7 @@ describe('lessor', () => {
     const second = revoke(2n);
     atOnce(second.slices);
     await store.halt();
-    expect([second.txn.isOver, lessor.list()]).toEqual([true, [2n]]);
+    expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });
 
   it('refuses what etcd refuses, in its words', () => {

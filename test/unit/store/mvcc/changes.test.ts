@@ -4,9 +4,9 @@ import { assert } from '../../../../src/lib/assert.js';
 import { atOnce, Pace } from '../../../../src/lib/sliced.js';
 import {
   type Change,
+  type ChangePosition,
   type ChangesQuery,
   hasVersions,
-  type Place,
   readChanges,
 } from '../../../../src/store/mvcc/changes.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
@@ -21,7 +21,7 @@ const ORIGIN: Origin = {
   byMember: false,
 };
 
-function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: Place }) {
+function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: ChangePosition }) {
   const before = { revision: store.revision + 1, sub: 0 };
   const host = { rows: store.tables, compacted: store.compactedRevision };
   return atOnce(readChanges(host, { before, ...query }, new Pace(10)));
@@ -30,7 +30,7 @@ function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly bef
 /** All pages, of this many changes each. */
 function changes(store: Store, key: string, end = '', limit = 0): Change[] {
   const all: Change[] = [];
-  for (let before: Place | undefined; ; ) {
+  for (let before: ChangePosition | undefined; ; ) {
     const { changes: some, next } = page(store, { key, end, limit, ...(before && { before }) });
     all.push(...some);
     if (next === undefined) return all;

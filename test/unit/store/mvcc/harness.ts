@@ -50,11 +50,11 @@ export async function slicedEntry(
   const txn = store.beginSliced();
   const run = function* (): Sliced<void> {
     yield* work(txn);
-    yield* txn.settle();
+    yield* txn.writeEventRows();
   };
   for (const _ of run()) {
     await between(txn);
-    if (txn.isOver) return false;
+    if (txn.isAbandoned) return false;
   }
   txn.end(store.applied.index + 1, 1);
   return true;

@@ -5,8 +5,8 @@ import {
   decodeRecord,
   encodeRecord,
   endRecord,
+  endRevisionOf,
   modRevisionOf,
-  untilOf,
   visibleAt,
 } from '../../../../src/store/mvcc/record.js';
 
@@ -30,7 +30,7 @@ it('reads back what it wrote', () => {
       expect(decodeRecord('k', ended)).toEqual(kv);
       expect(decodeRecord('k', ended, false)).toEqual({ ...kv, value: Buffer.alloc(0) });
       expect([createRevisionOf(ended), modRevisionOf(ended)]).toEqual([kv.createRevision, kv.modRevision]);
-      expect([untilOf(record), untilOf(ended)]).toEqual([0, until]);
+      expect([endRevisionOf(record), endRevisionOf(ended)]).toEqual([0, until]);
     }),
   );
 });

@@ -47,7 +47,7 @@ function halfWay(sliceRows = 2) {
     txn.put('a', Buffer.from('new'), 7n);
     txn.table('leases').put('\0\0\0\0\0\0\0\u0007', Buffer.from('row'));
     yield* txn.deleteRange(name(2), name(9));
-    yield* txn.settle();
+    yield* txn.writeEventRows();
   };
   const slices = work();
   slices.next();
@@ -91,7 +91,7 @@ describe('an entry in slices', () => {
     expect(atOnce(txn.range(all)).kvs.map(({ key }) => key)).toEqual(['a', name(0), name(1), name(9)]);
     expect(atOnce(txn.range(query('', '\0', { countOnly: true }))).count).toBe(4);
     expect(atOnce(txn.range(query('', '\0', { revision: 2 }))).kvs).toHaveLength(10);
-    expect(txn.single(query(name(3))).kvs).toEqual([]);
+    expect(txn.rangeSingleKey(query(name(3))).kvs).toEqual([]);
     expect(txn.revision).toBe(3);
     expect(() => finish()).not.toThrow();
   });
@@ -150,7 +150,7 @@ describe('an entry in slices', () => {
     for (let at = 0; at < 5; at++) put(leader, `leader${at}`);
     const copy = await leader.copy();
     await store.restore(await MemoryBackend.import(copy.chunks()));
-    expect(txn.isOver).toBe(true);
+    expect(txn.isAbandoned).toBe(true);
     expect(() => txn.end(2, 1)).toThrow();
     expect(await pairs(store)).toEqual(await pairs(leader));
     expect(store.applied.index).toBe(5);
@@ -165,7 +165,7 @@ describe('an entry in slices', () => {
     async (end) => {
       const { store, backend, txn } = halfWay();
       await store[end]();
-      expect(txn.isOver).toBe(true);
+      expect(txn.isAbandoned).toBe(true);
       const again = openStore(backend);
       const unhurt = new MemoryBackend();
       const other = openStore(unhurt);
@@ -215,7 +215,7 @@ describe('an entry in slices', () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     put(store, name(3), 'changed');
-    const reading = store.reading(function* (view) {
+    const reading = store.withReadView(function* (view) {
       const first = yield* view.range(all);
       const second = yield* view.range(query('', '\0', { revision: 2 }));
       return [
@@ -232,7 +232,7 @@ describe('an entry in slices', () => {
     entry(store, (txn) => void txn.compact(4));
     expect(await reading).toEqual([expected, old, 'changed', 3]);
     await expect(
-      store.reading(function* (view) {
+      store.withReadView(function* (view) {
         yield* view.range(query('', '\0', { revision: 9 }));
       }),
     ).rejects.toThrow('future revision');
@@ -241,7 +241,7 @@ describe('an entry in slices', () => {
   it('a read of several parts fails where the state is closed', async () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
-    const reading = store.reading((view) => view.range(all));
+    const reading = store.withReadView((view) => view.range(all));
     await store.halt();
     await expect(reading).rejects.toThrow('closed or replaced');
   });
@@ -311,9 +311,9 @@ describe('very many removed rows that the backend does not know of', () => {
     fill(store, 5_000);
     await store.flush();
     remove(store, name(1), name(4_999));
-    const { rows, cut } = store.tables.chunk('latest', { start: '', end: undefined, limit: 100 });
+    const { rows, resumeAfter } = store.tables.chunk('latest', { start: '', end: undefined, limit: 100 });
     expect(rows.map(({ key }) => key)).toEqual([name(0)]);
-    expect(cut).toBe(name(99));
+    expect(resumeAfter).toBe(name(99));
     const reading = store.range(all);
     expect(reading).toBeInstanceOf(Promise);
     expect((await reading).kvs.map(({ key }) => key)).toEqual([name(0), name(4_999)]);
@@ -338,11 +338,11 @@ describe('very many removed rows that the backend does not know of', () => {
       expect((await store.range(query('k', 'l', { countOnly: true }))).count).toBe(2_000 - (round + 1) * 599);
     }
     expect(store.flushedIndex).toBe(0);
-    expect(store.room()).toBeInstanceOf(Promise);
+    expect(store.backpressure()).toBeInstanceOf(Promise);
     const expected = await pairs(store);
     open();
     await store.flush();
-    expect(store.room()).toBeUndefined();
+    expect(store.backpressure()).toBeUndefined();
     expect(store.flushedIndex).toBe(store.applied.index);
     expect(store.pendingBytes).toBe(0);
     expect(await pairs(store)).toEqual(expected);

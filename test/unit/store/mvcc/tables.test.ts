@@ -29,7 +29,7 @@ function setUp(writeMs = 10) {
     backend,
     clock,
     onFailure: (error) => failures.push(error),
-    onFull: (isFull, reason) => told.push(`${isFull ? 'full' : 'room'} ${reason}`),
+    onDiskFull: (isFull, reason) => told.push(`${isFull ? 'full' : 'room'} ${reason}`),
     onStalled: (seconds) => told.push(`stalled ${seconds}`),
   });
   const apply = (index: number, rows = 1): void => {
@@ -129,14 +129,14 @@ describe('tables', () => {
 
   it('has no room while the backend is far behind', async () => {
     const { clock, tables, apply } = setUp();
-    expect(tables.room()).toBeUndefined();
+    expect(tables.backpressure()).toBeUndefined();
     for (let index = 1; index <= 10; index++) apply(index, 1_000);
-    const room = tables.room();
+    const room = tables.backpressure();
     expect(room).toBeInstanceOf(Promise);
     await clock.until(room ?? Promise.resolve());
     expect(tables.flushedIndex).toBe(1);
     await clock.advance(10);
-    expect(tables.room()).toBeUndefined();
+    expect(tables.backpressure()).toBeUndefined();
     expect(tables.flushedIndex).toBe(10);
   });
 
@@ -146,7 +146,7 @@ describe('tables', () => {
     apply(1);
     apply(2, 9_000);
     const flushed = tables.flush().catch((error: ConfetdError) => error.code);
-    const room = tables.room();
+    const room = tables.backpressure();
     await clock.advance(100);
     expect(failures.map(({ code, message }) => [code, message.includes('EIO')])).toEqual([['disk', true]]);
     expect(await flushed).toBe('disk');
@@ -163,13 +163,13 @@ describe('tables', () => {
     apply(1);
     await clock.advance(600);
     expect(told).toEqual(['full no room']);
-    expect(tables.full).toBe(true);
+    expect(tables.isDiskFull).toBe(true);
     let index = 1;
-    while (tables.room() === undefined) apply(++index, 500);
+    while (tables.backpressure() === undefined) apply(++index, 500);
     expect(index).toBeLessThan(20);
     expect(tables.get('latest', 'k1.0')).toBeDefined();
     await clock.advance(60_000);
-    expect(tables.room()).toBeDefined();
+    expect(tables.backpressure()).toBeDefined();
     expect(tables.flushedIndex).toBe(0);
     // Backoff: a quarter of a second, doubling up to five.
     expect(attempts()).toBeGreaterThan(10);
@@ -177,7 +177,7 @@ describe('tables', () => {
     fillDisk(false);
     await clock.advance(5_100);
     expect(tables.flushedIndex).toBe(index);
-    expect(tables.room()).toBeUndefined();
+    expect(tables.backpressure()).toBeUndefined();
     expect(tables.pendingBytes).toBe(0);
     expect(told).toEqual(['full no room', 'room ']);
     expect(backend.get('latest', 'k1.0')).toBeDefined();

@@ -41,7 +41,7 @@ describe('RaftLog', () => {
   it('knows of what was cut off that it is gone', () => {
     const { storage, log } = logOf([1, 1, 2]);
     storage.compact(2);
-    expect(log.entriesFrom(2, 100)).toBe('cut off');
+    expect(log.entriesFrom(2, 100)).toBe('compacted');
     expect([log.firstIndex, log.term(1), log.term(2), log.term(3)]).toEqual([3, undefined, 1, 2]);
   });
 
@@ -92,10 +92,10 @@ describe('RaftLog', () => {
 
   it('finds the last place where two logs may agree', () => {
     const { log } = logOf([1, 1, 3, 3, 5]);
-    expect(log.lastNotAbove(5, 4)).toBe(4);
-    expect(log.lastNotAbove(9, 2)).toBe(2);
-    expect(log.lastNotAbove(3, 3)).toBe(3);
-    expect(log.lastNotAbove(5, 0)).toBe(0);
+    expect(log.findConflictByTerm(5, 4)).toBe(4);
+    expect(log.findConflictByTerm(9, 2)).toBe(2);
+    expect(log.findConflictByTerm(3, 3)).toBe(3);
+    expect(log.findConflictByTerm(5, 0)).toBe(0);
   });
 
   it('hands out committed entries once, and only what is durable here', () => {

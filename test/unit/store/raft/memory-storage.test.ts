@@ -9,7 +9,7 @@ describe('MemoryStorage', () => {
     storage.append(entries(11, 3, 4));
     expect([storage.firstIndex(), storage.lastIndex()]).toEqual([11, 12]);
     expect([9, 10, 11, 12, 13].map((index) => storage.term(index))).toEqual([undefined, 3, 3, 4, undefined]);
-    expect(storage.entries(10, 12, 100)).toBe('cut off');
+    expect(storage.entries(10, 12, 100)).toBe('compacted');
     expect(storage.entries(11, 13, 100)).toEqual(entries(11, 3, 4));
   });
 

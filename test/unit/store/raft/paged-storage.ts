@@ -1,5 +1,5 @@
 import type { Entry } from '../../../../src/proto/generated/raft.js';
-import type { Unavailable } from '../../../../src/store/raft/types.js';
+import type { EntriesUnavailable } from '../../../../src/store/raft/types.js';
 import { TestStorage } from './storage.js';
 
 const PAGE_ENTRIES = 5;
@@ -19,7 +19,7 @@ export class PagedStorage extends TestStorage {
     this.#page = { low: 0, high: 0 };
   }
 
-  override entries(low: number, high: number, maxBytes: number): Entry[] | Unavailable {
+  override entries(low: number, high: number, maxBytes: number): Entry[] | EntriesUnavailable {
     if (low < this.firstIndex() || low >= this.#inMemoryFrom) return super.entries(low, high, maxBytes);
     if (low >= this.#page.low && low < this.#page.high) {
       return super.entries(low, Math.min(high, this.#page.high), maxBytes);

@@ -16,7 +16,7 @@ describe('ReadRounds', () => {
     const confirmed = rounds.acknowledge(2n, rounds.context, VOTERS);
     expect(confirmed?.index).toBe(7);
     expect(confirmed?.requests).toEqual([request('a'), request('b', 3n)]);
-    expect([rounds.underWay, rounds.hasWaiting, rounds.context.length]).toEqual([false, true, 0]);
+    expect([rounds.isRoundActive, rounds.hasWaiting, rounds.context.length]).toEqual([false, true, 0]);
   });
 
   it('an answer to an earlier round confirms nothing', () => {
@@ -49,7 +49,7 @@ describe('ReadRounds', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.reset();
-    expect([rounds.hasWaiting, rounds.underWay]).toEqual([false, false]);
+    expect([rounds.hasWaiting, rounds.isRoundActive]).toEqual([false, false]);
   });
 
   it('refuses more requests than it may hold', () => {

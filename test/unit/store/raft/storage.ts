@@ -1,8 +1,8 @@
 import { assert } from '../../../../src/lib/assert.js';
 import type { Entry, Snapshot } from '../../../../src/proto/generated/raft.js';
-import { metadataOf } from '../../../../src/store/raft/log.js';
+import { snapshotMetadata } from '../../../../src/store/raft/log.js';
 import { MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
-import type { LogStorage, Unavailable } from '../../../../src/store/raft/types.js';
+import type { EntriesUnavailable, LogStorage } from '../../../../src/store/raft/types.js';
 
 /** A log that is all in memory, with the snapshot for followers that are too far behind. */
 export class TestStorage implements LogStorage {
@@ -21,7 +21,7 @@ export class TestStorage implements LogStorage {
     return this.#memory.term(index);
   }
 
-  entries(low: number, high: number, maxBytes: number): Entry[] | Unavailable {
+  entries(low: number, high: number, maxBytes: number): Entry[] | EntriesUnavailable {
     return this.#memory.entries(low, high, maxBytes);
   }
 
@@ -43,7 +43,7 @@ export class TestStorage implements LogStorage {
 
   /** The log starts again after a received snapshot. */
   applySnapshot(snapshot: Snapshot): void {
-    const base = metadataOf(snapshot);
+    const base = snapshotMetadata(snapshot);
     assert(base.index >= this.firstIndex(), `a snapshot at ${base.index} is older than the log`);
     this.#memory = new MemoryStorage(base);
     this.#snapshot = snapshot;

@@ -7,7 +7,7 @@ import { Lessor } from '../../../../src/store/lease/lessor.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import { readChanges } from '../../../../src/store/mvcc/changes.js';
 import { eventKey } from '../../../../src/store/mvcc/keys.js';
-import { writeCompacted } from '../../../../src/store/mvcc/meta.js';
+import { encodeCompacted } from '../../../../src/store/mvcc/meta.js';
 import { Tables } from '../../../../src/store/mvcc/tables.js';
 import { ttlLease } from '../../../../src/store/mvcc/ttl-leases.js';
 import { BoltReader } from '../../../../src/store/snapshot/bbolt/reader.js';
@@ -47,7 +47,7 @@ async function imported(database: BoltReader, dropAuth = false): Promise<Backend
   });
   const { revision, compacted } = await importState(database, tables, dropAuth);
   tables.beginEntry();
-  if (compacted > 0) tables.put('meta', 'compacted', writeCompacted(compacted));
+  if (compacted > 0) tables.put('meta', 'compacted', encodeCompacted(compacted));
   tables.endEntry({ index: 1, term: 1, revision });
   await tables.flush();
   await tables.halt();

@@ -19,11 +19,10 @@ import type { OutgoingSnapshot, PeerHost, Transport } from '../../../../src/stor
 /** Short waits, so that what is lost is noticed within a test. */
 export const QUICK: Partial<PeerLimits> = {
   handshakeMs: 2_000,
-  pingMs: 50,
+  pingAfterMs: 50,
   // A busy machine must not look like a silent peer. Tests of silence set their own limit.
-  silenceMs: 30_000,
-  backoffLeastMs: 5,
-  backoffMostMs: 40,
+  closeAfterMs: 30_000,
+  reconnectBackoff: { initialMs: 5, maxMs: 40 },
 };
 
 export function helloOf(memberId: bigint, peerUrls: string[] = []): Hello {
@@ -74,7 +73,7 @@ export class FakeHost implements PeerHost {
     this.hello = hello;
   }
 
-  nameOf(id: bigint): string {
+  memberName(id: bigint): string {
     return `m${id}`;
   }
 
@@ -82,7 +81,7 @@ export class FakeHost implements PeerHost {
     return await this.admission(hello);
   }
 
-  refused(by: bigint, refusal: Refusal): void {
+  onRejected(by: bigint, refusal: Refusal): void {
     this.refusals.push([by, refusal]);
     this.#look();
   }
@@ -112,7 +111,7 @@ export class FakeHost implements PeerHost {
     return this.take(announced, chunks);
   }
 
-  async answer(request: PeerRequest): Promise<PeerResponse> {
+  async handleCall(request: PeerRequest): Promise<PeerResponse> {
     this.requests.push(request);
     return await this.reply(request);
   }

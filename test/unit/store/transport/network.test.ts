@@ -24,7 +24,7 @@ describe('messages between members', () => {
   it('leave at the end of the turn, or at once if the turn will take long', async () => {
     const [one] = await pair();
     await eventually(() => one.transport.activeSince(2n) !== undefined);
-    const counts = one.network.traffic.of(2n);
+    const counts = one.network.traffic.forPeer(2n);
     const before = counts.sentBytes;
     one.transport.send([append(1n, 2n, 1, 100)]);
     expect(counts.sentBytes).toBe(before);
@@ -123,7 +123,7 @@ describe('messages between members', () => {
   });
 
   it('of members that nobody knows make no more connections than are allowed', async () => {
-    const known = await start(9n, { limits: { learnedPeers: 2 } });
+    const known = await start(9n, { limits: { maxUnlistedPeers: 2 } });
     const others = await Promise.all([1n, 2n, 3n, 4n].map((id) => start(id)));
     for (const each of others) each.transport.setPeers([{ id: 9n, peerUrls: [known.port.url] }]);
     await eventually(() => others.every((each) => each.transport.activeSince(9n) !== undefined));
@@ -161,10 +161,10 @@ describe('a direct connection', () => {
   });
 
   it('is replaced when it is silent, although HTTP/2 works', async () => {
-    const [one, two] = await pair({ limits: { silenceMs: 600 } });
+    const [one, two] = await pair({ limits: { closeAfterMs: 600 } });
     await eventually(() => one.transport.activeSince(2n) !== undefined);
     // Twenty pings of five bytes take longer than the silence that is tolerated.
-    await eventually(() => two.network.traffic.of(1n).receivedBytes >= 100);
+    await eventually(() => two.network.traffic.forPeer(1n).receivedBytes >= 100);
     expect(one.host.unreachables).toEqual([]);
     two.port.silenceLast();
     await one.host.until(() => one.host.unreachables.includes(2n));
@@ -198,7 +198,7 @@ describe('a peer that does not read', () => {
   });
 
   it('after it was connected is noticed by its silence, and its queue is bounded', async () => {
-    const one = await start(1n, { limits: { queueBytes: 3_000_000, silenceMs: 600 } });
+    const one = await start(1n, { limits: { queueBytes: 3_000_000, closeAfterMs: 600 } });
     const two = await start(2n);
     // A link in between that stops carrying anything, and says nothing of it.
     const pairs: { socket: Socket; onward: Socket }[] = [];

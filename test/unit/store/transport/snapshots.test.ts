@@ -176,7 +176,7 @@ describe('a snapshot', () => {
   });
 
   it('that its receiver stalls is given up', async () => {
-    const { one, intake } = await pair({ limits: { snapshotStallMs: 100, silenceMs: 10_000 } });
+    const { one, intake } = await pair({ limits: { snapshotStallMs: 100, closeAfterMs: 10_000 } });
     intake.each = () => new Promise(() => {});
     const copy = new Copy(100, 200_000);
     one.host.snapshot = () => Promise.resolve(copy);

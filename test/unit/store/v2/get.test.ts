@@ -69,7 +69,7 @@ test('listing a directory skips what is below its children', async () => {
   });
   expect(await v2.get('/d')).toBe('get /d/ 2/2 [/d/a/ 2/2, /d/b/ 2/2, /d/c/ 2/2] @2');
   let slices = 0;
-  await v2.store.reading(function* (view) {
+  await v2.store.withReadView(function* (view) {
     for (const _ of readNode(view, '/d', false)) {
       slices++;
       yield;

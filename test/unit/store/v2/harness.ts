@@ -71,7 +71,7 @@ export class V2Store {
 
   async get(path: string, recursive = false): Promise<string> {
     return await this.#answer(
-      this.store.reading((view) => readNode(view, utf8ToByteString(path), recursive)),
+      this.store.withReadView((view) => readNode(view, utf8ToByteString(path), recursive)),
     );
   }
 

@@ -39,7 +39,7 @@ export function client(requiresLeader = false): Caller & { leave(): void } {
     address: '',
     certificate: '',
     credentials: NO_CREDENTIALS,
-    whenLeft: (left) => void listeners.push(left),
+    onDisconnect: (left) => void listeners.push(left),
     leave: () => {
       for (const left of listeners) left();
     },

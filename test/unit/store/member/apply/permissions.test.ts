@@ -11,10 +11,13 @@ import {
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { ChangesRequest } from '../../../../../src/proto/generated/history.js';
 import { createMethodTable, type MethodTable } from '../../../../../src/server/methods/table.js';
-import { BY_MEMBER, type Caller, NOBODY } from '../../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER, BY_MEMBER, type Caller } from '../../../../../src/store/auth/types.js';
 import { bytes, put, started } from '../single-member.js';
 
-const as = (certificate: string): Caller => ({ ...NOBODY, credentials: { token: '', certificate } });
+const as = (certificate: string): Caller => ({
+  ...ANONYMOUS_CALLER,
+  credentials: { token: '', certificate },
+});
 const ROOT = as('root');
 const WEB = as('web');
 const KEYS = ['/a', '/b', '/c'] as const;

@@ -6,18 +6,18 @@ import { ProposalForwarder } from '../../../../../src/store/member/consensus/pro
 import { Proposals } from '../../../../../src/store/member/consensus/proposals.js';
 import { decodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
 import type { RaftStatus } from '../../../../../src/store/raft/rawnode.js';
-import type { ProposalRefusal } from '../../../../../src/store/raft/types.js';
+import type { ProposalRejection } from '../../../../../src/store/raft/types.js';
 
 /** What ProposalForwarder sees of raft: who leads in which term, and what it took. */
 class Raft {
   term = 1;
   leader = 0n;
-  refusal: ProposalRefusal | undefined = 'no leader';
+  refusal: ProposalRejection | undefined = 'no leader';
   taken: Buffer[] = [];
 
   constructor(readonly id: bigint) {}
 
-  propose(data: readonly Buffer[]): ProposalRefusal | undefined {
+  propose(data: readonly Buffer[]): ProposalRejection | undefined {
     if (this.refusal === undefined) this.taken.push(...data);
     return this.refusal;
   }

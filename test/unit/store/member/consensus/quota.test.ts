@@ -12,7 +12,7 @@ const put: RequestKind = { $case: 'put', value: PutRequest.fromPartial({}) };
 
 function scene(limitBytes = 100_000) {
   const clock = new VirtualClock();
-  const state = { inUse: 0, pendingBytes: 0, isFreeing: false };
+  const state = { inUse: 0, pendingBytes: 0, isCompacting: false };
   const warnings: string[] = [];
   const warn = (_fields: object, message: string) => warnings.push(message);
   const quota = new Quota({
@@ -24,8 +24,8 @@ function scene(limitBytes = 100_000) {
       get pendingBytes() {
         return state.pendingBytes;
       },
-      get isFreeing() {
-        return state.isFreeing;
+      get isCompacting() {
+        return state.isCompacting;
       },
     },
   });
@@ -65,7 +65,7 @@ test('allows a quarter more while compacted history is being deleted', () => {
   state.inUse = 110_000;
   quota.measure();
   expect(quota.admits(put, 1_000)).toBe(false);
-  state.isFreeing = true;
+  state.isCompacting = true;
   expect(quota.admits(put, 1_000)).toBe(true);
   expect(quota.admits(put, 20_000)).toBe(false);
 });

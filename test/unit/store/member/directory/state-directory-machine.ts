@@ -9,7 +9,7 @@ import {
   type StateDirectoryPorts,
 } from '../../../../../src/store/member/directory/state-directory.js';
 import type { Backend } from '../../../../../src/store/mvcc/backend/backend.js';
-import { writeApplied } from '../../../../../src/store/mvcc/meta.js';
+import { encodeApplied } from '../../../../../src/store/mvcc/meta.js';
 import { SimBackends } from '../../../../sim/backend.js';
 import { SimDisk } from '../../../../sim/disk.js';
 import { MemoryBackend } from '../../../../support/memory-backend.js';
@@ -26,7 +26,7 @@ function rowsAt(index: number, owner: string) {
     value: Buffer.from(value),
   });
   return [
-    meta('applied', writeApplied({ index, term: 2, revision: index + 100 })),
+    meta('applied', encodeApplied({ index, term: 2, revision: index + 100 })),
     meta('confState', confState),
     { table: 'latest' as const, key: 'k', value: Buffer.from(`value at ${index}`) },
     meta('boot', `boot of ${owner}`),

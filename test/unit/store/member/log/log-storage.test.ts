@@ -154,7 +154,7 @@ describe('MemberLog', () => {
     const first = log.firstIndex();
     expect(first).toBe(again.firstIndex + 1);
     expect([log.term(first - 1), log.term(first - 2)]).toEqual([1, undefined]);
-    expect(log.entries(first - 1, 201, ALL)).toBe('cut off');
+    expect(log.entries(first - 1, 201, ALL)).toBe('compacted');
     expect((await fetch(log, told, first, 201))[0]).toEqual(entry(first));
   });
 
@@ -162,7 +162,7 @@ describe('MemberLog', () => {
     const { wal, log } = await grown(200);
     await wal.release(150);
     expect(log.firstIndex()).toBe(wal.firstIndex);
-    expect(log.entries(wal.firstIndex - 1, 201, ALL)).toBe('cut off');
+    expect(log.entries(wal.firstIndex - 1, 201, ALL)).toBe('compacted');
     await wal.release(200);
     expect(wal.firstIndex).toBeGreaterThan(180);
     expect(log.firstIndex()).toBe(Math.min(191, wal.firstIndex));
@@ -181,7 +181,7 @@ describe('MemberLog', () => {
       undefined,
     ]);
     await expect.poll(() => told.fetched).toBe(1);
-    expect(log.entries(5, 101, ALL)).toBe('cut off');
+    expect(log.entries(5, 101, ALL)).toBe('compacted');
     await wal.append(entries(301, 302, 4), undefined);
     log.append(entries(301, 302, 4));
     expect(log.entries(301, 303, ALL)).toEqual(entries(301, 302, 4));
@@ -260,7 +260,7 @@ describe('MemberLog', () => {
           } else {
             const low = Math.max(1, last - each.behind);
             if (low > last) continue;
-            if (low < log.firstIndex()) expect(log.entries(low, last + 1, ALL)).toBe('cut off');
+            if (low < log.firstIndex()) expect(log.entries(low, last + 1, ALL)).toBe('compacted');
             else {
               const found = await fetch(log, told, low, last + 1, each.maxBytes);
               expect(found).toEqual(model.slice(low, low + Math.max(1, found.length)));

@@ -54,7 +54,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
       onFailure: (error) => {
         throw error;
       },
-      onFull: (full) => told(full),
+      onDiskFull: (full) => told(full),
     });
     return { store, next: () => new Promise<boolean>((resolve) => (told = resolve)) };
   }

@@ -47,7 +47,7 @@ const OVERFLOW_REFERENCE_BYTES = 24;
  * page would crash the process that reads it. This verifies that each page is complete, has the right number and points
  * only within bounds; it doesn't detect changed values.
  */
-export class CopyCheck {
+export class CopyValidator {
   #rest: Buffer = Buffer.alloc(0);
   #pageBytes = 0;
   #lastPage = 0;
@@ -158,7 +158,7 @@ export class CopyCheck {
  * file must include the roots of both trees. Its last pages may never have been written, if a transaction allocated and
  * freed them.
  */
-export function leastLength(
+export function minFileLength(
   meta: Buffer,
 ): { readonly pageBytes: number; readonly fileBytes: number } | undefined {
   if (meta.length < META_BYTES || meta.readUInt32LE(MAGIC_AT) !== MAGIC) return undefined;

@@ -1,7 +1,7 @@
 import type { EventSource, EventView } from './event-view.js';
 import { type HistoryHost, RevisionReader } from './history.js';
 import type { HubWatcher } from './watcher.js';
-import { Gathered, type WatcherIndex } from './watcher-index.js';
+import { PendingBatches, type WatcherIndex } from './watcher-index.js';
 
 /** Provides the events of a revision in slices. */
 interface Source {
@@ -12,24 +12,24 @@ interface Source {
 }
 
 /** A revision with very many events. They are assigned to watchers in slices, then delivered as a whole. */
-export class LongRevision {
+export class LargeRevision {
   readonly revision: number;
   readonly #committedAtMs: number | undefined;
   readonly #open: () => Source;
   #source: Source;
-  #gathered: Gathered;
+  #gathered: PendingBatches;
 
   private constructor(revision: number, committedAtMs: number | undefined, open: () => Source) {
     this.revision = revision;
     this.#committedAtMs = committedAtMs;
     this.#open = open;
     this.#source = open();
-    this.#gathered = new Gathered(revision, committedAtMs);
+    this.#gathered = new PendingBatches(revision, committedAtMs);
   }
 
   /** A revision that has just been committed. */
-  static live(revision: number, events: readonly EventSource[], committedAtMs: number): LongRevision {
-    return new LongRevision(revision, committedAtMs, () => {
+  static live(revision: number, events: readonly EventSource[], committedAtMs: number): LargeRevision {
+    return new LargeRevision(revision, committedAtMs, () => {
       let at = 0;
       return {
         isStale: false,
@@ -41,8 +41,8 @@ export class LongRevision {
     });
   }
 
-  static past(history: HistoryHost, view: EventView, revision: number): LongRevision {
-    return new LongRevision(revision, undefined, () => new RevisionReader(history, view, revision));
+  static past(history: HistoryHost, view: EventView, revision: number): LargeRevision {
+    return new LargeRevision(revision, undefined, () => new RevisionReader(history, view, revision));
   }
 
   /** Processes up to `limit` events. Returns true when all are gathered. `index` must be the same on every call. */
@@ -64,6 +64,6 @@ export class LongRevision {
   /** Discards the revision without delivering it. */
   drop(): void {
     this.#gathered.drop();
-    this.#gathered = new Gathered(this.revision, this.#committedAtMs);
+    this.#gathered = new PendingBatches(this.revision, this.#committedAtMs);
   }
 }

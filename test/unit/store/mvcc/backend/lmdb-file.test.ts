@@ -5,8 +5,8 @@ import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { Prng } from '../../../../../src/lib/prng.js';
 import { TABLES } from '../../../../../src/store/mvcc/backend/backend.js';
-import { CopyCheck } from '../../../../../src/store/mvcc/backend/copy-check.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
+import { CopyValidator } from '../../../../../src/store/mvcc/backend/lmdb-file.js';
 import { repeats } from '../../../../support/nightly.js';
 import { makePlace, type Place, removePlace } from '../backends.js';
 
@@ -17,7 +17,7 @@ async function* chunksOf(bytes: Buffer, size = 100_000): AsyncGenerator<Buffer> 
 }
 
 function isSound(bytes: Buffer, size: number): boolean {
-  const check = new CopyCheck();
+  const check = new CopyValidator();
   try {
     for (let at = 0; at < bytes.length; at += size) check.add(bytes.subarray(at, at + size));
     check.end();

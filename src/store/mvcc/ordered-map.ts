@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type SortedBtree from 'sorted-btree';
-import type { ByteString } from '../../../lib/index.js';
+import type { ByteString } from '../../lib/index.js';
 
 // Loaded with require: Node and bundlers resolve the default export of this CommonJS module differently when it is
 // imported.

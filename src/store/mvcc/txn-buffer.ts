@@ -1,6 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import type { Row, RowRange, TableName } from './backend/backend.js';
-import { type Chunk, Overlay } from './overlay.js';
+import { type Chunk, Memtable } from './memtable.js';
 import type { TableAccess } from './table-access.js';
 import type { Tables } from './tables.js';
 
@@ -8,8 +8,8 @@ import type { Tables } from './tables.js';
  * The tables as seen by an entry that is applied over several turns: its writes are kept apart until it ends, so that
  * nothing else sees a part of them. An abandoned entry leaves no trace.
  */
-export class Layer implements TableAccess {
-  readonly overlay = new Overlay();
+export class TxnBuffer implements TableAccess {
+  readonly memtable = new Memtable();
   readonly #tables: Tables;
 
   constructor(tables: Tables) {
@@ -17,28 +17,28 @@ export class Layer implements TableAccess {
   }
 
   /** The state was closed or replaced, so writes to this layer are discarded. */
-  get isOver(): boolean {
-    return this.#tables.ended;
+  get isAbandoned(): boolean {
+    return this.#tables.isStopped;
   }
 
   get(table: TableName, key: ByteString): Buffer | undefined {
-    const own = this.overlay.get(table, key);
+    const own = this.memtable.get(table, key);
     return own === undefined ? this.#tables.get(table, key) : (own ?? undefined);
   }
 
   range(table: TableName, range: RowRange): Row[] {
-    return this.#tables.range(table, range, this.overlay);
+    return this.#tables.range(table, range, this.memtable);
   }
 
   chunk(table: TableName, range: RowRange): Chunk {
-    return this.#tables.chunk(table, range, this.overlay);
+    return this.#tables.chunk(table, range, this.memtable);
   }
 
   put(table: TableName, key: ByteString, value: Buffer): void {
-    this.overlay.set(table, key, value);
+    this.memtable.set(table, key, value);
   }
 
   remove(table: TableName, key: ByteString): void {
-    this.overlay.set(table, key, null);
+    this.memtable.set(table, key, null);
   }
 }

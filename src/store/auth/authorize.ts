@@ -5,13 +5,13 @@ import type { Access, Author, AuthRules } from './types.js';
 export type Requirement = 'user' | 'root' | readonly Access[];
 
 /** What a request requires of its caller; `none` for what anyone may do. */
-export type Permission<Request> = 'none' | 'user' | 'root' | ((request: Request) => Requirement);
+export type AccessPolicy<Request> = 'none' | 'user' | 'root' | ((request: Request) => Requirement);
 
 /** Throws etcd's error if a user may not do something. The user is empty for callers without credentials. */
 export function requirePermission<Request>(
   rules: AuthRules,
   user: string,
-  permission: Permission<Request>,
+  permission: AccessPolicy<Request>,
   request: Request,
 ): void {
   if (!rules.isEnabled || permission === 'none') return;
@@ -23,10 +23,10 @@ export function requirePermission<Request>(
 }
 
 /** The same for a request that was permitted before it waited: users and roles may have changed since. */
-export function confirmPermission<Request>(
+export function recheckPermission<Request>(
   rules: AuthRules,
   author: Author,
-  permission: Permission<Request>,
+  permission: AccessPolicy<Request>,
   request: Request,
 ): void {
   if (!rules.isEnabled || author.byMember || author.authRevision === rules.revision) return;

@@ -1,13 +1,13 @@
 import type { ByteString } from '../../lib/index.js';
 import type { Row, RowRange, TableName, Write } from './backend/backend.js';
-import { type OrderedMap, orderedMap } from './backend/ordered.js';
+import { type OrderedMap, orderedMap } from './ordered-map.js';
 import { EMPTY_VALUE } from './record.js';
 
 /** Approximate memory per row in addition to its bytes. */
 const ROW_OVERHEAD_BYTES = 100;
 
 /** Ordered changes that aren't in the backend yet: one memtable. `null` marks a removed row. */
-export class Overlay {
+export class Memtable {
   readonly #tables = new Map<TableName, OrderedMap<Buffer | null>>();
   /** Number of rows; a row written twice counts once. */
   #rows = 0;
@@ -134,8 +134,8 @@ class ChunkCursor implements Cursor {
 }
 
 /** Merges the rows of overlays (newest first) with those of the source below them, in order, up to the limit. */
-export function rangeOver(
-  overlays: readonly Overlay[],
+export function mergedRange(
+  overlays: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
@@ -151,15 +151,15 @@ export function rangeOver(
 export interface Chunk {
   readonly rows: readonly Row[];
   /** The last key scanned if there may be more after it; undefined if the whole range was scanned. */
-  readonly cut: ByteString | undefined;
+  readonly resumeAfter: ByteString | undefined;
 }
 
 /**
  * The first rows of a range, scanning at most `limit` rows of each source. This bounds the work even if a hundred
  * thousand removed rows aren't in the backend yet.
  */
-export function chunkOver(
-  overlays: readonly Overlay[],
+export function mergedChunk(
+  overlays: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
@@ -167,7 +167,7 @@ export function chunkOver(
   const cursors = cursorsOf(overlays, below, table, range);
   if (cursors !== undefined) return merge(cursors, range, range.limit);
   const rows = below.range(table, range);
-  return { rows, cut: rows.length < range.limit ? undefined : rows.at(-1)?.key };
+  return { rows, resumeAfter: rows.length < range.limit ? undefined : rows.at(-1)?.key };
 }
 
 /** The source below an overlay. */
@@ -177,7 +177,7 @@ interface RowSource {
 
 /** Returns undefined if no overlay has rows in the range. */
 function cursorsOf(
-  overlays: readonly Overlay[],
+  overlays: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
@@ -210,7 +210,7 @@ function merge(
   steps: number,
 ): Chunk & { readonly rows: Row[] } {
   const rows: Row[] = [];
-  let cut: ByteString | undefined;
+  let resumeAfter: ByteString | undefined;
   for (let step = 0; rows.length < limit && step < steps; step++) {
     let key: ByteString | undefined;
     let value: Buffer | null = null;
@@ -221,10 +221,10 @@ function merge(
         value = cursor.value;
       }
     }
-    if (key === undefined) return { rows, cut: undefined };
+    if (key === undefined) return { rows, resumeAfter: undefined };
     for (const cursor of cursors) if (cursor.key === key) cursor.advance();
     if (value !== null) rows.push({ key, value: keysOnly ? EMPTY_VALUE : value });
-    cut = key;
+    resumeAfter = key;
   }
-  return { rows, cut };
+  return { rows, resumeAfter };
 }

@@ -1,14 +1,14 @@
-import type { V2Action, V2Outcomes } from './types.js';
+import type { V2Action, V2ActionCounts } from './types.js';
 
 /** Counts what was done through the v2 API since the member's start. */
-export class V2Counts {
+export class V2Stats {
   readonly #outcomes = new Map<V2Action, { succeeded: number; failed: number }>();
 
-  get outcomes(): V2Outcomes {
+  get counts(): V2ActionCounts {
     return this.#outcomes;
   }
 
-  count(action: V2Action, succeeded: boolean): void {
+  record(action: V2Action, succeeded: boolean): void {
     let outcome = this.#outcomes.get(action);
     if (outcome === undefined) {
       outcome = { succeeded: 0, failed: 0 };

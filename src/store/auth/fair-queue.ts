@@ -17,7 +17,7 @@ const REFUSE_MS = 100;
 const MAX_REFUSED = 1_000;
 
 /** Who wants something done, and from where. */
-export interface Client {
+export interface LoginClient {
   /** Address of the host that sent the request; empty for this member itself. */
   readonly address: string;
   readonly user: string;
@@ -44,7 +44,7 @@ const NO_LINE: Line = { tasks: [], isResting: false };
  * Runs expensive tasks one at a time. Addresses take turns, and then the users from one address. Whoever tries many
  * passwords or user names hardly delays other hosts, and gets about a twentieth of one processor.
  */
-export class Turns {
+export class FairQueue {
   readonly #clock: Clock;
   /** By address; the first one is next. */
   readonly #lines = new Map<string, Line>();
@@ -58,7 +58,7 @@ export class Turns {
   }
 
   /** Whether a client finds too many tasks waiting. */
-  isFullFor({ address, user }: Client): boolean {
+  isFullFor({ address, user }: LoginClient): boolean {
     const { tasks, isResting } = this.#lines.get(hostOf(address)) ?? NO_LINE;
     const limit = isResting ? MAX_WAITING_AT_REST : MAX_WAITING_OF_ADDRESS;
     const limitOfUser = isResting ? MAX_WAITING_OF_USER_AT_REST : MAX_WAITING_OF_USER;
@@ -77,7 +77,7 @@ export class Turns {
   }
 
   /** `task` resolves with false for a wrong password. {@link refuse}s if {@link isFullFor} the client. */
-  run<T>(client: Client, task: () => Promise<T>): Promise<T> {
+  run<T>(client: LoginClient, task: () => Promise<T>): Promise<T> {
     if (this.isFullFor(client)) return this.refuse();
     const { user } = client;
     const host = hostOf(client.address);
