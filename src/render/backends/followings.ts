@@ -1,4 +1,4 @@
-import type { Following } from './types.js';
+import type { Following } from './source.js';
 
 /** The active followings of a source. Each is a task that runs until it is closed. */
 export class Followings {

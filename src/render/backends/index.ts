@@ -4,7 +4,7 @@ export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js'
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
 export { Mirror } from './mirror.js';
-export { openSource, type SourcePorts } from './open.js';
+export { openSource, type SourcePorts } from './registry.js';
 export { rangesOf, selects } from './ranges.js';
 export type { Rereading, VaultLogin } from './remote/spec.js';
 export type { SourceSpec } from './spec.js';
@@ -30,4 +30,4 @@ export type {
   Source,
   SourceTiming,
   Subtree,
-} from './types.js';
+} from './source.js';

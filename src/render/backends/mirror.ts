@@ -1,7 +1,7 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { cleanKey, keyOf } from './subtree.js';
-import type { ChangeBatch, Pair, Snapshot } from './types.js';
+import type { ChangeBatch, Pair, Snapshot } from './source.js';
 
 /**
  * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and `directory/name/…` both

@@ -1,6 +1,6 @@
 import { ALL_KEYS, type KeyRange, utf8ToByteString } from '../../lib/index.js';
 import { outermost } from './subtree.js';
-import type { Subtree } from './types.js';
+import type { Subtree } from './source.js';
 
 /**
  * Returns the non-overlapping ranges for some subtrees: for each subtree the key itself, and everything under `key/`.

@@ -1,7 +1,7 @@
 import type { Login } from '../../client/index.js';
 import type { RemoteSpec, Rereading } from './remote/spec.js';
 import type { TlsFiles } from './tls.js';
-import type { SourceTiming } from './types.js';
+import type { SourceTiming } from './source.js';
 
 /**
  * Describes the source of the keys. Plain data, because it is sent to the renderer's thread. `pollMs` is the interval

@@ -1,4 +1,4 @@
-import type { Change, Subtree } from './types.js';
+import type { Change, Subtree } from './source.js';
 
 /**
  * Returns the name under which a template sees a key: with a leading slash, without empty or `.` segments, and without

@@ -4,7 +4,7 @@ import { readRegister } from './register.js';
 import { readResource, type Surroundings } from './resource.js';
 import { openDocument } from './toml/document.js';
 import { Fields } from './toml/fields.js';
-import type { TomlTable } from './toml/toml.js';
+import type { TomlTable } from './toml/parse.js';
 import { type Generation, NOTHING_DEFINED, type Problem, type Resource } from './types.js';
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */

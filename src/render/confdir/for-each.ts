@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { type Environment, fromEnvironment } from './environment.js';
-import { joinKey } from './paths.js';
+import { joinKey } from './keys.js';
 import type { Fields } from './toml/fields.js';
 import type { ForEach, Item, Resource } from './types.js';
 

@@ -21,11 +21,11 @@ export { readService } from './recipes/service.js';
 export type { FoundRecipe, Recipe } from './recipes/types.js';
 export { defaultWait } from './reloading.js';
 export { MAX_OUTPUT_BYTES, PREFIX_MODES, type Selection } from './resource.js';
-export { settle } from './settle.js';
+export { settle } from './resolve.js';
 export { openDocument } from './toml/document.js';
 export { Fields } from './toml/fields.js';
 export { Positions } from './toml/positions.js';
-export { parseToml, type TomlTable } from './toml/toml.js';
+export { parseToml, type TomlTable } from './toml/parse.js';
 export {
   type ConfdFile,
   fileProblem,

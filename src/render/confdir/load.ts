@@ -3,13 +3,13 @@ import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Environment, recorded } from './environment.js';
 import { readFile } from './file.js';
-import { findFiles } from './find.js';
+import { findFiles } from './directory.js';
 import type { Reserved } from './ownership.js';
 import { isRecipe, readOwnRecipes, recipesOf } from './recipes/own-recipes.js';
 import type { Recipes } from './recipes/recipes.js';
 import { NO_DEFAULTS } from './reloading.js';
 import type { PrefixMode, Secrets, Selection } from './resource.js';
-import { settle } from './settle.js';
+import { settle } from './resolve.js';
 import { contents } from './toml/contents.js';
 import {
   type ConfdFile,

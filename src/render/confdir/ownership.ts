@@ -1,5 +1,5 @@
 import { isWithin } from '../../lib/index.js';
-import { realPath, realPaths } from './paths.js';
+import { realPath, realPaths } from './keys.js';
 import type { ConfdFile, Resource } from './types.js';
 
 /** A directory that must not contain any destination, and its name in messages. */

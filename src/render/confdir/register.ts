@@ -1,5 +1,5 @@
 import { fromEnvironment } from './environment.js';
-import { joinKey } from './paths.js';
+import { joinKey } from './keys.js';
 import { readProbe, textsWithEnvironment } from './recipes/probe.js';
 import { readPrefix, type Surroundings } from './resource.js';
 import type { Fields } from './toml/fields.js';

@@ -2,7 +2,7 @@ import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { otherAction } from '../../lib/subprocess/index.js';
 import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
-import { cleanPrefix, joinKey, variableKey } from './paths.js';
+import { cleanPrefix, joinKey, variableKey } from './keys.js';
 import type { ReloadingSurroundings } from './reloading.js';
 import { commandsOf, type Reloading, readReloading } from './reloading.js';
 import { Fields } from './toml/fields.js';

@@ -4,7 +4,7 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { bytesOf } from '../../../src/lib/text/byte-text.js';
 import { openRemote } from '../../../src/render/backends/remote/open.js';
-import type { RereadSource } from '../../../src/render/backends/remote/reread.js';
+import type { RereadSource } from '../../../src/render/backends/relisting.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';

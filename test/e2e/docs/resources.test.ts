@@ -5,7 +5,7 @@ import { readExec } from '../../../src/render/confdir/exec.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
 import { Fields } from '../../../src/render/confdir/toml/fields.js';
 import { Positions } from '../../../src/render/confdir/toml/positions.js';
-import { parseToml } from '../../../src/render/confdir/toml/toml.js';
+import { parseToml } from '../../../src/render/confdir/toml/parse.js';
 import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
 import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/types.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { flatten } from '../../../src/render/backends/files/flatten.js';
+import { flatten } from '../../../src/render/backends/flatten.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { Lookup, LookupResults, Resolver } from '../../../src/render/template/lookups.js';

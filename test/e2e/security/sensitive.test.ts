@@ -16,7 +16,7 @@ import {
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
-import { recorded } from '../../unit/render/backends/recorded.js';
+import { recorded } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** In every secret of these tests, and nowhere else. */

@@ -8,7 +8,7 @@ import type {
   Snapshot,
   Source,
   SourceListener,
-} from '../../../src/render/backends/types.js';
+} from '../../../src/render/backends/source.js';
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';
 import type { ClusterApi } from './api.js';

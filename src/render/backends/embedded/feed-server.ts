@@ -2,7 +2,7 @@ import { byteStringToUtf8, ConfetdError, messageOf, utf8ToByteString } from '../
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { authorText, byteText } from '../../../lib/text/index.js';
 import { rangesOf, selects } from '../ranges.js';
-import type { Change, ChangeOrigin, Pair } from '../types.js';
+import type { Change, ChangeOrigin, Pair } from '../source.js';
 import type {
   EmbeddedFeed,
   FeedBatch,
@@ -12,7 +12,7 @@ import type {
   FeedSink,
   FeedWatcher,
 } from './feed.js';
-import { LeaderWatch } from './leader-watch.js';
+import { LeaderWatch } from './leader-monitor.js';
 
 export interface FeedServerOptions {
   readonly post: (message: FeedMessage) => void;

@@ -1,6 +1,6 @@
 import type { ByteString, KeyRange } from '../../../lib/index.js';
 import type { NamedAuthor } from '../../../lib/text/index.js';
-import type { ChangeBatch, Pair } from '../types.js';
+import type { ChangeBatch, Pair } from '../source.js';
 
 /**
  * A pair in the form of the store; the same shape as KeyValue in store/, so that it can be passed on without

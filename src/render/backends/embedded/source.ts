@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from '../types.js';
+import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from '../source.js';
 import type { FeedMessage, FeedRequest } from './feed.js';
 
 interface Follower {

@@ -1,7 +1,7 @@
 import type { Login } from '../../../client/index.js';
 import { byteStringToUtf8 } from '../../../lib/index.js';
 import { hullOf } from '../ranges.js';
-import type { Subtree } from '../types.js';
+import type { Subtree } from '../source.js';
 
 /**
  * Adds what to do to an error of a cluster that doesn't let this daemon read its keys. Undefined if the error has

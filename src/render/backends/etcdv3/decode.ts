@@ -2,7 +2,7 @@ import { byteText } from '../../../lib/text/index.js';
 import { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { BinaryReader } from '../../../proto/index.js';
-import type { Pair } from '../types.js';
+import type { Pair } from '../source.js';
 
 /** The parts of an etcdserverpb.RangeResponse that loading needs. */
 export interface PairsPage {

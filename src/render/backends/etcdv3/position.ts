@@ -3,7 +3,7 @@ import { type KeyRange, mapConcurrently, storeOrigin, toBytes } from '../../../l
 import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import { rangesOf, selects } from '../ranges.js';
-import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../types.js';
+import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../source.js';
 
 const RANGES_AT_ONCE = 8;
 

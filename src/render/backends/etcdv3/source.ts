@@ -15,7 +15,7 @@ import { bytesOf } from '../../../lib/text/index.js';
 import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import { Followings } from '../followings.js';
 import { hullOf, rangesOf } from '../ranges.js';
-import type { Following, History, Pair, Snapshot, Source, SourceListener, Subtree } from '../types.js';
+import type { Following, History, Pair, Snapshot, Source, SourceListener, Subtree } from '../source.js';
 import { accessRemedy } from './access.js';
 import { decodePage, type PairsPage } from './decode.js';
 import { WatchPosition } from './position.js';

@@ -1,8 +1,8 @@
 import { ConfetdError, systemCode } from '../../../lib/index.js';
 import { type Log, silentLog } from '../../../lib/io/index.js';
-import type { PollPorts } from '../polled.js';
+import type { PollPorts } from '../polling.js';
 import type { LatestTls } from '../tls.js';
-import { type KeyStore, RereadSource } from './reread.js';
+import { type KeyStore, RereadSource } from '../relisting.js';
 import type { RemoteSpec, RemoteStore } from './spec.js';
 
 export type RemotePorts = PollPorts & { readonly log?: Log };
@@ -22,17 +22,17 @@ async function storeOf(spec: RemoteStore, ports: RemotePorts, tls?: LatestTls): 
   const { clock, log = silentLog } = ports;
   switch (spec.type) {
     case 'consul': {
-      const { ConsulStore, tokenOf } = await import('./consul.js');
+      const { ConsulStore, tokenOf } = await import('../consul/store.js');
       // A token file that can't be read is reported at the start.
       await tokenOf(spec);
       return new ConsulStore(spec, clock, tls);
     }
     case 'redis': {
-      const { RedisStore } = await withPackage('@redis/client', () => import('./redis.js'));
+      const { RedisStore } = await withPackage('@redis/client', () => import('../redis/store.js'));
       return new RedisStore(spec, tls);
     }
     case 'vault': {
-      const { VaultStore } = await import('./vault.js');
+      const { VaultStore } = await import('../vault/store.js');
       return new VaultStore(spec, { ...ports, log }, tls);
     }
   }

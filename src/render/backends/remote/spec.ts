@@ -1,6 +1,6 @@
 import type { Login } from '../../../client/index.js';
 import type { TlsFiles } from '../tls.js';
-import type { SourceTiming } from '../types.js';
+import type { SourceTiming } from '../source.js';
 
 /** Login methods of Vault (developer.hashicorp.com/vault/docs/auth). */
 export type VaultLogin =

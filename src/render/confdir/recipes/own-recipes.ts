@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, systemCode } from '../../../lib/index.js';
-import { findFiles } from '../find.js';
+import { findFiles } from '../directory.js';
 import { SHIPPED, shippedRecipes } from '../shipped-recipes.js';
 import { contents } from '../toml/contents.js';
 import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';

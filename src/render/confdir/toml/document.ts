@@ -2,7 +2,7 @@ import { placeOfBadByte, type TextPlace } from '../../../lib/text/index.js';
 import type { Problem } from '../types.js';
 import { Fields } from './fields.js';
 import { Positions } from './positions.js';
-import { parseToml, type TomlTable } from './toml.js';
+import { parseToml, type TomlTable } from './parse.js';
 
 export interface TomlDocument {
   readonly root: Fields;

@@ -5,7 +5,7 @@ import type { TextPlace } from '../../../lib/text/index.js';
 import { nearest } from '../../../lib/text/index.js';
 import type { Problem } from '../types.js';
 import { type KeyPath, Positions } from './positions.js';
-import type { TomlTable } from './toml.js';
+import type { TomlTable } from './parse.js';
 
 /**
  * Typed access to the keys of one table. A wrong value is reported as a {@link Problem} that says what was expected,

@@ -8,7 +8,7 @@ import type { FeedMessage } from '../../../../src/render/backends/embedded/feed.
 import { FeedServer } from '../../../../src/render/backends/embedded/feed-server.js';
 import { EmbeddedSource } from '../../../../src/render/backends/embedded/source.js';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
-import type { ChangeOrigin, Snapshot } from '../../../../src/render/backends/types.js';
+import type { ChangeOrigin, Snapshot } from '../../../../src/render/backends/source.js';
 import { formatId } from '../../../../src/store/cluster/identity.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';

@@ -5,7 +5,7 @@ import { readConfig } from '../../../../src/main/flags/config.js';
 import type { CallMessage, Thread } from '../../../../src/main/rendering/calls.js';
 import { Rendering } from '../../../../src/main/rendering/rendering.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { FeedStore } from '../../render/backends/feed-store.js';
+import { FeedStore } from '../../render/backends/embedded/feed-store.js';
 import { ManualClock } from '../../render/engine/rig.js';
 
 /** A worker thread that starts, unless `refusal` says why it can't. */

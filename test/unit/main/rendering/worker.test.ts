@@ -17,7 +17,7 @@ import type { RenderEvent } from '../../../../src/render/engine/report/events.js
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
 import { HandlebarsEngine } from '../../../../src/render/template/engines/handlebars/engine.js';
 import { nodeResolver } from '../../../../src/render/template/resolver.js';
-import { FeedStore } from '../../render/backends/feed-store.js';
+import { FeedStore } from '../../render/backends/embedded/feed-store.js';
 
 const clock = new NodeClock();
 let directory: string;

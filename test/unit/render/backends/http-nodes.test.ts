@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { HttpNodes } from '../../../../src/render/backends/remote/http.js';
+import { HttpNodes } from '../../../../src/render/backends/http-nodes.js';
 
 /** Nodes with one idle connection, and the server's end of it. */
 async function idle(keepsIdle: boolean): Promise<{ readonly nodes: HttpNodes; readonly socket: Socket }> {

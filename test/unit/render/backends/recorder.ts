@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/render/backends/types.js';
+import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/render/backends/source.js';
 
 /** Remembers what a following source tells, applies it, and lets tests await a state. */
 export class Recorder implements SourceListener {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { openSource } from '../../../../src/render/backends/open.js';
+import { openSource } from '../../../../src/render/backends/registry.js';
 import type { SourceSpec } from '../../../../src/render/backends/spec.js';
 import { openTls } from '../../../../src/render/backends/tls.js';
 import { Certificates, type Pair } from '../../server/certificates.js';

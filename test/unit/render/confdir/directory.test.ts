@@ -2,7 +2,7 @@ import { chmod, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
-import { root, template, useDirectory, write } from './support.js';
+import { root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 

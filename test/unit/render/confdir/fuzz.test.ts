@@ -4,7 +4,7 @@ import { Prng } from '../../../../src/lib/prng.js';
 import { readFile } from '../../../../src/render/confdir/file.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
 import { NO_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
-import { parseToml } from '../../../../src/render/confdir/toml/toml.js';
+import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
 import { repeats } from '../../../support/nightly.js';
 
 const INPUTS = repeats(10_000);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
-import { root, template, useDirectory, write } from './support.js';
+import { root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 

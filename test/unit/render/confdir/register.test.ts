@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
-import { problems, root, useDirectory, write } from './support.js';
+import { problems, root, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 

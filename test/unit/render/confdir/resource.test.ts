@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
-import { only, root, template, useDirectory, write } from './support.js';
+import { only, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 

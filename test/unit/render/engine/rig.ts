@@ -9,7 +9,7 @@ import type {
   Snapshot,
   Source,
   SourceListener,
-} from '../../../../src/render/backends/types.js';
+} from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Accounts } from '../../../../src/render/engine/ports/accounts.js';
 import type { RenderPorts } from '../../../../src/render/engine/ports/ports.js';

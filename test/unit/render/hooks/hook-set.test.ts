@@ -7,7 +7,7 @@ import type {
   Snapshot,
   Source,
   SourceListener,
-} from '../../../../src/render/backends/types.js';
+} from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
 import { VirtualClock } from '../../../sim/clock.js';

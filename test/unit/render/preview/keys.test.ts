@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { History, Snapshot } from '../../../../src/render/backends/types.js';
+import type { History, Snapshot } from '../../../../src/render/backends/source.js';
 import { changedKeys, historyOf, withDeletions } from '../../../../src/render/preview/keys.js';
 import { sourceOf } from '../engine/rig.js';
 

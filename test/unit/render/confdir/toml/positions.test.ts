@@ -1,7 +1,7 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, it } from 'vitest';
 import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.js';
-import { parseToml } from '../../../../../src/render/confdir/toml/toml.js';
+import { parseToml } from '../../../../../src/render/confdir/toml/parse.js';
 
 const lines = (...text: string[]) => text.join('\n');
 

@@ -1,0 +1,75 @@
+import type { Login } from '../../../client/index.js';
+import { messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
+import { withDeadline } from '../../../lib/io/index.js';
+import { fieldsOf, parseJson } from '../../../lib/text/index.js';
+import { basicAuthorization, HttpNodes, type HttpOptions } from '../http-nodes.js';
+import { describe, isV2, lacksV2 } from './v2-store.js';
+
+/** Where a server may have keys. */
+export type Keyspaces =
+  /** confetd: both APIs show the same keys. */
+  | 'shared'
+  /** etcd 2. */
+  | 'v2'
+  /** etcd 3 with --enable-v2: each API has its own keys. */
+  | 'both'
+  /** etcd 3.0 to 3.5 without --enable-v2: it may have v2 keys that it doesn't serve. */
+  | 'v2 disabled'
+  /** etcd 3.6 or later, which doesn't start with v2 keys. */
+  | 'v3';
+
+/** How long the other nodes are waited for if one has its v2 API disabled. */
+const PROBE_TIMEOUT_MS = 5_000;
+
+/** Asks all nodes at once, because each has its own --enable-v2. Rejects with their errors if none of them tells. */
+export async function detectKeyspaces(
+  nodes: readonly string[],
+  options: HttpOptions,
+  login: Login | undefined,
+  signal: AbortSignal,
+): Promise<Keyspaces> {
+  const socket = nodes.find((node) => /^unixs?:/i.test(node));
+  if (socket !== undefined) throw new Error(`the v2 API isn't read through ${socket}: use --backend etcdv3`);
+  const clients = nodes.map((node) => ({ node, http: new HttpNodes([node], options) }));
+  const done = new AbortController();
+  const probes = clients.map(({ node, http }) =>
+    withDeadline(options.clock, PROBE_TIMEOUT_MS, AbortSignal.any([signal, done.signal]), (bounded) =>
+      probe(http, login, bounded).catch((error: unknown) => {
+        throw bounded.aborted ? new Error(`${node}: ${messageOf(error)}`, { cause: error }) : error;
+      }),
+    ),
+  );
+  try {
+    return await Promise.any(
+      probes.map(async (one) => {
+        const keyspaces = await one;
+        if (keyspaces === 'v2 disabled') throw new Error(keyspaces);
+        return keyspaces;
+      }),
+    );
+  } catch {
+    const results = await Promise.allSettled(probes);
+    const errors = results.flatMap((result): unknown[] =>
+      result.status === 'rejected' ? [result.reason] : [],
+    );
+    if (errors.length < nodes.length) return 'v2 disabled';
+    throw new Error(errors.map(messageOf).join('; '), { cause: errors.at(-1) });
+  } finally {
+    done.abort();
+    for (const { http } of clients) http.close();
+  }
+}
+
+async function probe(http: HttpNodes, login: Login | undefined, signal: AbortSignal): Promise<Keyspaces> {
+  const headers = basicAuthorization(login);
+  const version = await http.send({ path: '/version', headers }, signal);
+  if (version.headers[SHARED_KEYS_HEADER] !== undefined) return 'shared';
+  const { etcdserver } = fieldsOf(parseJson(version.text));
+  const [major = 0, minor = 0] = typeof etcdserver === 'string' ? etcdserver.split('.').map(Number) : [];
+  const keys = await http.send({ path: '/v2/keys/', headers }, signal);
+  if (isV2(keys)) return major >= 3 ? 'both' : 'v2';
+  if (lacksV2(keys)) return major > 3 || minor >= 6 ? 'v3' : 'v2 disabled';
+  throw new Error(
+    `${keys.node} doesn't say whether it has v2 keys (${describe(keys)}): if the keys are in the v3 API, use --backend etcdv3`,
+  );
+}

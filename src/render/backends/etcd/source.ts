@@ -1,0 +1,191 @@
+import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import type { Log } from '../../../lib/io/index.js';
+import { sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
+import { Followings } from '../followings.js';
+import { type PollPorts, retryMs } from '../polling.js';
+import { HttpNodes, type HttpOptions } from '../http-nodes.js';
+import { RereadSource } from '../relisting.js';
+import type { Rereading } from '../remote/spec.js';
+import type { EtcdSpec } from '../spec.js';
+import { inSubtree } from '../subtree.js';
+import type { LatestTls } from '../tls.js';
+import type { Following, History, Snapshot, Source, SourceListener, Subtree } from '../source.js';
+import { detectKeyspaces, type Keyspaces } from './detect.js';
+import { EtcdV2Store } from './v2-store.js';
+
+/** Time limit for asking the v3 API whether it has the keys that v2 lacks. */
+const V3_CHECK_MS = 3_000;
+
+type Spec = EtcdSpec & { readonly v2: Rereading };
+
+/**
+ * confd's backend `etcd`: the v2 API of a server that has v2 keys of its own, and otherwise the v3 API. An API that
+ * fails is never replaced by the other one, and the choice holds until the process ends.
+ */
+export class EtcdSource implements Source {
+  readonly name = 'etcd';
+  readonly history: History;
+  readonly #spec: Spec;
+  readonly #ports: PollPorts & { readonly log: Log };
+  readonly #http: HttpOptions;
+  readonly #v3: Source;
+  readonly #followings = new Followings();
+  #keyspaces: Keyspaces | undefined;
+
+  constructor(spec: Spec, v3: Source, ports: PollPorts & { readonly log: Log }, tls?: LatestTls) {
+    const scheme = tls === undefined ? 'http' : 'https';
+    this.#spec = spec;
+    this.#ports = ports;
+    this.#http = {
+      scheme,
+      clock: ports.clock,
+      tls,
+      dialTimeoutMs: spec.timing?.dialTimeoutMs,
+      keepsIdle: true,
+    };
+    this.#v3 = v3;
+    this.history = {
+      loadAt: async (subtrees, revision, signal) =>
+        (await this.#history(signal)).loadAt(subtrees, revision, signal),
+      deletedAt: async (key, from, to, signal) =>
+        (await this.#history(signal)).deletedAt(key, from, to, signal),
+    };
+  }
+
+  /** Fails if a subtree doesn't exist, as confd does, unless the server is confetd. */
+  async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
+    const keyspaces = await this.#detect(signal);
+    if (!hasV2(keyspaces)) {
+      const snapshot = await this.#v3.load(subtrees, signal);
+      const missing = subtrees.filter((subtree) => !hasKeys(snapshot, subtree));
+      if (missing.length > 0 && keyspaces !== 'shared') throw this.#failure(withoutV2(missing));
+      return snapshot;
+    }
+    const v2 = this.#openV2(async (missing) => {
+      await this.#refuseV3Keys(missing, signal);
+      if (missing.includes('')) return;
+      throw new Error(`Key not found (${namesOf(missing)}): create it, or take it out of keys`);
+    });
+    try {
+      return await v2.load(subtrees, signal);
+    } finally {
+      await v2.close();
+    }
+  }
+
+  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+    let following: Following | undefined;
+    const started = this.#followings.start(async (signal) => {
+      const keyspaces = await this.#untilDetected(subtrees, listener, signal);
+      if (keyspaces === undefined || signal.aborted) return;
+      const v2 = hasV2(keyspaces)
+        ? this.#openV2((missing, until) => this.#refuseV3Keys(missing, until))
+        : undefined;
+      following = (v2 ?? this.#v3).follow(subtrees, listener);
+      await unlessAborted(new Promise(() => undefined), signal);
+      await (v2 ?? following).close();
+    });
+    return { ...started, catchUp: async (revision, signal) => following?.catchUp?.(revision, signal) };
+  }
+
+  async close(): Promise<void> {
+    await this.#followings.close();
+    await this.#v3.close();
+  }
+
+  /** Retries until it is clear which API has the keys. Resolves with undefined if the signal aborts before. */
+  async #untilDetected(
+    subtrees: readonly Subtree[],
+    listener: SourceListener,
+    signal: AbortSignal,
+  ): Promise<Keyspaces | undefined> {
+    const { clock, random, log } = this.#ports;
+    let reported = '';
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        const keyspaces = await this.#detect(signal);
+        if (keyspaces !== 'v2 disabled' || this.#keyspaces !== undefined) return keyspaces;
+        const snapshot = await this.#v3.load(subtrees, signal);
+        if (!subtrees.some((subtree) => hasKeys(snapshot, subtree))) throw this.#failure(withoutV2(subtrees));
+        log.warn(
+          {},
+          'etcd was started without --enable-v2, so its v3 keys are read: use --backend etcdv3 if they are meant',
+        );
+        this.#keyspaces = keyspaces;
+        return keyspaces;
+      } catch (error) {
+        if (signal.aborted) break;
+        if (messageOf(error) !== reported) listener.lost(messageOf(error));
+        reported = messageOf(error);
+        await sleep(clock, retryMs(random, failures, this.#spec.timing), signal);
+      }
+    }
+    return undefined;
+  }
+
+  async #detect(signal: AbortSignal): Promise<Keyspaces> {
+    if (this.#keyspaces !== undefined) return this.#keyspaces;
+    const { endpoints, login } = this.#spec;
+    try {
+      const keyspaces = await detectKeyspaces(endpoints, this.#http, login, signal);
+      // An operator who is told that v3 is empty may still restart etcd with --enable-v2.
+      if (keyspaces !== 'v2 disabled') this.#keyspaces ??= keyspaces;
+      return this.#keyspaces ?? keyspaces;
+    } catch (error) {
+      throw this.#failure(messageOf(error), error);
+    }
+  }
+
+  #openV2(checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>): Source {
+    const { endpoints, login, timing, v2 } = this.#spec;
+    const { clock, random } = this.#ports;
+    const http = new HttpNodes(endpoints, this.#http);
+    const store = new EtcdV2Store({ http, nodes: this.#nodes, login, clock, checkMissing });
+    return new RereadSource(store, { ...v2, clock, random, timing });
+  }
+
+  /** Fails if the v3 API has keys in subtrees that the v2 API lacks: then the wrong backend was chosen. */
+  async #refuseV3Keys(missing: readonly Subtree[], signal: AbortSignal): Promise<void> {
+    if (this.#keyspaces !== 'both') return;
+    // The v3 API has its own users, so it may refuse this one.
+    const snapshot = await withDeadline(this.#ports.clock, V3_CHECK_MS, signal, (bounded) =>
+      this.#v3.load(missing, bounded),
+    ).catch(() => undefined);
+    const found = missing.filter((subtree) => snapshot !== undefined && hasKeys(snapshot, subtree));
+    if (found.length === 0) return;
+    throw new Error(
+      `the keys under ${namesOf(found)} are in the v3 API, but --backend etcd reads the v2 API, as confd 0.16 does: use --backend etcdv3`,
+    );
+  }
+
+  async #history(signal: AbortSignal): Promise<History> {
+    const history = hasV2(await this.#detect(signal)) ? undefined : this.#v3.history;
+    if (history === undefined) throw this.#failure('the v2 API keeps no earlier revisions');
+    return history;
+  }
+
+  /** The nodes for messages, without passwords. */
+  get #nodes(): string {
+    return this.#spec.endpoints.map((node) => node.replace(/\/\/[^@/]*@/, '//')).join(', ');
+  }
+
+  #failure(why: string, cause?: unknown): ConfetdError {
+    return new ConfetdError('source', `etcd (${this.#nodes}): ${why}`, { cause });
+  }
+}
+
+function hasV2(keyspaces: Keyspaces): boolean {
+  return keyspaces === 'v2' || keyspaces === 'both';
+}
+
+function hasKeys({ pairs }: Snapshot, subtree: Subtree): boolean {
+  return pairs.some(({ key }) => inSubtree(subtree, key) && !key.startsWith(RESERVED_DIRECTORY));
+}
+
+function withoutV2(subtrees: readonly Subtree[]): string {
+  return `it has no v2 API, and its v3 API has no key under ${namesOf(subtrees)}: start etcd with --enable-v2 (before 3.6) if the keys are v2 keys; otherwise use --backend etcdv3`;
+}
+
+function namesOf(subtrees: readonly Subtree[]): string {
+  return subtrees.map((subtree) => subtree || '/').join(', ');
+}

@@ -1,0 +1,247 @@
+import { fieldsOf } from '../../../lib/text/index.js';
+import { flatten } from '../flatten.js';
+import { inSubtree } from '../subtree.js';
+import type { LatestTls } from '../tls.js';
+import type { Subtree } from '../source.js';
+import { encoded, type HttpAnswer, HttpNodes } from '../http-nodes.js';
+import type { KeyStore, Reading, Version } from '../relisting.js';
+import { bodyOf, errorText, type VaultPorts, VaultSession, type VaultSpec } from './session.js';
+
+/** Limits for nested directories and for the total number of secrets. */
+const MAX_DEPTH = 64;
+const MAX_SECRETS = 100_000;
+
+interface Mount {
+  /** Mount path with a trailing but no leading slash, such as `secret/`. */
+  readonly path: string;
+  readonly version: 1 | 2;
+  /** Another one each time an engine is mounted; undefined if Vault hasn't said. */
+  readonly id?: string | undefined;
+  /** A secret is the whole response of the HTTP API, under the path of the HTTP API. */
+  readonly isRaw?: boolean;
+}
+
+/** What the name of a subtree stands for in Vault. */
+type Kind = 'directory' | 'secret' | 'field';
+
+interface Found {
+  readonly mount: Mount;
+  /** Empty if there is nothing under that name. */
+  readonly kinds: readonly Kind[];
+  readonly keys: ReadonlyMap<string, string>;
+}
+
+/** Vault has responded with 403. */
+class Forbidden extends Error {}
+
+/**
+ * Secrets in Vault's KV engines, versions 1 and 2, over its HTTP API. A secret `/secret/app` is a key whose value is
+ * its JSON (or plain text, if its only field is `value`), and each field is a key below it. Vault doesn't report
+ * changes.
+ */
+export class VaultStore implements KeyStore {
+  readonly name = 'vault';
+  readonly nodes: string;
+  readonly #http: HttpNodes;
+  readonly #session: VaultSession;
+  /** Where each subtree was found the last time that it had keys. */
+  readonly #known = new Map<Subtree, Pick<Found, 'mount' | 'kinds'>>();
+
+  constructor(spec: VaultSpec, ports: VaultPorts, tls?: LatestTls) {
+    const { nodes, timing } = spec;
+    const { clock } = ports;
+    this.nodes = nodes.join(', ');
+    this.#http = new HttpNodes(nodes, { scheme: 'https', clock, tls, dialTimeoutMs: timing?.dialTimeoutMs });
+    this.#session = new VaultSession(this.#http, spec, ports);
+  }
+
+  get disconnects(): number {
+    return this.#http.disconnects;
+  }
+
+  async read(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Reading> {
+    const mayLogIn = this.#session.isReplaceable;
+    try {
+      return await this.#readAll(subtrees, signal);
+    } catch (error) {
+      if (!(error instanceof Forbidden)) throw error;
+      const { status } = await this.#session.lookUp(signal);
+      if (status === 200) throw error;
+      if (mayLogIn) {
+        await this.#session.logIn(signal);
+        return await this.#readAll(subtrees, signal);
+      }
+      if (status !== 403) throw error;
+      throw new Error(
+        `the token has expired, was revoked, or has no policy for ${subtrees.join(', ')}: set another with --auth-token or VAULT_TOKEN, or log in with --auth-type`,
+        { cause: error },
+      );
+    }
+  }
+
+  keepAlive(signal: AbortSignal): Promise<void> {
+    return this.#session.keepAlive(signal);
+  }
+
+  close(): Promise<void> {
+    this.#http.close();
+    return Promise.resolve();
+  }
+
+  async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Reading> {
+    const keys = new Map<string, string>();
+    const versions = new Map<Subtree, Version>();
+    for (const subtree of subtrees) {
+      if (subtree === '') {
+        throw new Error('vault lists no mounts: write keys, or a prefix, that begin with one (/secret/app)');
+      }
+      const found = await this.#readSubtree(subtree, signal);
+      const { mount, kinds } = found;
+      if (kinds.length > 0) this.#known.set(subtree, { mount, kinds });
+      versions.set(subtree, { id: mount.id });
+      for (const [key, value] of found.keys) keys.set(key, value);
+    }
+    return { keys, versions, where: this.nodes, changed: undefined };
+  }
+
+  async #readSubtree(subtree: Subtree, signal: AbortSignal): Promise<Found> {
+    const answer = await this.#session.get(`/v1/sys/internal/ui/mounts${encoded(subtree)}`, signal);
+    if (answer.status === 200) return await this.#readIn(mountOf(subtree, answer), subtree, signal);
+    if (answer.status !== 403 && answer.status !== 404)
+      throw new Error(`can't look up ${subtree}: ${errorText(answer)}`);
+    // A proxy may allow nothing but the secrets themselves. The mount is then the one in which they are found.
+    const known = this.#known.get(subtree)?.mount;
+    if (known !== undefined && known.id === undefined) return await this.#readIn(known, subtree, signal);
+    for (const mount of possibleMounts(subtree)) {
+      const found = await this.#readIn(mount, subtree, signal).catch(() => undefined);
+      if (found !== undefined && found.kinds.length > 0) return found;
+    }
+    signal.throwIfAborted();
+    throw new Forbidden(
+      `no secrets engine is mounted at ${subtree}, or this login may not see it (${errorText(answer)})`,
+    );
+  }
+
+  async #readIn(mount: Mount, subtree: Subtree, signal: AbortSignal): Promise<Found> {
+    const name = subtree.slice(1 + mount.path.length);
+    if (mount.version === 1 || !name.startsWith('data/'))
+      return await this.#readName(mount, name, subtree, signal);
+    // confd doesn't know version 2, so its users write `/secret/data/app` for `/secret/app`.
+    const raw = await this.#readName({ ...mount, isRaw: true }, name.slice('data/'.length), subtree, signal);
+    if (raw.kinds.length > 0 || this.#known.get(subtree)?.mount.isRaw === true) return raw;
+    // The engine may also have a directory that is named `data`.
+    return await this.#readName({ ...mount, isRaw: false }, name, subtree, signal);
+  }
+
+  /**
+   * Reads a name as a secret, as a directory, and as a field of a secret. A policy usually allows only the one that
+   * applies. A refusal of the others is an error only if nothing is found, or if that is where keys were found before.
+   */
+  async #readName(mount: Mount, name: string, subtree: Subtree, signal: AbortSignal): Promise<Found> {
+    const all = new Map<string, string>();
+    const kinds: Kind[] = [];
+    const refusals = new Map<Kind, Forbidden>();
+    const refusedAs = (kind: Kind) => (error: unknown) => {
+      if (!(error instanceof Forbidden)) throw error;
+      refusals.set(kind, error);
+      return undefined;
+    };
+    if (name !== '') await this.#readSecret(mount, name, all, signal).catch(refusedAs('secret'));
+    if (all.size > 0) kinds.push('secret');
+    const directory = name === '' ? '' : `${name}/`;
+    const names = (await this.#list(mount, directory, signal).catch(refusedAs('directory'))) ?? [];
+    await this.#readEntries(mount, directory, names, all, 0, signal);
+    if (names.length > 0) kinds.push('directory');
+    const parent = name.slice(0, Math.max(0, name.lastIndexOf('/')));
+    if (kinds.length === 0 && parent !== '')
+      await this.#readSecret(mount, parent, all, signal).catch(refusedAs('field'));
+    const keys = new Map([...all].filter(([key]) => inSubtree(subtree, key)));
+    if (kinds.length === 0 && keys.size > 0) kinds.push('field');
+    const required =
+      this.#known.get(subtree)?.kinds ?? (kinds.length > 0 ? [] : (['secret', 'directory'] as const));
+    for (const [kind, refusal] of refusals) if (required.some((one) => one === kind)) throw refusal;
+    return { mount, kinds, keys };
+  }
+
+  /** The names in a directory; those of directories end with a slash. */
+  async #list(mount: Mount, directory: string, signal: AbortSignal): Promise<readonly string[]> {
+    const path = `${mount.path}${mount.version === 2 ? 'metadata/' : ''}${directory}`;
+    const answer = await this.#session.get(`/v1/${encoded(path)}?list=true`, signal);
+    if (answer.status === 404) return [];
+    if (answer.status !== 200) {
+      const advice = `allow "list" on ${path}, or name each secret in keys`;
+      throw failure(`can't list ${mount.path}${directory}`, answer, advice);
+    }
+    const names = fieldsOf(bodyOf(answer).data).keys;
+    return (Array.isArray(names) ? (names as readonly unknown[]) : []).filter(
+      (name) => typeof name === 'string',
+    );
+  }
+
+  async #readEntries(
+    mount: Mount,
+    directory: string,
+    names: readonly string[],
+    keys: Map<string, string>,
+    depth: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (depth > MAX_DEPTH)
+      throw new Error(`${mount.path}${directory}: nested deeper than ${MAX_DEPTH} directories`);
+    for (const path of names.map((name) => directory + name)) {
+      if (path.endsWith('/'))
+        await this.#readEntries(mount, path, await this.#list(mount, path, signal), keys, depth + 1, signal);
+      else await this.#readSecret(mount, path, keys, signal);
+    }
+  }
+
+  /** Adds nothing if there is no such secret. */
+  async #readSecret(
+    mount: Mount,
+    name: string,
+    keys: Map<string, string>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const path = `${mount.path}${mount.version === 2 ? 'data/' : ''}${name}`;
+    const answer = await this.#session.get(`/v1/${encoded(path)}`, signal);
+    if (answer.status === 404) return;
+    if (answer.status !== 200)
+      throw failure(`can't read ${mount.path}${name}`, answer, `allow "read" on ${path}`);
+    const { data } = bodyOf(answer);
+    const secret = mount.version === 2 && mount.isRaw !== true ? fieldsOf(data).data : data;
+    // A deleted version has no data.
+    if (typeof secret !== 'object' || secret === null) return;
+    const key = `/${mount.path}${mount.isRaw === true ? 'data/' : ''}${name}`;
+    const fields = new Map<string, string>();
+    flatten(secret, fields);
+    const only = Object.keys(secret).length === 1 ? fieldsOf(secret).value : undefined;
+    keys.set(key, typeof only === 'string' ? only : JSON.stringify(secret));
+    for (const [path, value] of fields) keys.set(key + path, value);
+    if (keys.size > MAX_SECRETS) throw new Error(`more than ${MAX_SECRETS} keys: set narrower keys`);
+  }
+}
+
+function mountOf(subtree: Subtree, answer: HttpAnswer): Mount {
+  const { type, path, options, uuid, accessor } = fieldsOf(bodyOf(answer).data);
+  if (type !== 'kv' && type !== 'generic') {
+    throw new Error(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
+  }
+  return {
+    path: typeof path === 'string' ? path : `${subtree.split('/')[1]}/`,
+    version: fieldsOf(options).version === '2' ? 2 : 1,
+    id: [uuid, accessor].find((id) => typeof id === 'string'),
+  };
+}
+
+/** Version 1, whose paths don't depend on where the mount ends, and then version 2 at each parent of the subtree. */
+function possibleMounts(subtree: Subtree): readonly Mount[] {
+  const segments = subtree.split('/').slice(1);
+  const paths = segments.map((_segment, at) => `${segments.slice(0, at + 1).join('/')}/`);
+  return [{ path: paths[0] ?? '', version: 1 }, ...paths.map((path) => ({ path, version: 2 as const }))];
+}
+
+/** `policyAdvice` says how to change the policy, in case that is the reason. */
+function failure(what: string, answer: HttpAnswer, policyAdvice: string): Error {
+  const message = `${what}: ${errorText(answer)}`;
+  return answer.status === 403 ? new Forbidden(`${message}: ${policyAdvice}`) : new Error(message);
+}

@@ -1,0 +1,54 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { FileSource, type WatchPaths } from '../../../../src/render/backends/file/source.js';
+import { polled } from '../../../../src/render/backends/polling.js';
+import { Recorder } from './recorder.js';
+
+const ports = { clock: new NodeClock(), random: new NodeRandom() };
+const unwatched: WatchPaths = () => Promise.reject(new Error('nobody watches a polled source'));
+
+test('a polled source is read every interval, told only where it differs, and survives trouble', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'polled-'));
+  const path = join(directory, 'keys.json');
+  await writeFile(path, '{"a": 1}');
+  const source = polled(new FileSource([path], unwatched), 20, ports);
+  const recorder = new Recorder();
+  const following = source.follow([''], recorder);
+  await recorder.until(() => recorder.state.get('/a') === '1');
+  expect(recorder.finds).toEqual(['file, read every 0.02 s']);
+  await writeFile(path, '{"a": 2}');
+  await recorder.until(() => recorder.state.get('/a') === '2');
+  expect(recorder.snapshots).toHaveLength(2);
+  await writeFile(path, '{');
+  await recorder.until(() => recorder.losses.length === 1);
+  expect(recorder.losses[0]).toContain('keys.json');
+  expect(recorder.state.get('/a')).toBe('2');
+  await writeFile(path, '{"a": 3}');
+  await recorder.until(() => recorder.state.get('/a') === '3');
+  expect([recorder.losses.length, recorder.finds.length]).toEqual([1, 2]);
+  await following.close();
+  await source.close();
+  await rm(directory, { recursive: true });
+});
+
+test('of a directory only files whose name fits the filter are read', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'filter-'));
+  await mkdir(join(directory, 'sub'));
+  await writeFile(join(directory, 'app-1.yaml'), 'a: 1');
+  await writeFile(join(directory, 'sub', 'app-2.yaml'), 'b: 2');
+  await writeFile(join(directory, 'other.yaml'), 'c: 3');
+  const source = new FileSource([directory], unwatched, 'app-?.yaml');
+  const { pairs } = await source.load([''], new AbortController().signal);
+  expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
+  await rm(directory, { recursive: true });
+});
+
+test.each(['[a', 'a\\', '[]'])('the filter %s is refused', (pattern) => {
+  expect(() => new FileSource(['keys.yaml'], unwatched, pattern)).toThrow(
+    `--filter ${JSON.stringify(pattern)}`,
+  );
+});

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import { load } from '../../../../src/render/confdir/load.js';
+import { only, root, template, useDirectory, write } from './temporary-confdir.js';
+
+useDirectory();
+
+describe('what confd accepts', () => {
+  it('is an empty text in place of no value', async () => {
+    const unset = ['mode', 'owner', 'group', 'check_cmd', 'reload_cmd'].map((key) => `${key} = ""`);
+    expect(await only(template(unset.join('\n')))).toEqual(await only(template()));
+  });
+
+  it.each([
+    ['0644', 0o644],
+    ['0o644', 0o644],
+    ['0_644', 0o644],
+    ['0x1A4', 0o644],
+    ['0b110100100', 0o644],
+    ['0100644', 0o644],
+    ['04755', 0o4755],
+    ['0', 0],
+  ])('is the mode %s in any notation of Go', async (text, mode) => {
+    expect(await only(template(`mode = "${text}"`))).toMatchObject({ mode });
+  });
+
+  it('is a key in capitals, but not the same key twice', async () => {
+    const resource = await only(
+      '[Template]\nSrc = "x.tmpl"\nDEST = "/tmp/x"\nKeys = ["/a"]\nReload_Cmd = "r"',
+    );
+    expect(resource).toMatchObject({ src: 'x.tmpl', dest: '/tmp/x', subtrees: ['/a'], reloadCmd: 'r' });
+    await write('a.toml', template('keys = ["/a"]\nKeys = ["/b"]'));
+    expect((await load(root)).problems).toMatchObject([
+      { line: 5, message: 'unknown key Keys: did you mean keys?' },
+    ]);
+  });
+
+  it('is a template’s path with a slash in front', async () => {
+    const resource = await only('[template]\nsrc = "/x.tmpl"\ndest = "/tmp/x"');
+    expect(resource?.srcPath).toBe(`${root}/templates/x.tmpl`);
+  });
+});
+
+describe('keys select what they do in confd', () => {
+  const selected = async (toml: string, selection?: 'paths' | 'text' | 'variables', prefix?: string) => {
+    await write('a.toml', template(toml));
+    const [resource] = (await load(root, { selection, prefix })).resources;
+    return [resource?.prefix, ...(resource?.subtrees ?? [])];
+  };
+
+  it('by path in etcd', async () => {
+    expect(await selected('keys = ["/app", "b/*", "/"]')).toEqual(['', '/app', '/b', '']);
+  });
+
+  it('by their beginning in files and in Consul', async () => {
+    expect(await selected('keys = ["/app", "/"]', 'text', 'p')).toEqual(['/p', '/p/app//', '/p']);
+  });
+
+  it('by the variable’s name in the environment', async () => {
+    expect(await selected('keys = ["SERVERS", "/broker_id"]', 'variables')).toEqual([
+      '',
+      '/servers//',
+      '/broker/id//',
+    ]);
+    // No key begins with `/My_App`, so confd can't remove it.
+    expect(await selected('keys = ["/"]', 'variables', '/My_App')).toEqual(['', '/my/app//']);
+    expect(await selected('', 'variables', '/app')).toEqual(['/app', '/app']);
+  });
+});

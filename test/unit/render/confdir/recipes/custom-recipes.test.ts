@@ -1,0 +1,89 @@
+import { rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import {
+  type LoadOptions,
+  readCopies,
+  readFiles,
+  reservedDirectories,
+} from '../../../../../src/render/confdir/load.js';
+import { settle } from '../../../../../src/render/confdir/resolve.js';
+import type { ConfdFile, Generation } from '../../../../../src/render/confdir/types.js';
+import { root, template, useDirectory, write } from '../temporary-confdir.js';
+
+useDirectory();
+
+const recipe = (name: string, ...lines: readonly string[]) =>
+  write(`../services/${name}.toml`, lines.join('\n'));
+const options: LoadOptions = {};
+
+async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
+  const reserved = reservedDirectories(root, options);
+  return settle(await readFiles(root, options, previous), { reserved, previous });
+}
+
+/** As after a restart: from copies of the files that were in effect. */
+function restored({ files = [] }: Generation): readonly ConfdFile[] {
+  const copies = files.map(({ name, text, env }) => ({ name, text, env }));
+  return readCopies(copies, root, options);
+}
+
+const reloads = ({ resources }: Generation) => resources.map(({ service }) => service?.reload);
+const told = ({ problems }: Generation) =>
+  problems.map(({ file, line, message }) => `${file.slice(root.length + 1)}:${line}: ${message}`);
+
+describe('a recipe in CONFDIR/services', () => {
+  it('extends the recipe of the package, or adds one', async () => {
+    await recipe('nginx', 'reload_cmd = "service nginx reload"');
+    await recipe('billing', 'reload_signal = "SIGUSR1"', 'proof = { sockets = true }');
+    await write('a.toml', template('service = "nginx"'));
+    await write('b.toml', template('service = "billing"').replace('a.conf', 'b.conf'));
+    const now = await read();
+    expect(told(now)).toEqual([]);
+    expect(reloads(now)).toEqual([{ command: 'service nginx reload' }, { signal: 'SIGUSR1' }]);
+    expect(now.resources[0]?.service).toMatchObject({ proof: { type: 'workers' }, unit: 'nginx.service' });
+  });
+
+  it('stays in use in its last valid version, also for new resources and after a restart', async () => {
+    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }');
+    await write('a.toml', template('service = "billing"'));
+    const first = await read();
+    await recipe('billing', 'reload_cmd = "two"', 'prof = { exit = true }');
+    await write('b.toml', template('service = "billing"').replace('a.conf', 'b.conf'));
+    const error = 'services/billing.toml:2: unknown key prof: did you mean proof?';
+    for (const previous of [first.files, restored(first)]) {
+      const now = await read(previous);
+      expect(told(now)).toContain(error);
+      expect(reloads(now)).toEqual([{ command: 'one' }, { command: 'one' }]);
+      expect(reloads(await read(restored(now)))).toEqual(reloads(now));
+    }
+    await recipe('billing', 'reload_cmd = "two"', 'proof = { exit = true }');
+    const last = await read(first.files);
+    expect([told(last), reloads(last)]).toEqual([[], [{ command: 'two' }, { command: 'two' }]]);
+  });
+
+  it('without a valid version keeps the resources as they were, and says why', async () => {
+    await write('a.toml', template('service = "nginx"'));
+    const first = await read();
+    await recipe('nginx', 'reload_signal = 1');
+    const now = await read(first.files);
+    expect(told(now)).toEqual([
+      expect.stringMatching(/^services\/nginx\.toml:1: reload_signal is 1: expected text/),
+      'conf.d/a.toml:4: the recipe services/nginx.toml has an error: correct it first',
+    ]);
+    expect(reloads(now)).toEqual([{ signal: 'SIGHUP' }]);
+  });
+
+  it('is remembered while a previous version of a resource needs it, even if it is gone', async () => {
+    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }');
+    await write('a.toml', template('service = "billing"'));
+    const first = await read();
+    await rename(join(root, 'services'), join(root, 'moved'));
+    const second = await read(first.files);
+    expect(told(second)).toEqual([expect.stringContaining('there is no recipe for the service "billing"')]);
+    expect(reloads(await read(restored(second)))).toEqual([{ command: 'one' }]);
+    await rm(join(root, 'conf.d/a.toml'));
+    await write('b.toml', '# nothing');
+    expect((await read(second.files)).files?.map(({ name }) => name)).toEqual(['b.toml']);
+  });
+});

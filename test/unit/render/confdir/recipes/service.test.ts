@@ -1,0 +1,206 @@
+import { describe, expect, it } from 'vitest';
+import { load } from '../../../../../src/render/confdir/load.js';
+import { only, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
+
+useDirectory();
+
+const MAIN = ['[template]', 'src = "nginx.hbs"', 'dest = "/etc/nginx/nginx.conf"'];
+
+async function resource(...lines: readonly string[]) {
+  const found = await only([...lines, ''].join('\n'), { cwd: '/srv', env: { PORT: '81' } });
+  if (found === undefined) throw new Error('no resource');
+  return found;
+}
+
+describe('service', () => {
+  it('takes the commands, the reload and the proof from its recipe', async () => {
+    const found = await resource(...MAIN, 'service = "nginx"', 'reload_cmd_timeout = "9s"');
+    expect(found).toMatchObject({
+      checkCmd: 'nginx -t -c {{src|quoted}}',
+      verifyCmd: undefined,
+      reloadCmd: undefined,
+      minReloadIntervalMs: 1_000,
+      service: {
+        name: 'nginx',
+        id: 'nginx',
+        programs: ['nginx'],
+        pidFile: '/run/nginx.pid',
+        unit: 'nginx.service',
+        reload: { signal: 'SIGHUP' },
+        startCmd: 'nginx -c /etc/nginx/nginx.conf',
+        proof: { type: 'workers', title: '^nginx: worker process$' },
+        probe: undefined,
+        reloadTimeoutMs: 9_000,
+        proofTimeoutMs: 3_000,
+      },
+    });
+  });
+
+  it('verifies the whole configuration after the swap of a file that is only a part of it', async () => {
+    const found = await resource(...MAIN.slice(0, 2), 'dest = "/etc/nginx/a.conf"', 'service = "nginx"');
+    expect(found).toMatchObject({
+      checkCmd: undefined,
+      verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf',
+    });
+  });
+
+  it('is an instance of its own if the main file is elsewhere, and its files are next to that', async () => {
+    const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
+    expect(found).toMatchObject({
+      checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}}',
+      verifyCmd: undefined,
+      partHint:
+        '/srv/x/nginx.conf is taken for the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
+      service: {
+        id: 'nginx config=/srv/x/nginx.conf pid_file=/srv/x/nginx.pid log_file=/srv/x/error.log unit= options=-p /srv/x',
+        pidFile: '/srv/x/nginx.pid',
+        logFile: '/srv/x/error.log',
+        unit: undefined,
+        startCmd: 'nginx -p /srv/x -c /srv/x/nginx.conf',
+      },
+    });
+    const haproxy = await resource(
+      ...['[[group]]', 'service = { name = "haproxy", pid_file = "a.pid" }'],
+      ...['[[group.template]]', 'src = "a"', 'dest = "/x/haproxy.cfg"'],
+    );
+    expect(haproxy).toMatchObject({
+      checkCmd: 'haproxy -c -f {{src|quoted}}',
+      service: { pidFile: '/srv/a.pid', proof: { socket: '/x/haproxy-master.sock' } },
+    });
+  });
+
+  it.each([
+    ['below the usual directory', 'dest = "/etc/nginx/sites/nginx.conf"', 'service = "nginx"'],
+    [
+      'with a config of its own',
+      'dest = "/srv/nginx.conf"',
+      'service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
+    ],
+    ['for each item', 'dest = "/srv/{{name}}/nginx.conf"', 'for_each = "/sites/*"\nservice = "nginx"'],
+  ])('is the usual instance for a file with the name of the main file %s', async (_where, ...lines) => {
+    const found = await resource(...MAIN.slice(0, 2), ...lines);
+    expect(found).toMatchObject({ verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf', service: { id: 'nginx' } });
+  });
+
+  it('has settings: relative paths are resolved like dest, and another instance has another id', async () => {
+    const found = await resource(
+      ...['[template]', 'src = "a"', 'dest = "out/nginx.conf"'],
+      'service = { name = "nginx", config = "./out/nginx.conf", pid_file = "\x24{PORT}.pid", log_file = "", options = "-q" }',
+    );
+    expect(found.checkCmd).toBe('nginx -q -t -c {{src|quoted}}');
+    expect(found.service).toMatchObject({
+      id: 'nginx config=/srv/out/nginx.conf pid_file=/srv/81.pid log_file= options=-q',
+      pidFile: '/srv/81.pid',
+      logFile: undefined,
+      startCmd: 'nginx -q -c /srv/out/nginx.conf',
+    });
+  });
+
+  it('checks a file before the swap if the service needs no main file for that', async () => {
+    const found = await resource(
+      ...MAIN.slice(0, 2),
+      'dest = "/etc/hosts.d/web"',
+      'service = "dnsmasq-hosts"',
+    );
+    expect(found).toMatchObject({
+      checkCmd: expect.stringContaining('{{src|quoted}}'),
+      verifyCmd: undefined,
+    });
+  });
+
+  it('has settings whose defaults contain others', async () => {
+    const found = await resource(...MAIN, 'service = { name = "php-fpm", version = "8.4" }');
+    expect(found.service).toMatchObject({
+      id: 'php-fpm version=8.4',
+      programs: ['php-fpm8.4'],
+      pidFile: '/run/php/php8.4-fpm.pid',
+    });
+  });
+
+  it('leaves the last word to the commands of the resource', async () => {
+    const own = ['check_cmd = "c"', 'verify_cmd = "v"', 'reload_cmd = "r"'];
+    const found = await resource(...MAIN, 'service = "nginx"', ...own);
+    expect(found).toMatchObject({ checkCmd: 'c', verifyCmd: 'v', reloadCmd: 'r' });
+    expect(found.service).toMatchObject({ reload: { command: 'r' }, proof: { type: 'workers' } });
+  });
+
+  it('is any systemd unit', async () => {
+    const found = await resource(...MAIN, 'service = "my app.service"');
+    expect(found.service).toMatchObject({
+      name: 'my app.service',
+      id: 'my app.service',
+      unit: 'my app.service',
+      reload: { command: "systemctl reload 'my app.service'" },
+      proof: { type: 'answer' },
+    });
+    const named = await resource(...MAIN, 'service = { name = "systemd", unit = "a.service" }');
+    expect(named.service).toMatchObject({ name: 'systemd', id: 'systemd unit=a.service', unit: 'a.service' });
+  });
+
+  it('has a probe', async () => {
+    const probe =
+      'probe = { http = "http://127.0.0.1:\x24{PORT}/", tcp = "[::1]:80", command = ["a"], timeout = 2 }';
+    const found = await resource(...MAIN, 'service = "nginx"', probe);
+    expect(found.service?.probe).toEqual({
+      http: 'http://127.0.0.1:81/',
+      tcp: '[::1]:80',
+      command: ['a'],
+      timeoutMs: 2_000,
+    });
+  });
+
+  it('reloads once for a group, whose files can only be checked together', async () => {
+    const group = (...files: readonly string[]) => [
+      '[[group]]',
+      'service = "nginx"',
+      ...files.flatMap((dest) => ['[[group.template]]', 'src = "a"', `dest = "/etc/nginx/${dest}"`]),
+    ];
+    const verifyCmd = 'nginx -t -c /etc/nginx/nginx.conf';
+    await write('a.toml', group('nginx.conf', 'a.conf').join('\n'));
+    const { resources, problems } = await load(root);
+    expect(problems).toEqual([]);
+    expect(resources).toMatchObject([
+      { checkCmd: undefined, verifyCmd, service: { id: 'nginx' } },
+      { checkCmd: undefined, verifyCmd, service: { id: 'nginx' } },
+    ]);
+    expect(await resource(...group('nginx.conf'))).toMatchObject({
+      checkCmd: 'nginx -t -c {{src|quoted}}',
+      verifyCmd: undefined,
+    });
+  });
+});
+
+describe('a problem with a service', () => {
+  it.each([
+    ['service = "ngnix"', '4:11 error there is no recipe for the service "ngnix": did you mean "nginx"?'],
+    ['service = "../nginx"', /^4:11 error there is no recipe for the service "\.\.\/nginx": /],
+    [
+      'service = "billing"',
+      '4:11 error there is no recipe for the service "billing": name a systemd unit such as "billing.service", or write the recipe services/billing.toml next to conf.d',
+    ],
+    ['service = 1', '4:11 error service is 1: expected text in quotes, such as service = "…"'],
+    ['service = { config = "a" }', /^4:1 error name is missing: write service = \{ name = "nginx", … \}/],
+    ['service = { name = "nginx", optoins = "" }', '4:29 error unknown key optoins: did you mean options?'],
+    ['service = { name = "nginx", config = 1 }', /^4:38 error config is 1: expected text in quotes/],
+    [
+      'service = "systemd"',
+      '4:11 error systemd needs a unit: write service = { name = "systemd", unit = "…" }',
+    ],
+    ['probe = { tcp = "a:1" }', /^4:9 error probe requires a service: write service = "nginx"/],
+    ['service = "nginx"\nprobe = {}', /^5:9 error probe asks for nothing: write http = "…"/],
+    ['service = "nginx"\nprobe = { http = "a/b" }', /^5:18 error http is "a\/b": expected a URL such as/],
+    ['service = "nginx"\nprobe = { tcp = "a:0" }', /^5:17 error tcp is "a:0": expected HOST:PORT/],
+    [
+      'service = "nginx"\nrollback_on_reload_failure = true',
+      /^5:30 error a service always gets its previous file back/,
+    ],
+    [
+      'service = "nginx"\nreload_cmd = "a {{.dest}}"',
+      /^5:14 error reload_cmd applies to the whole service, not to one file/,
+    ],
+  ])('names line, column and key: %s', async (line, expected) => {
+    const found = await problems(template(line));
+    expect(found).toHaveLength(1);
+    expect(found[0]).toMatch(expected);
+  });
+});

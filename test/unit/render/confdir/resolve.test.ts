@@ -1,0 +1,195 @@
+import { mkdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import {
+  type LoadOptions,
+  readCopies,
+  readFiles,
+  reservedDirectories,
+} from '../../../../src/render/confdir/load.js';
+import { settle } from '../../../../src/render/confdir/resolve.js';
+import type { Generation } from '../../../../src/render/confdir/types.js';
+import { root, template, useDirectory, write } from './temporary-confdir.js';
+
+useDirectory();
+
+const at = (dest: string, more = '') => `${template().replace('/tmp/a.conf', dest)}${more}\n`;
+
+/** A daemon's configuration, read again after each change. */
+class Daemon {
+  #now: Generation = { resources: [], hooks: [], registers: [], problems: [] };
+  readonly options: LoadOptions;
+
+  constructor(options: LoadOptions = {}) {
+    this.options = options;
+  }
+
+  /** What is in force: `NAME DEST` of each resource. */
+  async read(templateFaults?: ReadonlyMap<string, string>): Promise<readonly string[]> {
+    this.#now = await settle(await readFiles(root, this.options), {
+      reserved: reservedDirectories(root, this.options),
+      previous: this.#now.files ?? [],
+      ...(templateFaults === undefined ? {} : { templateFaults }),
+    });
+    return this.#now.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
+  }
+
+  get errors(): readonly string[] {
+    return this.#now.problems
+      .filter(({ severity }) => severity === 'error')
+      .map(({ file, line, message }) =>
+        `${file.slice(root.length + 8)}:${line}: ${message}`.replaceAll(root, ''),
+      );
+  }
+
+  get hooks(): readonly string[] {
+    return this.#now.hooks.map(({ name }) => name);
+  }
+
+  /** As after a restart: from copies of the files that were in force. */
+  restarted(options: LoadOptions = this.options): Daemon {
+    const next = new Daemon(options);
+    const copies = (this.#now.files ?? []).map(({ name, text, env }) => ({ name, text, env }));
+    next.#now = {
+      resources: [],
+      hooks: [],
+      registers: [],
+      problems: [],
+      files: readCopies(copies, root, options),
+    };
+    return next;
+  }
+}
+
+describe('which version of a file of conf.d is in force', () => {
+  it('a broken file stays in force as it was, hooks included, also after a restart; a removed one does not', async () => {
+    await write('a.toml', `${at('/tmp/a')}[[hook]]\ncommand = "true"\n`);
+    await write('b.toml', at('/tmp/b'));
+    const daemon = new Daemon();
+    await daemon.read();
+    await write('a.toml', at('/tmp/other', 'mode = 0644'));
+    await write('b.toml', at('/tmp/new'));
+    for (const one of [daemon, daemon.restarted()]) {
+      expect(await one.read()).toEqual(['a /tmp/a', 'b /tmp/new']);
+      expect(one.errors).toEqual([expect.stringMatching(/^a\.toml:\d+: .*mode = "0644"/)]);
+      expect(one.hooks.length).toBe(1);
+    }
+    await rm(join(root, 'conf.d/a.toml'));
+    expect(await daemon.read()).toEqual(['b /tmp/new']);
+    await write('a.toml', 'broken');
+    expect(await daemon.read()).toEqual(['b /tmp/new']);
+  });
+
+  it('a copied file doesn’t take the destination from the one that has it, whatever their order', async () => {
+    await write('m.toml', at('/tmp/x'));
+    const daemon = new Daemon();
+    await daemon.read();
+    await write('a.toml', at('/tmp/x'));
+    await write('z.toml', at('/tmp/x'));
+    for (const one of [daemon, daemon.restarted()]) {
+      expect(await one.read()).toEqual(['m /tmp/x']);
+      expect(one.errors).toEqual(
+        ['a', 'z'].map(
+          (name) =>
+            `${name}.toml:1: dest /tmp/x belongs to /conf.d/m.toml:1: choose another one, or remove one of the two`,
+        ),
+      );
+    }
+    // Without a previous version there is no owner.
+    expect(await new Daemon().read()).toEqual([]);
+    await rename(join(root, 'conf.d/m.toml'), join(root, 'conf.d/n.toml'));
+    await rm(join(root, 'conf.d/a.toml'));
+    await rm(join(root, 'conf.d/z.toml'));
+    expect(await daemon.read()).toEqual(['n /tmp/x']);
+  });
+
+  it('files may exchange their destinations, and one that can’t have its new one keeps the old one', async () => {
+    await write('a.toml', at('/tmp/1'));
+    await write('b.toml', at('/tmp/2'));
+    await write('c.toml', at('/tmp/3'));
+    const daemon = new Daemon();
+    await daemon.read();
+    await write('a.toml', at('/tmp/2'));
+    await write('b.toml', at('/tmp/1'));
+    expect(await daemon.read()).toEqual(['a /tmp/2', 'b /tmp/1', 'c /tmp/3']);
+    // c has 3 and stays there, so b stays at 1, and so a can't have that.
+    await write('b.toml', at('/tmp/3'));
+    await write('a.toml', at('/tmp/1'));
+    expect(await daemon.read()).toEqual(['a /tmp/2', 'b /tmp/1', 'c /tmp/3']);
+    expect(
+      daemon.errors.map((error) => error.replace(/:.*?belongs/, ' belongs').replace(/:1: .*/, '')),
+    ).toEqual(['b.toml belongs to /conf.d/c.toml', 'a.toml belongs to /conf.d/b.toml']);
+    await write('c.toml', at('/tmp/4'));
+    expect(await daemon.read()).toEqual(['a /tmp/1', 'b /tmp/3', 'c /tmp/4']);
+  });
+
+  it('a file that names one destination twice goes back to its previous version as a whole', async () => {
+    await write('a.toml', at('/tmp/1'));
+    const daemon = new Daemon();
+    await daemon.read();
+    const twice = ['/tmp/1', '/tmp/2', '/tmp/1'].map((dest) =>
+      at(dest).replace('[template]', '[[template]]'),
+    );
+    await write('a.toml', twice.join(''));
+    expect(await daemon.read()).toEqual(['a /tmp/1']);
+    expect(await new Daemon().read()).toEqual(['a#2 /tmp/2']);
+  });
+
+  it('a file whose template can’t be rendered in any version goes back to the template it had', async () => {
+    await write('a.toml', at('/tmp/a'));
+    const daemon = new Daemon();
+    await daemon.read();
+    await write('a.toml', at('/tmp/a').replace('a.hbs', 'typo.hbs'));
+    const faults = new Map([[join(root, 'templates/typo.hbs'), 'Missing template: typo.hbs']]);
+    expect(await daemon.read(faults)).toEqual(['a /tmp/a']);
+    expect(daemon.errors).toEqual(['a.toml:1: src = "typo.hbs": Missing template: typo.hbs']);
+    const fresh = new Daemon();
+    expect(await fresh.read(faults)).toEqual(['a /tmp/a']);
+    // It never was valid, so there is nothing to go back to.
+    await write('a.toml', 'broken');
+    expect(await fresh.read()).toEqual([]);
+  });
+
+  it('a conf.d directory that has lost all its files is an error; one with only a comment renders nothing', async () => {
+    await write('a.toml', at('/tmp/a'));
+    const daemon = new Daemon();
+    await daemon.read();
+    await rename(join(root, 'conf.d'), join(root, 'elsewhere'));
+    const keepsIts = async (one: Daemon): Promise<void> => {
+      expect(await one.read()).toEqual(['a /tmp/a']);
+      expect(one.errors).toEqual([expect.stringContaining('no files are left here')]);
+    };
+    await keepsIts(daemon);
+    await keepsIts(daemon.restarted());
+    // The mount point of a volume that isn't mounted is an empty directory.
+    await mkdir(join(root, 'conf.d'));
+    await keepsIts(daemon);
+    await write('none.toml', '# nothing to render');
+    expect(await daemon.read()).toEqual([]);
+    expect(daemon.errors).toEqual([]);
+    await rm(join(root, 'conf.d/none.toml'));
+    expect(await daemon.read()).toEqual([]);
+    expect(daemon.errors).toEqual([]);
+  });
+
+  it('a variable that is no longer set has its previous value; a destination that is reserved now is given up', async () => {
+    await write('a.toml', at(`\${OUT}/a`));
+    const daemon = new Daemon({ env: { OUT: join(root, 'data'), SECRET: 'not saved' } });
+    await daemon.read();
+    expect(await daemon.restarted({ env: {} }).read()).toEqual([`a ${root}/data/a`]);
+    expect(await daemon.restarted({ env: {}, dataDirectory: join(root, 'data') }).read()).toEqual([]);
+  });
+
+  it('of two thousand files that all move on by one destination none can, if the last one can’t', async () => {
+    const file = (index: number, dest: number) => {
+      const name = `${index}.toml`;
+      const resource = { name, dest: `/none/${dest}`, position: { file: `/c/${name}`, line: 1, column: 1 } };
+      return { file: `/c/${name}`, name, text: '', env: {}, resources: [resource], hooks: [], registers: [] };
+    };
+    const numbers = Array.from({ length: 2_000 }, (_, index) => index);
+    const previous = numbers.map((index) => file(index, index)) as never[];
+    const files = numbers.map((index) => file(index, Math.min(index + 1, 1_999))) as never[];
+    const { resources } = await settle({ files, problems: [], missing: false }, { reserved: [], previous });
+    expect(resources.map(({ dest }) => dest)).toEqual(numbers.map((index) => `/none/${index}`));
+  });
+});
