@@ -1,7 +1,7 @@
 import type { Client } from '../client/index.js';
 import { type KeyRange, toBytes, withoutReserved } from '../lib/index.js';
 import { ChangesRequest, HistoryService } from '../proto/generated/history.js';
-import { rangesOf } from '../render/backends/index.js';
+import { keyRanges } from '../render/backends/index.js';
 
 /** Finds out which change a host must have seen to be up to date with a revision. */
 export class NewestChanges {
@@ -20,7 +20,7 @@ export class NewestChanges {
   /** The newest revision, from `since` to `revision`, that changed a key in the subtrees; 0 if there is none. */
   async in(subtrees: readonly string[]): Promise<number> {
     // The reports themselves change no host's files.
-    const revisions = rangesOf(subtrees)
+    const revisions = keyRanges(subtrees)
       .flatMap(withoutReserved)
       .map((range) => {
         const name = JSON.stringify(range);

@@ -1,6 +1,6 @@
 import { toBytes, withoutReserved } from '../lib/index.js';
 import { RangeRequest } from '../proto/generated/etcd_rpc.js';
-import { rangesOf } from '../render/backends/index.js';
+import { keyRanges } from '../render/backends/index.js';
 import { type KeysAndLeases, registerStore } from './registration/store.js';
 import type { RegisterStore } from './registration/types.js';
 
@@ -27,7 +27,7 @@ export function turnStore(api: Pick<TurnStore, 'watch'> & KeysAndLeases): TurnSt
     async hasSameKeys(subtrees, { seen, count }, revision) {
       const later = Math.max(seen, revision);
       const minModRevision = Math.min(seen, revision) + 1;
-      const ranges = rangesOf(subtrees).flatMap(withoutReserved);
+      const ranges = keyRanges(subtrees).flatMap(withoutReserved);
       const counts = ranges.map(async ({ key, end }) => {
         const range = { key: toBytes(key), rangeEnd: toBytes(end) };
         const [all, put] = await Promise.all([

@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals';
 import type { ByteString } from '../lib/index.js';
 import { isInRange, RESERVED } from '../lib/index.js';
-import { cleanKey, contains, inSubtrees } from '../render/backends/index.js';
+import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.js';
 import { decoded } from './model/bytes.js';
 import { cluster, hosts, local, session } from './state.js';
 
@@ -35,7 +35,7 @@ export function setMasked(key: ByteString, masked: boolean): void {
 export function overlapsSensitive(subtrees: readonly string[]): boolean {
   return subtrees.some((one) =>
     sensitive.value.some(
-      (other) => one === '' || other === '' || contains(one, other) || contains(other, one),
+      (other) => one === '' || other === '' || containsSubtree(one, other) || containsSubtree(other, one),
     ),
   );
 }

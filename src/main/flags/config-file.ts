@@ -57,7 +57,7 @@ function parse(
   text: string,
 ): { readonly table: TomlTable; readonly entries: readonly FileEntry[] } {
   const isYaml = /\.(?:ya?ml|json)$/.test(path);
-  const { table, fault } = isYaml ? { table: {}, fault: undefined } : parseToml(text);
+  const { table, error: fault } = isYaml ? { table: {}, error: undefined } : parseToml(text);
   if (isYaml || (fault !== undefined && !path.endsWith('.toml'))) {
     const entries = yamlEntries(path, text);
     if (entries !== undefined) return { table: {}, entries };

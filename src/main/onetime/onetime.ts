@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { Source } from '../../render/backends/index.js';
-import { subtreesOf } from '../../render/backends/index.js';
+import { combinedSubtrees } from '../../render/backends/index.js';
 import type { Generation, Resource } from '../../render/confdir/index.js';
 import { load, logProblems } from '../../render/confdir/index.js';
 import type { OnceFile, OnceOptions, OnceResult } from '../../render/index.js';
@@ -74,7 +74,7 @@ function asked(
   signal: AbortSignal,
   loaded: () => void,
 ): Pick<Source, 'load' | 'history'> {
-  const snapshot = source.load(subtreesOf(resources), signal);
+  const snapshot = source.load(combinedSubtrees(resources), signal);
   // `load` reports the error. Until then it must not count as an unhandled rejection.
   snapshot.then(loaded, () => undefined);
   return { load: () => snapshot, history: source.history };

@@ -2,9 +2,9 @@ import { resolve } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock, writeStderr, writeStdout } from '../../lib/node/index.js';
 import type { Source } from '../../render/backends/index.js';
-import { subtreesOf } from '../../render/backends/index.js';
+import { combinedSubtrees } from '../../render/backends/index.js';
 import type { Generation, Resource } from '../../render/confdir/index.js';
-import { formatProblem, isFault, load } from '../../render/confdir/index.js';
+import { formatProblem, isFatal, load } from '../../render/confdir/index.js';
 import { usesColor } from '../../render/index.js';
 import {
   againstDisk,
@@ -169,7 +169,7 @@ async function lookAtOne(
   { 'at-revision': revision, diff, 'exit-code': exitCode }: Line['own'],
 ): Promise<Outcome> {
   const disk = diff || exitCode;
-  const subtrees = subtreesOf(resources);
+  const subtrees = combinedSubtrees(resources);
   const history = revision === 0 ? undefined : historyOf(source, '--at-revision');
   const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
   loaded();
@@ -188,7 +188,7 @@ async function lookAtTwo(
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<Outcome> {
   const history = historyOf(source, '--between');
-  const subtrees = subtreesOf(resources);
+  const subtrees = combinedSubtrees(resources);
   const [earlier, later] = await Promise.all([
     history.loadAt(subtrees, from, signal),
     history.loadAt(subtrees, to, signal),
@@ -222,7 +222,7 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
   const differences = files.flatMap(({ difference }) => difference ?? []);
   // If files are named, only their problems matter.
   const named = words.length > 0 || own.resource !== '';
-  const broken = named ? [] : problems.filter((problem) => isFault(problem, flags.strict));
+  const broken = named ? [] : problems.filter((problem) => isFatal(problem, flags.strict));
   const troubles = files.map(({ file, difference }) => trouble(file, difference)).join('');
   const ok =
     troubles === '' && errors.length === 0 && broken.length === 0 && !(flags.strict && warnings.length > 0);

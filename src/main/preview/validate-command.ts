@@ -6,7 +6,7 @@ import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { NodeClock, writeStdout } from '../../lib/node/index.js';
 import type { Problem, Resource } from '../../render/confdir/index.js';
-import { formatProblem, isFault, load } from '../../render/confdir/index.js';
+import { formatProblem, isFatal, load } from '../../render/confdir/index.js';
 import type { Moment, PreviewFile, PreviewOptions } from '../../render/preview/index.js';
 import {
   type FileDocument,
@@ -64,7 +64,7 @@ export function validateCommand(argv: readonly string[], env: Environment): Prom
 /** Prints the problems. Returns the exit code. Fails with `source` if requested keys can't be loaded. */
 export async function validate(line: Line, env: Environment): Promise<number> {
   const findings = await find(line, env);
-  const ok = !findings.problems.some((problem) => isFault(problem, line.flags.strict));
+  const ok = !findings.problems.some((problem) => isFatal(problem, line.flags.strict));
   if (line.own.output === 'json') document(findings, ok);
   else sum(findings);
   return ok ? 0 : 1;
@@ -84,7 +84,7 @@ async function find(line: Line, env: Environment): Promise<Findings> {
   const only = own.resource === '' ? undefined : resourceFile(confdir, own.resource);
   const isWanted = (file: string): boolean => only === undefined || file === only;
   const generation = await load(confdir, confdirOptions(flags));
-  const resources = [...generation.resources, ...(generation.refused ?? [])].filter(({ position }) =>
+  const resources = [...generation.resources, ...(generation.rejected ?? [])].filter(({ position }) =>
     isWanted(position.file),
   );
   const problems = generation.problems.filter(({ file }) => isWanted(file));

@@ -7,11 +7,11 @@ import { EmbeddedSource, openSource } from '../../render/backends/index.js';
 import {
   type Generation,
   NOTHING_DEFINED,
+  type PathWatcher,
   readCopies,
   readFiles,
   reservedDirectories,
-  settle,
-  type Watching,
+  resolveGeneration,
   watchConfdir,
   watchPaths,
 } from '../../render/confdir/index.js';
@@ -107,7 +107,7 @@ class Running {
   readonly #hooks: HookSet;
   readonly #main: Calls<MainCalls>;
   #current: Generation = { ...NOTHING_DEFINED, problems: [] };
-  #watching: Watching | undefined;
+  #watching: PathWatcher | undefined;
   #closing = false;
   /** conf.d has been read once. */
   #hasStarted = false;
@@ -180,10 +180,10 @@ class Running {
     const options = { ...this.#settings, env: this.#ports.env };
     const found = await readFiles(confdir, options, this.#current.files);
     const sources = found.files.flatMap(({ resources }) => resources.map(({ srcPath }) => srcPath));
-    this.#current = await settle(found, {
+    this.#current = await resolveGeneration(found, {
       reserved: reservedDirectories(confdir, options),
       previous: this.#current.files ?? [],
-      templateFaults: await this.renderer.templateFaults(sources),
+      templateErrors: await this.renderer.templateFaults(sources),
     });
     const isFirst = !this.#hasStarted;
     this.#hasStarted = true;

@@ -3,7 +3,7 @@ import type { Login } from '../../client/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type {
-  Rereading,
+  RelistOptions,
   SourceSpec,
   SourceTiming,
   TlsFiles,
@@ -59,7 +59,7 @@ function timingOf(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTiming
     ...defaults,
     ...(dialTimeoutMs === 0 ? {} : { dialTimeoutMs }),
     ...(readTimeoutMs === 0 ? {} : { readTimeoutMs }),
-    firstRetryMs: flags['retry-base-delay'],
+    initialRetryMs: flags['retry-base-delay'],
     maxRetryMs: flags['retry-max-delay'],
     loadAttempts: isDefault ? (defaults.loadAttempts ?? attempts) : attempts,
   };
@@ -118,7 +118,7 @@ function withPort(node: string): string {
   return url === undefined ? node : `${url}:${secure ? 443 : 80}`;
 }
 
-function rereadingOf({ interval, watch }: DaemonFlags): Rereading {
+function rereadingOf({ interval, watch }: DaemonFlags): RelistOptions {
   return { intervalMs: interval, watch };
 }
 

@@ -1,12 +1,11 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
-import type { Login } from '../../client/index.js';
-import { tlsFault } from '../../client/index.js';
+import { type Login, tlsFault } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { exchange } from '../../lib/node/index.js';
-import { type LatestTls, nodeTlsOptions } from './tls.js';
+import { nodeTlsOptions, type TlsProvider } from './tls.js';
 
 export interface HttpRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'LIST';
@@ -28,7 +27,7 @@ export interface HttpOptions {
   /** For nodes that aren't URLs. */
   readonly scheme: string;
   readonly clock: Clock;
-  readonly tls: LatestTls | undefined;
+  readonly tls: TlsProvider | undefined;
   /** Limits each connection attempt; 5 s by default. */
   readonly dialTimeoutMs?: number | undefined;
   /**

@@ -1,5 +1,5 @@
-import { inSubtrees } from './subtree.js';
 import type { Change, Pair, Snapshot, Subtree } from './source.js';
+import { inSubtrees } from './subtree.js';
 
 /**
  * The keys of a store without revisions. Revisions are assigned here: they count the changes that this process has

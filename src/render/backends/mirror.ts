@@ -1,7 +1,7 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { cleanKey, keyOf } from './subtree.js';
 import type { ChangeBatch, Pair, Snapshot } from './source.js';
+import { cleanKey, keyOfChange } from './subtree.js';
 
 /**
  * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and `directory/name/…` both
@@ -76,7 +76,7 @@ export class Mirror {
     );
     const changed = new Set<string>();
     for (const change of batch.changes) {
-      const name = this.#set(keyOf(change), change.type === 'put' ? change.pair : undefined);
+      const name = this.#set(keyOfChange(change), change.type === 'put' ? change.pair : undefined);
       if (name !== undefined) changed.add(name);
     }
     this.#revision = batch.revision;

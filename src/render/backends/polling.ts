@@ -1,8 +1,13 @@
 import { backoffMs, messageOf } from '../../lib/index.js';
-import type { Random } from '../../lib/io/index.js';
-import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
-import { Followings } from './followings.js';
-import type { Snapshot, Source, SourceListener, SourceTiming, Subtree } from './source.js';
+import { type Clock, type Random, sleep, withDeadline } from '../../lib/io/index.js';
+import {
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceTiming,
+  Subscriptions,
+  type Subtree,
+} from './source.js';
 
 export interface PollPorts {
   readonly clock: Clock;
@@ -10,7 +15,7 @@ export interface PollPorts {
 }
 
 /** A source that is read periodically instead of being followed, as confd does without `-watch`. */
-export function polled(
+export function withPolling(
   source: Source,
   intervalMs: number,
   ports: PollPorts,
@@ -18,7 +23,7 @@ export function polled(
 ): Source {
   const { clock, random } = ports;
   const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
-  const followings = new Followings();
+  const followings = new Subscriptions();
 
   async function poll(
     subtrees: readonly Subtree[],
@@ -34,7 +39,7 @@ export function polled(
           source.load(subtrees, bounded),
         );
         if (signal.aborted) return;
-        if (lost) listener.found(`${source.name}, read every ${intervalMs / 1000} s`);
+        if (lost) listener.connected(`${source.name}, read every ${intervalMs / 1000} s`);
         lost = false;
         failures = 0;
         const same =
@@ -43,7 +48,7 @@ export function polled(
         last = snapshot;
       } catch (error) {
         if (signal.aborted) return;
-        if (!lost || failures === 0) listener.lost(messageOf(error));
+        if (!lost || failures === 0) listener.disconnected(messageOf(error));
         lost = true;
         delayMs = Math.min(delayMs, retryMs(random, failures++, timing));
       }
@@ -55,7 +60,7 @@ export function polled(
     name: source.name,
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
-    follow: (subtrees, listener) => followings.start((signal) => poll(subtrees, listener, signal)),
+    subscribe: (subtrees, listener) => followings.start((signal) => poll(subtrees, listener, signal)),
     close: () => followings.close().then(() => source.close()),
   };
 }
@@ -64,7 +69,7 @@ export function polled(
 export function retryMs(random: Random, failures: number, timing: SourceTiming = {}): number {
   return backoffMs(
     failures,
-    { initialMs: timing.firstRetryMs ?? FIRST_RETRY_MS, maxMs: timing.maxRetryMs ?? MAX_RETRY_MS },
+    { initialMs: timing.initialRetryMs ?? FIRST_RETRY_MS, maxMs: timing.maxRetryMs ?? MAX_RETRY_MS },
     random,
   );
 }

@@ -1,66 +1,124 @@
+import { ConfetdError, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
-import type { WatchPaths } from './file/source.js';
-import type { SourceSpec } from './spec.js';
-import type { Source } from './source.js';
+import type { ConsulSpec } from './consul/store.js';
+import type { EtcdSpec } from './etcd/source.js';
+import type { FileSpec, WatchPaths } from './file/source.js';
+import type { RedisSpec } from './redis/connection.js';
+import type { KeyStore, RelistOptions } from './relisting.js';
+import type { Source, SourceTiming } from './source.js';
+import type { TlsProvider } from './tls.js';
+import type { VaultSpec } from './vault/session.js';
+
+/** The settings of one backend. They are plain data, because they are sent to the renderer's thread. */
+export type SourceSpec = CommonSpec &
+  ({ readonly type: 'embedded' | 'env' } | FileSpec | EtcdSpec | ConsulSpec | RedisSpec | VaultSpec);
+
+interface CommonSpec {
+  /** If set, the `file` and `etcdv3` backends are polled at this interval instead of being watched. */
+  readonly pollMs?: number;
+  readonly timing?: SourceTiming;
+}
 
 export interface SourcePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Watches the files of a file source. */
+  /** Watches the files of the `file` backend. */
   readonly watch: WatchPaths;
   /** Creates the source for the keys of this process's own member. */
   readonly embedded: () => Source;
 }
 
-/** Opens a source. Each kind is loaded on demand. */
+/**
+ * Opens a backend, without connecting to it yet.
+ * @throws `usage` if a TLS or token file can't be used, a filter is invalid, or an optional package is missing.
+ */
 export async function openSource(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
   const { timing } = spec;
-  const source = await openKind(spec, ports);
+  const tlsFiles = 'tls' in spec ? spec.tls : undefined;
+  const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, ports));
+  const source = await openBackend(spec, ports, tls);
   if (timing?.loadAttempts === undefined) return source;
   const { withRetries } = await import('./retry.js');
   return withRetries(source, timing, ports);
 }
 
-async function openKind(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
-  const { clock, random, env, watch, embedded } = ports;
-  const { pollMs } = spec;
-  const files = 'tls' in spec ? spec.tls : undefined;
-  const tls = files && (await (await import('./tls.js')).openTls(files, ports));
+/** Has one case for each backend. Each is imported on demand, so that a run loads only the backend that it uses. */
+async function openBackend(
+  spec: SourceSpec,
+  ports: SourcePorts,
+  tls: TlsProvider | undefined,
+): Promise<Source> {
+  const { clock, random } = ports;
+  const { pollMs, timing } = spec;
   switch (spec.type) {
     case 'embedded':
-      return embedded();
+      return ports.embedded();
     case 'env': {
       const { EnvSource } = await import('./env/source.js');
-      return new EnvSource(env);
+      return new EnvSource(ports.env);
     }
     case 'file': {
       const { FileSource, pollPaths } = await import('./file/source.js');
-      return new FileSource(spec.paths, pollMs === undefined ? watch : pollPaths(clock, pollMs), spec.filter);
+      const watch = pollMs === undefined ? ports.watch : pollPaths(clock, pollMs);
+      return new FileSource(spec.paths, watch, spec.filter);
     }
+    // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {
       const { EtcdV3Source } = await import('./etcdv3/source.js');
-      const { readTimeoutMs, ...timing } = spec.timing ?? {};
+      const { readTimeoutMs, ...otherTiming } = timing ?? {};
       let v3: Source = new EtcdV3Source({
         endpoints: spec.endpoints,
         clock,
         random,
-        ...timing,
+        ...otherTiming,
         ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
         ...(spec.login === undefined ? {} : { login: spec.login }),
         ...(tls === undefined ? {} : { tls }),
       });
-      if (pollMs !== undefined) v3 = (await import('./polling.js')).polled(v3, pollMs, ports, spec.timing);
+      if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, ports, timing);
       if (spec.v2 === undefined) return v3;
       const { EtcdSource } = await import('./etcd/source.js');
       return new EtcdSource({ ...spec, v2: spec.v2 }, v3, ports, tls);
     }
-    case 'consul':
-    case 'redis':
-    case 'vault': {
-      const { openRemote } = await import('./remote/open.js');
-      return openRemote(spec, ports, tls);
+    case 'consul': {
+      const { ConsulStore, readToken } = await import('./consul/store.js');
+      // Reports an unreadable token file at startup instead of at the first request.
+      await readToken(spec);
+      return relistingSource(new ConsulStore(spec, clock, tls), spec, ports);
     }
+    case 'redis': {
+      const { RedisStore } = await importOptional('@redis/client', () => import('./redis/store.js'));
+      return relistingSource(new RedisStore(spec, tls), spec, ports);
+    }
+    case 'vault': {
+      const { VaultStore } = await import('./vault/store.js');
+      return relistingSource(new VaultStore(spec, ports, tls), spec, ports);
+    }
+  }
+}
+
+async function relistingSource(
+  store: KeyStore,
+  { intervalMs, watch, timing }: RelistOptions & CommonSpec,
+  { clock, random }: SourcePorts,
+): Promise<Source> {
+  const { RelistingSource } = await import('./relisting.js');
+  return new RelistingSource(store, { clock, random, intervalMs, watch, timing });
+}
+
+/**
+ * Imports a module that needs an optional dependency.
+ * @throws `usage`, naming the package, if it isn't installed.
+ */
+export async function importOptional<Module>(name: string, load: () => Promise<Module>): Promise<Module> {
+  try {
+    return await load();
+  } catch (error) {
+    if (!/^(ERR_)?MODULE_NOT_FOUND$/.test(systemCode(error) ?? '')) throw error;
+    throw new ConfetdError('usage', `this backend needs the package ${name}: run \`npm install ${name}\``, {
+      cause: error,
+    });
   }
 }

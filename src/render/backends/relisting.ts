@@ -2,11 +2,25 @@ import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
 import { CountedKeys } from './local-revisions.js';
-import { Followings } from './followings.js';
 import { type PollPorts, READ_TIMEOUT_MS, retryMs } from './polling.js';
+import {
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceSubscription,
+  type SourceTiming,
+  Subscriptions,
+  type Subtree,
+} from './source.js';
 import { inSubtree, outermost } from './subtree.js';
-import type { Following, Snapshot, Source, SourceListener, SourceTiming, Subtree } from './source.js';
-import type { Rereading } from './remote/spec.js';
+
+/** When a store without revisions is listed again. */
+export interface RelistOptions {
+  /** The store is listed at least this often. */
+  readonly intervalMs: number;
+  /** Whether the store is also listed whenever it reports a change. */
+  readonly watch: boolean;
+}
 
 /** All keys of some subtrees, and a way to learn that they may have changed. */
 export interface Reading {
@@ -48,7 +62,7 @@ export interface KeyStore {
   close(): Promise<void>;
 }
 
-export interface RereadOptions extends Rereading, PollPorts {
+export interface RelistingSourceOptions extends RelistOptions, PollPorts {
   readonly timing?: SourceTiming | undefined;
 }
 
@@ -57,14 +71,14 @@ export interface RereadOptions extends Rereading, PollPorts {
  * become the next revision. Revisions count the changes that this process has seen, from 1. One read may mix values
  * from different times.
  */
-export class RereadSource implements Source {
+export class RelistingSource implements Source {
   readonly name: string;
   readonly #store: KeyStore;
-  readonly #options: RereadOptions;
-  readonly #followings = new Followings();
+  readonly #options: RelistingSourceOptions;
+  readonly #followings = new Subscriptions();
   #isKeptAlive = false;
 
-  constructor(store: KeyStore, options: RereadOptions) {
+  constructor(store: KeyStore, options: RelistingSourceOptions) {
     this.name = store.name;
     this.#store = store;
     this.#options = options;
@@ -77,7 +91,7 @@ export class RereadSource implements Source {
     return state.snapshot();
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     // One for all followings, until the source is closed.
     if (!this.#isKeptAlive) this.#followings.start(async (signal) => await this.#store.keepAlive?.(signal));
     this.#isKeptAlive = true;
@@ -100,7 +114,7 @@ export class RereadSource implements Source {
         const { disconnects } = this.#store;
         const reading = await this.#read(subtrees, watch, signal);
         if (signal.aborted) return;
-        if (told !== 'found') listener.found(reading.where);
+        if (told !== 'found') listener.connected(reading.where);
         told = 'found';
         const first = state.revision === 0;
         const changes = state.adopt(reading.keys);
@@ -121,7 +135,7 @@ export class RereadSource implements Source {
         await sleep(clock, SETTLE_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (told !== 'lost') listener.lost(messageOf(error));
+        if (told !== 'lost') listener.disconnected(messageOf(error));
         told = 'lost';
         last = undefined;
         await sleep(clock, retryMs(random, failures++, timing), signal);

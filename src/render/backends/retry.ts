@@ -5,7 +5,7 @@ import type { Snapshot, Source, SourceTiming, Subtree } from './source.js';
 
 /** A source that retries `load` if the store can't be reached. Following always retries by itself. */
 export function withRetries(source: Source, timing: SourceTiming, { clock, random }: PollPorts): Source {
-  const { loadAttempts = 1, firstRetryMs = 50, maxRetryMs = 5_000 } = timing;
+  const { loadAttempts = 1, initialRetryMs = 50, maxRetryMs = 5_000 } = timing;
 
   async function load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     let before: unknown;
@@ -19,7 +19,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
         before = error;
         await sleep(
           clock,
-          backoffMs(attempt - 1, { initialMs: firstRetryMs, maxMs: maxRetryMs }, random),
+          backoffMs(attempt - 1, { initialMs: initialRetryMs, maxMs: maxRetryMs }, random),
           signal,
         );
         if (signal.aborted) throw error;
@@ -31,7 +31,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
     name: source.name,
     history: source.history,
     load,
-    follow: (subtrees, listener) => source.follow(subtrees, listener),
+    subscribe: (subtrees, listener) => source.subscribe(subtrees, listener),
     close: () => source.close(),
   };
 }

@@ -62,15 +62,15 @@ export interface SourceListener {
    * The source is connected to `where`: called first, and again after each `lost`. This says nothing about changes that
    * were missed.
    */
-  found(where: string): void;
+  connected(where: string): void;
   /**
    * The connection is lost; the source keeps retrying with backoff. Called once per outage. `sinceMs` is Clock.wallMs()
    * at its beginning, if that wasn't just now.
    */
-  lost(reason: string, sinceMs?: number): void;
+  disconnected(reason: string, sinceMs?: number): void;
 }
 
-export interface Following {
+export interface SourceSubscription {
   /**
    * Has `revision` delivered even if it changes none of the subtrees. Resolves when it is, or when the signal aborts;
    * never rejects. Only sources that don't see every revision of their store have this method.
@@ -103,7 +103,7 @@ export interface Source {
   /** Loads one snapshot. Fails with a `source` error that says what was tried, at the latest when the signal aborts. */
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
   /** Delivers a snapshot and then every change. */
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following;
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription;
   close(): Promise<void>;
 }
 
@@ -114,8 +114,33 @@ export interface SourceTiming {
   /** Timeout for one request to etcd, or for reading another store completely. */
   readonly readTimeoutMs?: number;
   /** Delay before the first retry, and the maximum to which it is doubled. */
-  readonly firstRetryMs?: number;
+  readonly initialRetryMs?: number;
   readonly maxRetryMs?: number;
   /** Number of attempts for a `load` if the store can't be reached; 1 by default. */
   readonly loadAttempts?: number;
+}
+
+/** The active followings of a source. Each is a task that runs until it is closed. */
+export class Subscriptions {
+  readonly #all = new Set<SourceSubscription>();
+
+  /** Starts a following; `run` must end when its signal aborts, and must never reject. */
+  start(run: (signal: AbortSignal) => Promise<void>): SourceSubscription {
+    const abort = new AbortController();
+    const done = run(abort.signal);
+    const following = {
+      close: () => {
+        this.#all.delete(following);
+        abort.abort();
+        return done;
+      },
+    };
+    this.#all.add(following);
+    return following;
+  }
+
+  /** Closes all followings and waits for them to end. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#all].map((following) => following.close()));
+  }
 }

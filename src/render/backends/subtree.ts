@@ -1,3 +1,4 @@
+import { ALL_KEYS, type KeyRange, utf8ToByteString } from '../../lib/index.js';
 import type { Change, Subtree } from './source.js';
 
 /**
@@ -25,7 +26,7 @@ function isClean(key: string): boolean {
 
 const SLASH = 47;
 
-export function keyOf(change: Change): string {
+export function keyOfChange(change: Change): string {
   return change.type === 'put' ? change.pair.key : change.key;
 }
 
@@ -33,7 +34,7 @@ export function keyOf(change: Change): string {
 export function inSubtree(subtree: Subtree, key: string): boolean {
   if (subtree === '') return true;
   const name = cleanKey(key);
-  const beginning = beginningOf(subtree);
+  const beginning = textPrefix(subtree);
   if (beginning !== undefined) return name.startsWith(beginning);
   return (
     name.startsWith(subtree) && (name.length === subtree.length || name.charCodeAt(subtree.length) === SLASH)
@@ -41,13 +42,13 @@ export function inSubtree(subtree: Subtree, key: string): boolean {
 }
 
 /** The text that keys begin with in a subtree like `path//`; undefined for others. */
-export function beginningOf(subtree: Subtree): string | undefined {
+export function textPrefix(subtree: Subtree): string | undefined {
   return subtree.charCodeAt(subtree.length - 1) === SLASH ? subtree.slice(0, -2) : undefined;
 }
 
 /** Whether `outer` has every key that `inner`, which isn't '', can have. */
-export function contains(outer: Subtree, inner: Subtree): boolean {
-  const beginning = beginningOf(inner);
+export function containsSubtree(outer: Subtree, inner: Subtree): boolean {
+  const beginning = textPrefix(inner);
   if (beginning === undefined) return inSubtree(outer, inner);
   // `/a` lacks the key `/ab`, which `/a//` has.
   return outer !== beginning && inSubtree(outer, beginning);
@@ -63,16 +64,52 @@ export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
   const kept: Subtree[] = [];
   // Comparing only with the previous subtree isn't enough: `/a-b` sorts between `/a` and `/a/c`.
   for (const subtree of [...new Set(subtrees)].sort()) {
-    if (!kept.some((outer) => contains(outer, subtree))) kept.push(subtree);
+    if (!kept.some((outer) => containsSubtree(outer, subtree))) kept.push(subtree);
   }
   // `/a//` sorts after `/a-b`, which it contains.
-  const byText = kept.filter((outer) => beginningOf(outer) !== undefined);
-  return kept.filter((inner) => !byText.some((outer) => outer !== inner && contains(outer, inner)));
+  const byText = kept.filter((outer) => textPrefix(outer) !== undefined);
+  return kept.filter((inner) => !byText.some((outer) => outer !== inner && containsSubtree(outer, inner)));
 }
 
 /** The outermost subtrees of several resources or hooks. */
-export function subtreesOf(
+export function combinedSubtrees(
   readers: readonly { readonly subtrees: readonly Subtree[] }[],
 ): readonly Subtree[] {
   return outermost(readers.flatMap(({ subtrees }) => subtrees));
 }
+
+/**
+ * Returns the non-overlapping ranges for some subtrees: for each subtree the key itself, and everything under `key/`.
+ */
+export function keyRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
+  return outermost(subtrees).flatMap((subtree) => {
+    if (subtree === '') return [ALL_KEYS];
+    const path = utf8ToByteString(subtree);
+    return [
+      { key: path, end: '' },
+      { key: `${path}/`, end: `${path}${AFTER_SLASH}` },
+    ];
+  });
+}
+
+/** Returns the smallest single range that contains all of the subtrees. */
+export function spanningRange(subtrees: readonly Subtree[]): KeyRange {
+  if (subtrees.includes('')) return ALL_KEYS;
+  const paths = subtrees.map(utf8ToByteString);
+  const [first = ''] = [...paths].sort();
+  // The last subtree needn't have the greatest end: `/a-b` sorts after `/a`, but before `/a0`, the end of `/a`.
+  const end = paths.map((path) => `${path}${AFTER_SLASH}`).reduce((a, b) => (a > b ? a : b), '');
+  return { key: first, end };
+}
+
+/** Whether a key, without being cleaned, is in one of the subtrees, that is, in the ranges of {@link rangesOf}. */
+export function inKeyRanges(subtrees: readonly Subtree[], key: string): boolean {
+  return subtrees.some(
+    (subtree) =>
+      subtree === '' ||
+      (key.startsWith(subtree) && (key.length === subtree.length || key[subtree.length] === '/')),
+  );
+}
+
+/** The byte after the slash: `/a0` is the first key after everything under `/a/`. */
+const AFTER_SLASH = '0';

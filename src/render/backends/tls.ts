@@ -1,12 +1,10 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import type { TlsOptions } from '../../client/index.js';
-import { tlsOptions } from '../../client/index.js';
+import { type TlsOptions, tlsOptions } from '../../client/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import type { PemFile } from '../../lib/node/index.js';
-import { followTlsFiles, serverName } from '../../lib/node/index.js';
+import { followTlsFiles, type PemFile, serverName } from '../../lib/node/index.js';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the
@@ -29,7 +27,7 @@ export interface TlsFiles {
 }
 
 /** Called before each connection, because certificates may be renewed while this process runs. */
-export type LatestTls = () => Promise<TlsOptions>;
+export type TlsProvider = () => Promise<TlsOptions>;
 
 /** The flags that the files were given by, for messages. */
 export interface TlsFlagNames {
@@ -45,7 +43,7 @@ export async function openTls(
   files: TlsFiles,
   ports: { readonly clock: Clock; readonly log: Log },
   names = SOURCE_FLAGS,
-): Promise<LatestTls> {
+): Promise<TlsProvider> {
   const paths = [files.certFile, files.keyFile, files.caFile ?? files.caDirectory].filter(
     (path) => path !== undefined,
   );

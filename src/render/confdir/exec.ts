@@ -13,7 +13,7 @@ export function readExec(fields: Fields, command?: readonly string[]): ExecSetti
     killTimeoutMs: fields.duration('kill_timeout') ?? EXEC_DEFAULTS.killTimeoutMs,
     splayMs: fields.duration('splay', 'zero') ?? EXEC_DEFAULTS.splayMs,
   };
-  fields.refuseUnknown();
+  fields.rejectUnknown();
   const wanted = command ?? own;
   if (wanted !== undefined) return { command: wanted, ...settings };
   if (!fields.has('command'))

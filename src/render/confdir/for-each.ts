@@ -49,7 +49,7 @@ export function readForEach(
 }
 
 /** Returns why a key can't be an item of a `for_each`, and what to do about it; undefined if it can. */
-export function itemFault(
+export function itemNameError(
   { dest, forEach }: Pick<Resource, 'dest' | 'forEach'>,
   key: string,
 ): string | undefined {
@@ -68,8 +68,8 @@ export function itemFault(
 }
 
 /** Creates the resource for one item of a `for_each`. Returns undefined if the key has an {@link itemFault}. */
-export function instanceOf(resource: Resource, key: string): Resource | undefined {
-  if (itemFault(resource, key) !== undefined) return undefined;
+export function instantiate(resource: Resource, key: string): Resource | undefined {
+  if (itemNameError(resource, key) !== undefined) return undefined;
   const item: Item = { of: resource.name, key, name: posix.basename(key) };
   return {
     ...resource,

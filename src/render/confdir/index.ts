@@ -2,10 +2,10 @@
 
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { readExec } from './exec.js';
-export { instanceOf, itemFault } from './for-each.js';
+export { instantiate, itemNameError } from './for-each.js';
 export {
   formatProblem,
-  isFault,
+  isFatal,
   type LoadOptions,
   load,
   logProblems,
@@ -13,19 +13,17 @@ export {
   readFiles,
   reservedDirectories,
 } from './load.js';
-export type { Reserved } from './ownership.js';
+export type { ReservedDirectory } from './ownership.js';
 export type { FilledRecipe } from './recipes/fill.js';
-export { readOwnRecipes } from './recipes/own-recipes.js';
-export { Recipes } from './recipes/recipes.js';
+export { Recipes, readCustomRecipes } from './recipes/recipes.js';
 export { readService } from './recipes/service.js';
-export type { FoundRecipe, Recipe } from './recipes/types.js';
+export type { Recipe, RecipeOrError } from './recipes/types.js';
 export { defaultWait } from './reloading.js';
+export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES, PREFIX_MODES, type Selection } from './resource.js';
-export { settle } from './resolve.js';
-export { openDocument } from './toml/document.js';
-export { Fields } from './toml/fields.js';
-export { Positions } from './toml/positions.js';
+export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';
+export { Positions } from './toml/positions.js';
 export {
   type ConfdFile,
   fileProblem,
@@ -40,4 +38,4 @@ export {
   type Rollout,
   type Wait,
 } from './types.js';
-export { type Watching, watchConfdir, watchPaths } from './watch.js';
+export { type PathWatcher, watchConfdir, watchPaths } from './watch.js';

@@ -1,16 +1,14 @@
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
+import { contents, findFiles } from './directory.js';
 import { type Environment, recorded } from './environment.js';
 import { readFile } from './file.js';
-import { findFiles } from './directory.js';
-import type { Reserved } from './ownership.js';
-import { isRecipe, readOwnRecipes, recipesOf } from './recipes/own-recipes.js';
-import type { Recipes } from './recipes/recipes.js';
-import { NO_DEFAULTS } from './reloading.js';
+import type { ReservedDirectory } from './ownership.js';
+import { isRecipe, type Recipes, readCustomRecipes, recipesOf } from './recipes/recipes.js';
+import { BUILT_IN_DEFAULTS } from './reloading.js';
+import { resolveGeneration } from './resolve.js';
 import type { PrefixMode, Secrets, Selection } from './resource.js';
-import { settle } from './resolve.js';
-import { contents } from './toml/contents.js';
 import {
   type ConfdFile,
   type ConfdFiles,
@@ -48,7 +46,9 @@ const READ_AT_ONCE = 32;
  * error contributes nothing else.
  */
 export async function load(confdir: string, options: LoadOptions = {}): Promise<Generation> {
-  return settle(await readFiles(confdir, options), { reserved: reservedDirectories(confdir, options) });
+  return resolveGeneration(await readFiles(confdir, options), {
+    reserved: reservedDirectories(confdir, options),
+  });
 }
 
 /**
@@ -61,7 +61,7 @@ export async function readFiles(
   previous: readonly ConfdFile[] = [],
 ): Promise<ConfdFiles> {
   const directory = resolve(confdir, 'conf.d');
-  const { recipes, ...own } = await readOwnRecipes(confdir, previous);
+  const { recipes, ...own } = await readCustomRecipes(confdir, previous);
   let found: Awaited<ReturnType<typeof findFiles>>;
   try {
     found = await findFiles(directory);
@@ -118,7 +118,7 @@ function parse(
     selection: options.selection ?? 'paths',
     secrets: options.secrets,
     env: recorded(options.env ?? process.env, used),
-    defaults: options.defaults ?? NO_DEFAULTS,
+    defaults: options.defaults ?? BUILT_IN_DEFAULTS,
     recipes,
   });
   if (problems.some(({ severity }) => severity === 'error')) return { problems };
@@ -126,7 +126,7 @@ function parse(
 }
 
 /** The directories that must not contain any destination of this configuration. */
-export function reservedDirectories(confdir: string, options: LoadOptions): readonly Reserved[] {
+export function reservedDirectories(confdir: string, options: LoadOptions): readonly ReservedDirectory[] {
   const data = options.dataDirectory;
   return [
     { directory: resolve(confdir, 'conf.d'), name: 'the conf.d directory' },
@@ -142,7 +142,7 @@ export function formatProblem({ file, line, column, message }: Problem): string 
 }
 
 /** Whether a problem makes a command fail: an error does, and under --strict a warning. */
-export function isFault({ severity }: Problem, strict: boolean): boolean {
+export function isFatal({ severity }: Problem, strict: boolean): boolean {
   return strict || severity === 'error';
 }
 
@@ -150,7 +150,7 @@ export function isFault({ severity }: Problem, strict: boolean): boolean {
 export function logProblems({ problems }: Generation, strict: boolean, log: Log): number {
   for (const problem of problems)
     log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));
-  return problems.filter((problem) => isFault(problem, strict)).length;
+  return problems.filter((problem) => isFatal(problem, strict)).length;
 }
 
 function unreadableDirectory(directory: string, error: unknown): Problem {

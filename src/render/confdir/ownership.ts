@@ -1,9 +1,10 @@
+import { readlink, realpath } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../lib/index.js';
-import { realPath, realPaths } from './keys.js';
 import type { ConfdFile, Resource } from './types.js';
 
 /** A directory that must not contain any destination, and its name in messages. */
-export interface Reserved {
+export interface ReservedDirectory {
   readonly directory: string;
   /** Name in messages, such as `the templates directory`. */
   readonly name: string;
@@ -24,7 +25,7 @@ const MAX_NAMED = 3;
  * refused, so that the result doesn't depend on the order of the files.
  */
 export class Claims {
-  readonly #reserved: readonly Reserved[];
+  readonly #reserved: readonly ReservedDirectory[];
   readonly #real: ReadonlyMap<string, string>;
   /**
    * Claims by destination. A claim remains even if its file reverts to an earlier version, because the current file
@@ -34,13 +35,13 @@ export class Claims {
   /** Previous owner of each destination. */
   readonly #owners = new Map<string, string>();
 
-  private constructor(reserved: readonly Reserved[], real: ReadonlyMap<string, string>) {
+  private constructor(reserved: readonly ReservedDirectory[], real: ReadonlyMap<string, string>) {
     this.#reserved = reserved;
     this.#real = real;
   }
 
   /** `files` must contain every file whose destinations will be looked up. */
-  static async open(reserved: readonly Reserved[], files: readonly ConfdFile[]): Promise<Claims> {
+  static async open(reserved: readonly ReservedDirectory[], files: readonly ConfdFile[]): Promise<Claims> {
     const dests = new Set(files.flatMap(({ resources }) => resources.map(({ dest }) => dest)));
     const real = await realPaths(dests);
     const directories = reserved.map(async ({ directory, name }) => ({
@@ -72,7 +73,7 @@ export class Claims {
   }
 
   /** Returns the reserved directory that contains the destination. */
-  reservedFor(resource: Resource): Reserved | undefined {
+  reservedFor(resource: Resource): ReservedDirectory | undefined {
     return this.#reserved.find(({ directory }) => isWithin(directory, this.#destOf(resource)));
   }
 
@@ -106,4 +107,44 @@ export class Claims {
   #destOf({ dest }: Resource): string {
     return this.#real.get(dest) ?? dest;
   }
+}
+
+/** The limit for links in Linux. */
+const MAX_LINKS = 40;
+
+/**
+ * Resolves the symbolic links in a path, including links to files that don't exist yet. Missing components are kept as
+ * written.
+ */
+async function realPath(path: string, links = 0): Promise<string> {
+  const missing: string[] = [];
+  for (let existing = path; ; existing = dirname(existing)) {
+    try {
+      return join(await realpath(existing), ...missing);
+    } catch {
+      const target = links < MAX_LINKS ? await readlink(existing).catch(() => undefined) : undefined;
+      if (target !== undefined) {
+        const directory = await realPath(dirname(existing), links + 1);
+        return realPath(join(resolve(directory, target), ...missing), links + 1);
+      }
+      if (dirname(existing) === existing) return path;
+      missing.unshift(basename(existing));
+    }
+  }
+}
+
+/** Applies {@link realPath} to many paths, resolving each directory once. */
+async function realPaths(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
+  const directories = new Map<string, Promise<string>>();
+  const real = async (path: string): Promise<string> => {
+    const isLink = (await readlink(path).catch(() => undefined)) !== undefined;
+    const directory = dirname(path);
+    if (isLink || directory === path) return realPath(path);
+    const known = directories.get(directory) ?? realPath(directory);
+    directories.set(directory, known);
+    return join(await known, basename(path));
+  };
+  return new Map(
+    await Promise.all([...new Set(paths)].map(async (path) => [path, await real(path)] as const)),
+  );
 }

@@ -11,7 +11,7 @@ export interface Reloading extends ReloadingSettings {
   readonly recipe: FilledRecipe | undefined;
 }
 
-export const NO_DEFAULTS: ResourceDefaults = {
+export const BUILT_IN_DEFAULTS: ResourceDefaults = {
   renderTimeoutMs: 10_000,
   maxOutputBytes: 64 * 1024 * 1024,
   checkTimeoutMs: 30_000,
@@ -127,7 +127,7 @@ function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined 
   const minMs = wait.duration('min', 'zero');
   if (!wait.has('min')) wait.error('min', 'wait has no min: write wait = { min = "1s", max = "5s" }');
   const maxMs = wait.duration('max');
-  wait.refuseUnknown();
+  wait.rejectUnknown();
   if (minMs === undefined) return undefined;
   if (maxMs !== undefined && maxMs < minMs)
     wait.error('max', 'max is shorter than min: raise max or lower min');
@@ -144,7 +144,7 @@ function readRollout(fields: Fields, service: string | undefined): Rollout | und
   const name = rollout.name('name') ?? service ?? '';
   const parallel = rollout.integer('parallel', 1, MAX_PARALLEL) ?? 1;
   const healthyForMs = rollout.duration('healthy_for', 'zero') ?? HEALTHY_FOR_MS;
-  rollout.refuseUnknown();
+  rollout.rejectUnknown();
   if (!fields.has('service'))
     return fields.error(
       'rollout',

@@ -1,14 +1,14 @@
 import { dirname } from 'node:path';
-import { Claims, type Reserved } from './ownership.js';
-import { isRecipe } from './recipes/own-recipes.js';
+import { Claims, type ReservedDirectory } from './ownership.js';
+import { isRecipe } from './recipes/recipes.js';
 import type { ConfdFile, ConfdFiles, Generation, Problem, Register, Resource } from './types.js';
 
 export interface SettleOptions {
-  readonly reserved: readonly Reserved[];
+  readonly reserved: readonly ReservedDirectory[];
   /** The valid files that were in effect until now. */
   readonly previous?: readonly ConfdFile[];
   /** Errors of templates that can't be rendered, not even in an earlier version, by path. */
-  readonly templateFaults?: ReadonlyMap<string, string>;
+  readonly templateErrors?: ReadonlyMap<string, string>;
 }
 
 /**
@@ -16,9 +16,9 @@ export interface SettleOptions {
  * rendered and it owns its destinations. If a file is invalid, its previous version stays in effect as a whole; without
  * a previous version, its resources that have no error are used. A removed file is no longer in effect.
  */
-export async function settle(
+export async function resolveGeneration(
   { files, problems: faults, missing }: ConfdFiles,
-  { reserved, previous = [], templateFaults }: SettleOptions,
+  { reserved, previous = [], templateErrors }: SettleOptions,
 ): Promise<Generation> {
   const hadWork = previous.some(
     ({ resources, hooks, registers }) => resources.length + hooks.length + registers.length > 0,
@@ -39,20 +39,20 @@ export async function settle(
   for (const version of inForce.values()) claims.add(version);
 
   const newest = new Set(files);
-  const refused = new Set<Resource>();
+  const rejected = new Set<Resource>();
   // Each iteration restores at least one previous version, which may take a destination back from another file.
   for (let open: readonly ConfdFile[] = files; open.length > 0; ) {
     const restored = new Set<ConfdFile>();
     for (const version of open) {
       const before = former.get(version.file);
       for (const resource of version.resources) {
-        if (refused.has(resource)) continue;
-        const fault = before === undefined ? undefined : templateFaults?.get(resource.srcPath);
+        if (rejected.has(resource)) continue;
+        const fault = before === undefined ? undefined : templateErrors?.get(resource.srcPath);
         const message =
           claims.refusal(resource, version) ??
           (fault === undefined ? undefined : `src = ${JSON.stringify(resource.src)}: ${fault}`);
         if (message === undefined) continue;
-        refused.add(resource);
+        rejected.add(resource);
         problems.push({ severity: 'error', ...resource.position, message });
         if (before !== undefined) restored.add(before);
       }
@@ -67,16 +67,16 @@ export async function settle(
 
   const versions = [...inForce.values()];
   const replaced = files.filter((version) => inForce.get(version.file) !== version);
-  const isValid = (one: Resource): boolean => !refused.has(one) && templateFaults?.has(one.srcPath) !== true;
+  const isValid = (one: Resource): boolean => !rejected.has(one) && templateErrors?.has(one.srcPath) !== true;
   return {
-    resources: versions.flatMap(({ resources }) => resources).filter((one) => !refused.has(one)),
+    resources: versions.flatMap(({ resources }) => resources).filter((one) => !rejected.has(one)),
     hooks: versions.flatMap(({ hooks }) => hooks),
     registers: withoutRivals(
       versions.flatMap(({ registers }) => registers),
       problems,
     ),
     problems,
-    refused: [...new Set([...refused, ...replaced.flatMap(({ resources }) => resources)])],
+    rejected: [...new Set([...rejected, ...replaced.flatMap(({ resources }) => resources)])],
     files: [
       ...versions.filter(
         (version) => former.get(version.file) === version || version.resources.every(isValid),

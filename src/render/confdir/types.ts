@@ -235,7 +235,7 @@ export interface Generation {
    * Valid resources that aren't in effect, because their destination has another claimant or lies in a reserved
    * directory, or because another resource of the same file has such an error.
    */
-  readonly refused?: readonly Resource[];
+  readonly rejected?: readonly Resource[];
   /** The valid files in effect. A file that now has an error is listed in its previous version. */
   readonly files?: readonly ConfdFile[];
 }

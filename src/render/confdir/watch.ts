@@ -18,7 +18,7 @@ export interface WatchOptions {
   readonly onError: (message: string) => void;
 }
 
-export interface Watching {
+export interface PathWatcher {
   /** No callback is called after the promise has resolved. */
   close(): Promise<void>;
 }
@@ -38,7 +38,7 @@ const CHECK_WHILE_FAILING_MS = 30_000;
 const MAX_DEPTH = 32;
 
 /** Watches conf.d, templates and services. */
-export function watchConfdir(confdir: string, options: WatchOptions): Promise<Watching> {
+export function watchConfdir(confdir: string, options: WatchOptions): Promise<PathWatcher> {
   const required = [resolve(confdir, 'conf.d'), resolve(confdir, 'templates')];
   return watchPaths(required, options, [resolve(confdir, 'services')]);
 }
@@ -52,13 +52,13 @@ export async function watchPaths(
   paths: readonly string[],
   options: WatchOptions,
   optional: readonly string[] = [],
-): Promise<Watching> {
+): Promise<PathWatcher> {
   const watch = new PathWatch(paths, options, optional);
   await watch.open();
   return watch;
 }
 
-class PathWatch implements Watching {
+class PathWatch implements PathWatcher {
   /** The required paths come first. */
   readonly #paths: readonly string[];
   readonly #required: number;

@@ -1,4 +1,4 @@
-import type { Generation, Reserved } from '../confdir/index.js';
+import type { Generation, ReservedDirectory } from '../confdir/index.js';
 import { formatProblem } from '../confdir/index.js';
 import { type ConfigError, errorsOf } from './config/config-errors.js';
 import { Expansion } from './config/expansion.js';
@@ -14,7 +14,7 @@ import { TargetSetup } from './target-setup.js';
 export interface AdoptionParts {
   readonly context: PassContext;
   readonly targets: Targets;
-  readonly reserved: readonly Reserved[];
+  readonly reserved: readonly ReservedDirectory[];
   readonly templates: Templates;
   readonly saved: SavedConfiguration;
   readonly keys: KeyFeed;

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Source } from '../backends/index.js';
-import { Mirror, subtreesOf } from '../backends/index.js';
+import { combinedSubtrees, Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { reservedDirectories } from '../confdir/index.js';
 import { Expansion } from './config/expansion.js';
@@ -101,7 +101,7 @@ export async function renderOnce(
   const setup = new TargetSetup(context, targets, templates);
   await context.pauses.load();
   const [snapshot] = await Promise.all([
-    source.load(subtreesOf(resources), signal),
+    source.load(combinedSubtrees(resources), signal),
     context.states.open(),
     // Templates are compiled while the keys are being loaded.
     setup.apply(resources.filter(({ forEach }) => forEach === undefined)),

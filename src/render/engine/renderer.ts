@@ -6,7 +6,7 @@ import type {
 } from '../../proto/generated/render.js';
 import type { Source } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
-import type { Reserved } from '../confdir/index.js';
+import type { ReservedDirectory } from '../confdir/index.js';
 import { type Generation, NOTHING_DEFINED } from '../confdir/index.js';
 import { Adoption } from './adoption.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
@@ -33,7 +33,7 @@ export interface RendererOptions {
   /** Directory for the states of destinations; undefined if nothing outlives the process. */
   readonly stateDirectory: string | undefined;
   /** Directories where no file may be whose name comes from a key. */
-  readonly reserved?: readonly Reserved[];
+  readonly reserved?: readonly ReservedDirectory[];
   /** Milliseconds between two reconciles; 0 disables them. */
   readonly intervalMs: number;
   readonly pass?: Partial<PassOptions>;

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { RunCommand } from '../../lib/subprocess/index.js';
 import { wellFormed } from '../../lib/text/index.js';
-import type { Change, ChangeBatch, Following, Pair, Snapshot, Source } from '../backends/index.js';
-import { inSubtrees, keyOf, subtreesOf } from '../backends/index.js';
+import type { Change, ChangeBatch, Pair, Snapshot, Source, SourceSubscription } from '../backends/index.js';
+import { combinedSubtrees, inSubtrees, keyOfChange } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { HookRunner } from './runner.js';
 import type { HookBatch } from './types.js';
@@ -29,7 +29,7 @@ export class HookSet {
   readonly #ports: HookSetPorts;
   #running = new Map<string, Running>();
   #subtrees: readonly string[] = [];
-  #following: Following | undefined;
+  #following: SourceSubscription | undefined;
   /** The newest known version of each key, without its value; undefined before the first snapshot, which is no change. */
   #known: Map<string, Version> | undefined;
   /** The subtrees that `#known` covers. */
@@ -70,7 +70,7 @@ export class HookSet {
       }
     }
     await Promise.all([...former.values()].map(({ runner }) => runner.close()));
-    const subtrees = subtreesOf(hooks);
+    const subtrees = combinedSubtrees(hooks);
     if (subtrees.join('\n') === this.#subtrees.join('\n')) return;
     await this.#following?.close();
     const known = this.#known;
@@ -78,11 +78,11 @@ export class HookSet {
     this.#following =
       hooks.length === 0
         ? undefined
-        : this.#ports.source.follow(subtrees, {
+        : this.#ports.source.subscribe(subtrees, {
             snapshot: (snapshot) => this.#snapshot(snapshot),
             changes: (batch) => this.#changes(batch),
-            found: () => this.#found(),
-            lost: (reason) => this.#lost(reason),
+            connected: () => this.#found(),
+            disconnected: (reason) => this.#lost(reason),
           });
     this.#known = hooks.length === 0 ? undefined : known;
   }
@@ -159,7 +159,7 @@ function sameHook(a: Hook, b: Hook): boolean {
 
 /** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */
 export function toHookBatch(batch: ChangeBatch, subtrees: readonly string[]): HookBatch {
-  const own = batch.changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
+  const own = batch.changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
   const events = own.map((change) => {
     const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
     // The events are written to standard input as JSON, which must be valid UTF-8.

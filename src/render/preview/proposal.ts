@@ -1,6 +1,6 @@
 import type { PreviewedFile, RenderPreviewResponse } from '../../proto/generated/render.js';
 import type { Pair, Snapshot, Subtree } from '../backends/index.js';
-import { inSubtrees, subtreesOf } from '../backends/index.js';
+import { combinedSubtrees, inSubtrees } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
@@ -31,7 +31,7 @@ export async function propose(
 ): Promise<RenderPreviewResponse> {
   const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
   if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
-  const subtrees = subtreesOf(concerned);
+  const subtrees = combinedSubtrees(concerned);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed =
     changedAt > 0 ? await load(subtrees, changedAt) : { ...snapshot, pairs: withKeys(snapshot.pairs, keys) };

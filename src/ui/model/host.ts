@@ -1,6 +1,6 @@
 import type { Host } from '../../fleet/index.js';
 import { filesOf, reportOf } from '../../fleet/index.js';
-import { selects } from '../../render/backends/index.js';
+import { inKeyRanges } from '../../render/backends/index.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
 import { type Mark, markOf } from './marks.js';
@@ -47,7 +47,7 @@ export function revisionOf({ host: { report }, isBehind }: HostView, changes: re
   const { revision: reached = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
   // A file that has failed, is held or waits is older than the rest.
   const revision = Math.min(reached, ...[...files, ...waiting].map((file) => file.revision || reached));
-  const last = changes.find(({ key }) => selects(subtrees, decoded(key) ?? ''));
+  const last = changes.find(({ key }) => inKeyRanges(subtrees, decoded(key) ?? ''));
   const isCurrent = !isBehind && revision >= (last?.revision ?? 0);
   const seen = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);
   return seen?.revision ?? revision;

@@ -1,5 +1,5 @@
 import type { HostReport } from '../../fleet/index.js';
-import { selects } from '../../render/backends/index.js';
+import { inKeyRanges } from '../../render/backends/index.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
 import type { HostView } from './host.js';
@@ -22,7 +22,7 @@ export function reachOf(
 ): Reach {
   const key = decoded(bytes);
   const uses = ({ subtrees }: { readonly subtrees: readonly string[] }) =>
-    key !== undefined && selects(subtrees, key);
+    key !== undefined && inKeyRanges(subtrees, key);
   const files = resources.filter(uses).map(({ dest }) => dest);
   // Many hosts have the same list of files.
   const lists = new Map<readonly string[], boolean>();

@@ -107,16 +107,16 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
   test('catches up with a revision outside of the subtrees, without a snapshot', async () => {
     await fill(client, [['/up/a', '1']]);
     const recorder = new Recorder();
-    const following = source.follow(['/up'], recorder);
+    const subscription = source.subscribe(['/up'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await client.txn({ success: [put('/up/a', '2'), put('/up/b', '2'), put('/up/c', '2')] });
     await client.deleteRange({ key: bytes('/up/b') });
     await fill(client, [['/elsewhere', '1']]);
     const newest = await client.newestRevision();
-    await following.catchUp?.(newest, signal());
+    await subscription.catchUp?.(newest, signal());
     expect([recorder.revision, recorder.snapshots.length]).toEqual([newest, 1]);
     expect(Object.fromEntries(recorder.state)).toEqual({ '/up/a': '2', '/up/c': '2' });
-    await following.close();
+    await subscription.close();
   });
 
   test.each([
@@ -133,7 +133,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
 
   test('follows: every revision whole, in order, filtered to the subtrees', async () => {
     const recorder = new Recorder();
-    const following = source.follow(['/f/a', '/f/c'], recorder);
+    const subscription = source.subscribe(['/f/a', '/f/c'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await client.txn({ success: [put('/f/a/1', 'x'), put('/f/b/1', 'hidden'), put('/f/c/1', 'y')] });
     await recorder.until(() => recorder.batches.length > 0);
@@ -145,7 +145,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     const { header } = await client.deleteRange({ key: bytes('/f/a/1') });
     await recorder.until(() => recorder.revision === header?.revision);
     expect(Object.fromEntries(recorder.state)).toEqual({ '/f/c/1': 'y' });
-    await following.close();
+    await subscription.close();
     const told = recorder.batches.length;
     await client.put({ key: bytes('/f/a/9'), value: bytes('late') });
     await source.load(['/f/a'], signal());
@@ -154,38 +154,38 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
 
   test('a server that goes and comes back loses nothing, and is lost once', async () => {
     const recorder = new Recorder();
-    const following = source.follow(['/r'], recorder);
+    const subscription = source.subscribe(['/r'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await client.put({ key: bytes('/r/1'), value: bytes('before') });
     await recorder.until(() => recorder.state.get('/r/1') === 'before');
     await etcd.kill();
-    await recorder.until(() => recorder.losses.length > 0);
+    await recorder.until(() => recorder.disconnections.length > 0);
     await etcd.restart();
     await client.put({ key: bytes('/r/2'), value: bytes('after') });
     await recorder.until(() => recorder.state.get('/r/2') === 'after');
     expect(recorder.snapshots).toHaveLength(1);
-    expect(recorder.losses).toHaveLength(1);
-    await following.close();
+    expect(recorder.disconnections).toHaveLength(1);
+    await subscription.close();
   });
 
   test('a compaction past what it has makes it load anew', async () => {
     const recorder = new Recorder();
-    const following = source.follow(['/k'], recorder);
+    const subscription = source.subscribe(['/k'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await etcd.kill();
-    await recorder.until(() => recorder.losses.length === 1);
+    await recorder.until(() => recorder.disconnections.length === 1);
     // Behind the follower's back: on a second start that it can't see yet, history moves on and is compacted.
     await etcd.restart();
     for (let n = 0; n < 20; n++) await client.put({ key: bytes('/k/n'), value: bytes(String(n)) });
     const last = await client.put({ key: bytes('/k/n'), value: bytes('last') });
     await client.compact({ revision: last.header?.revision ?? 0 });
     await recorder.until(() => recorder.state.get('/k/n') === 'last');
-    await following.close();
+    await subscription.close();
   });
 
   test('another cluster on the same address means a new snapshot with its origin', async () => {
     const recorder = new Recorder();
-    const following = source.follow(['/w'], recorder);
+    const subscription = source.subscribe(['/w'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await client.put({ key: bytes('/w/old'), value: bytes('1') });
     await recorder.until(() => recorder.state.has('/w/old'));
@@ -195,12 +195,12 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await client.put({ key: bytes('/w/new'), value: bytes('2') });
     await recorder.until(() => recorder.state.has('/w/new'));
     expect([...recorder.state.keys()]).toEqual(['/w/new']);
-    await following.close();
+    await subscription.close();
   });
 
   test('the same cluster restored to an earlier state means a new snapshot', async () => {
     const recorder = new Recorder();
-    const following = source.follow(['/b'], recorder);
+    const subscription = source.subscribe(['/b'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     for (let n = 0; n < 5; n++) await client.put({ key: bytes('/b/x'), value: bytes(String(n)) });
     await recorder.until(() => recorder.state.get('/b/x') === '4');
@@ -209,7 +209,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await recorder.until(() => recorder.snapshots.length > 1);
     expect(recorder.snapshots.at(-1)?.revision).toBe(1);
     expect(recorder.state.size).toBe(0);
-    await following.close();
+    await subscription.close();
   });
 
   test('loads a former revision page by page, and finds the revision of a deletion', async () => {
@@ -276,11 +276,11 @@ describe('etcdv3 source without a server', () => {
   test('follow keeps trying and says so once; close ends it', async () => {
     const source = new EtcdV3Source({ ...ports, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 20 });
     const recorder = new Recorder();
-    const following = source.follow([''], recorder);
-    await recorder.until(() => recorder.losses.length > 0);
+    const subscription = source.subscribe([''], recorder);
+    await recorder.until(() => recorder.disconnections.length > 0);
     await new Promise((resolve) => setTimeout(resolve, 300));
-    expect(recorder.losses).toHaveLength(1);
-    await following.close();
+    expect(recorder.disconnections).toHaveLength(1);
+    await subscription.close();
     await source.close();
   });
 });

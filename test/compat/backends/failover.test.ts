@@ -59,8 +59,8 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     cluster = await EtcdCluster.start();
     source = new EtcdV3Source({ ...ports, endpoints: cluster.endpoints });
     recorder = new Recorder();
-    source.follow([''], recorder);
-    await recorder.until(() => recorder.finds.length === 1);
+    source.subscribe([''], recorder);
+    await recorder.until(() => recorder.connections.length === 1);
   });
 
   afterEach(async () => {
@@ -68,7 +68,7 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     await cluster?.stop();
   });
 
-  const followed = (): EtcdMember => cluster.member(recorder.finds.at(-1));
+  const followed = (): EtcdMember => cluster.member(recorder.connections.at(-1));
   const others = (member: EtcdMember): string[] =>
     cluster.endpoints.filter((endpoint) => endpoint !== member.endpoint);
 
@@ -86,13 +86,13 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
       await writer.more(100);
       const member = followed();
       await member.kill();
-      await recorder.until(() => recorder.finds.length > round && followed() !== member);
+      await recorder.until(() => recorder.connections.length > round && followed() !== member);
       await writer.more(100);
       member.start();
       await member.healthy();
     }
     await complete(await writer.stop());
-    expect(recorder.losses).toHaveLength(3);
+    expect(recorder.disconnections).toHaveLength(3);
   });
 
   test('a member that hangs is left within seconds, one that lags is waited for: never backwards', async () => {
@@ -102,14 +102,14 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     recorder = new Recorder();
     // Only a and b are asked.
     source = new EtcdV3Source({ ...ports, endpoints: [a.endpoint, b.endpoint] });
-    source.follow([''], recorder);
-    await recorder.until(() => recorder.finds.length === 1);
+    source.subscribe([''], recorder);
+    await recorder.until(() => recorder.connections.length === 1);
     expect(followed()).toBe(a);
     const writer = new Writer([c.endpoint]);
     await writer.more(50);
     a.freeze();
     const froze = Date.now();
-    await recorder.until(() => recorder.finds.length > 1);
+    await recorder.until(() => recorder.connections.length > 1);
     expect(Date.now() - froze).toBeLessThan(15_000);
     expect(followed()).toBe(b);
     await writer.more(300);
@@ -119,11 +119,11 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     cluster.isolate(a);
     a.thaw();
     await b.kill();
-    await recorder.until(() => recorder.losses.length === 2);
+    await recorder.until(() => recorder.disconnections.length === 2);
     await new Promise((wake) => setTimeout(wake, 1_000));
-    expect([recorder.finds.length, recorder.snapshots.length, recorder.revision]).toEqual([2, 1, last]);
+    expect([recorder.connections.length, recorder.snapshots.length, recorder.revision]).toEqual([2, 1, last]);
     cluster.heal();
-    await recorder.until(() => recorder.finds.length > 2);
+    await recorder.until(() => recorder.connections.length > 2);
     expect(followed()).toBe(a);
     const again = new Writer([c.endpoint]);
     await again.more(50);
@@ -135,11 +135,11 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     const writer = new Writer(others(member));
     await writer.more(50);
     cluster.isolate(member);
-    await recorder.until(() => recorder.finds.length > 1);
+    await recorder.until(() => recorder.connections.length > 1);
     expect(followed()).not.toBe(member);
     await writer.more(50);
     await complete(await writer.stop());
-    expect(recorder.losses[0]).toMatch(/no leader|leader changed|timed out/);
+    expect(recorder.disconnections[0]).toMatch(/no leader|leader changed|timed out/);
     // Whoever begins at the one that is cut off gets the present all the same.
     const late = new EtcdV3Source({ ...ports, endpoints: [member.endpoint, ...others(member)] });
     const { revision } = await late.load([''], AbortSignal.timeout(10_000));

@@ -1,23 +1,21 @@
 import { createClient } from '@redis/client';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
 import { bytesOf } from '../../../src/lib/text/byte-text.js';
-import { openRemote } from '../../../src/render/backends/remote/open.js';
-import type { RereadSource } from '../../../src/render/backends/relisting.js';
+import { openSource } from '../../../src/render/backends/registry.js';
+import type { Source } from '../../../src/render/backends/source.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
+import { ports } from '../../unit/render/backends/ports.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 
-const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const { signal } = new AbortController();
 
 function source(
   node: string,
   options: { separator?: string; password?: string; watch?: boolean; intervalMs?: number } = {},
-): Promise<RereadSource> {
+): Promise<Source> {
   const { separator = '/', password = '', watch = true, intervalMs = 600_000 } = options;
-  return openRemote(
+  return openSource(
     { type: 'redis', nodes: [node], username: '', password, separator, watch, intervalMs },
     ports,
   );
@@ -114,9 +112,9 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     await redis.put('/app/a', '1');
     const opened = await source(redis.node);
     const recorder = new Recorder();
-    const following = opened.follow(['/app'], recorder);
+    const subscription = opened.subscribe(['/app'], recorder);
     await recorder.until(() => recorder.state.get('/app/a') === '1');
-    expect(recorder.finds).toEqual([redis.node]);
+    expect(recorder.connections).toEqual([redis.node]);
     await redis.put('/app/a', '2');
     await recorder.until(() => recorder.state.get('/app/a') === '2');
     await redis.command('HSET', '/app/h', 'f', 'x');
@@ -126,7 +124,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     await recorder.until(() => !recorder.state.has('/app/a'));
     expect(recorder.state.has('/other')).toBe(false);
     expect(recorder.snapshots).toHaveLength(1);
-    await following.close();
+    await subscription.close();
     await opened.close();
   });
 
@@ -135,12 +133,12 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     try {
       const opened = await source(redis.node, { intervalMs: 50 });
       const recorder = new Recorder();
-      const following = opened.follow(['/app'], recorder);
+      const subscription = opened.subscribe(['/app'], recorder);
       await recorder.until(() => recorder.snapshots.length === 1);
-      expect(recorder.finds[0]).toContain('notify-keyspace-events KEA');
+      expect(recorder.connections[0]).toContain('notify-keyspace-events KEA');
       await redis.put('/app/a', '2');
       await recorder.until(() => recorder.state.get('/app/a') === '2');
-      await following.close();
+      await subscription.close();
       await opened.close();
     } finally {
       await redis.command('CONFIG', 'SET', 'notify-keyspace-events', 'KEA');
@@ -169,17 +167,17 @@ describe.skipIf(peer('redis-server') === undefined)('a redis that goes and comes
     await redis.put('/app/b', '1');
     const opened = await source(redis.node);
     const recorder = new Recorder();
-    opened.follow(['/app'], recorder);
+    opened.subscribe(['/app'], recorder);
     await recorder.until(() => recorder.state.size === 2);
     await redis.kill();
-    await recorder.until(() => recorder.losses.length === 1);
-    expect(recorder.losses[0]).toContain(`redis (${redis.node})`);
+    await recorder.until(() => recorder.disconnections.length === 1);
+    expect(recorder.disconnections[0]).toContain(`redis (${redis.node})`);
     expect(recorder.state.get('/app/a')).toBe('1');
     await redis.restart();
     await redis.put('/app/a', '2');
     await recorder.until(() => recorder.state.get('/app/a') === '2');
     await recorder.until(() => !recorder.state.has('/app/b'));
-    expect([recorder.losses.length, recorder.finds.length]).toEqual([1, 2]);
+    expect([recorder.disconnections.length, recorder.connections.length]).toEqual([1, 2]);
     await opened.close();
     await redis.stop();
   });

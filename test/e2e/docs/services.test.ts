@@ -6,8 +6,8 @@ import { commandText, substitute } from '../../../src/lib/subprocess/substitute.
 import type { CommandSpec } from '../../../src/lib/subprocess/types.js';
 import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
 import { fillText } from '../../../src/render/confdir/recipes/placeholders.js';
+import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
 import type { Recipe } from '../../../src/render/confdir/recipes/types.js';
-import { shippedRecipes } from '../../../src/render/confdir/shipped-recipes.js';
 import type { Question } from '../../../src/render/service/types.js';
 
 const PAGE = join(import.meta.dirname, '../../../docs/services.md');
@@ -25,7 +25,7 @@ const COMMON: Readonly<Record<string, string>> = {
 function recipes(): readonly Recipe[] {
   const all = [...shippedRecipes.names].sort().map((name) => shippedRecipes.read(name));
   return all.map((recipe) => {
-    if ('wrong' in recipe) throw new Error(recipe.wrong);
+    if ('error' in recipe) throw new Error(recipe.error);
     return recipe;
   });
 }

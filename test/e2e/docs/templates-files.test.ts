@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { NO_DEFAULTS } from '../../../src/render/confdir/reloading.js';
+import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import { DEFAULT_PASS } from '../../../src/render/engine/pass/context.js';
 import { peer } from '../../support/peers.js';
 import type { Language } from './template-page.js';
@@ -17,8 +17,8 @@ function limit(what: string): string {
 }
 
 test('the limits of a render are those of the code', () => {
-  expect(limit('Output of one template')).toBe(`${NO_DEFAULTS.maxOutputBytes / (1024 * 1024)} MiB`);
-  expect(limit('Time for one render')).toBe(`${NO_DEFAULTS.renderTimeoutMs / 1000} s`);
+  expect(limit('Output of one template')).toBe(`${BUILT_IN_DEFAULTS.maxOutputBytes / (1024 * 1024)} MiB`);
+  expect(limit('Time for one render')).toBe(`${BUILT_IN_DEFAULTS.renderTimeoutMs / 1000} s`);
   expect(limit('Time for one lookup of a host name or a file')).toBe(
     `${DEFAULT_PASS.lookupTimeoutMs / 1000} s`,
   );

@@ -16,7 +16,7 @@ import {
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
-import { recorded } from '../../unit/render/backends/replay-server.js';
+import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** In every secret of these tests, and nowhere else. */
@@ -333,7 +333,7 @@ describe('which files are sensitive', () => {
       { request: 'GET /v1/kv/db', body: { data: { password } } },
       { request: 'GET /v1/kv/db/?list=true', status: 404, body: { errors: [] } },
     ];
-    const vault = await recorded(secret(`${MARKER}-1`));
+    const vault = await replayServer(secret(`${MARKER}-1`));
     const directory = scratch();
     const resource = (name: string) =>
       `[[template]]\nsrc = "${name}"\ndest = "${directory}/${name}.out"\nkeys = ["/kv/db"]\nmode = "0644"\n`;

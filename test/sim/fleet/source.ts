@@ -1,14 +1,14 @@
 import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import { Followings } from '../../../src/render/backends/followings.js';
-import { hullOf } from '../../../src/render/backends/ranges.js';
 import type {
   Change,
-  Following,
   Snapshot,
   Source,
   SourceListener,
+  SourceSubscription,
 } from '../../../src/render/backends/source.js';
+import { Subscriptions } from '../../../src/render/backends/source.js';
+import { spanningRange } from '../../../src/render/backends/subtree.js';
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';
 import type { ClusterApi } from './api.js';
@@ -22,7 +22,7 @@ export class KeySource implements Source {
   readonly #directory: string;
   readonly #api: ClusterApi;
   readonly #clock: Clock;
-  readonly #followings = new Followings();
+  readonly #subscriptions = new Subscriptions();
 
   constructor(directory: string, api: ClusterApi, clock: Clock) {
     this.#directory = directory;
@@ -31,7 +31,7 @@ export class KeySource implements Source {
   }
 
   async load(): Promise<Snapshot> {
-    const { key, end } = hullOf([this.#directory]);
+    const { key, end } = spanningRange([this.#directory]);
     const { header, kvs } = await this.#api.range(rangeRequest(key, end));
     const pairs = kvs.map((kv) => ({
       key: kv.key.toString(),
@@ -41,12 +41,12 @@ export class KeySource implements Source {
     return { origin: 'sim', revision: header?.revision ?? 0, pairs };
   }
 
-  follow(_subtrees: readonly string[], listener: SourceListener): Following {
-    return this.#followings.start((signal) => this.#follow(listener, signal));
+  subscribe(_subtrees: readonly string[], listener: SourceListener): SourceSubscription {
+    return this.#subscriptions.start((signal) => this.#follow(listener, signal));
   }
 
   async close(): Promise<void> {
-    await this.#followings.close();
+    await this.#subscriptions.close();
   }
 
   async #follow(listener: SourceListener, signal: AbortSignal): Promise<void> {
@@ -71,7 +71,7 @@ export class KeySource implements Source {
         listener.changes({ revision, changes, committedAtMs: undefined });
       };
       const watch = this.#api.follow({
-        range: hullOf([this.#directory]),
+        range: spanningRange([this.#directory]),
         from: told + 1,
         maxLagMs: MAX_LAG_MS,
         deliver: ({ revision, events }) => tell(revision, events.map(changeOf)),

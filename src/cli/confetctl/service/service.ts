@@ -1,6 +1,6 @@
 import { flag } from '../../../lib/flags/index.js';
-import type { FoundRecipe, Recipe, Recipes } from '../../../render/confdir/index.js';
-import { defaultDirectory, formatProblem, readOwnRecipes } from '../../../render/confdir/index.js';
+import type { Recipe, RecipeOrError, Recipes } from '../../../render/confdir/index.js';
+import { defaultDirectory, formatProblem, readCustomRecipes } from '../../../render/confdir/index.js';
 import { jsonLine } from '../../output/go-json.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { textOrJson } from '../files/words.js';
@@ -36,7 +36,7 @@ export const serviceShow = command({
     const name = nameIn(invocation);
     const recipes = await recipesIn(confdir, invocation);
     const recipe = recipes.find(name);
-    if ('wrong' in recipe) throw badArguments(recipe.wrong);
+    if ('error' in recipe) throw badArguments(recipe.error);
     const { ports } = invocation;
     const texts = recipe.files.map(async (file) => `# ${file}\n${String(await ports.readFile(file))}`);
     await invocation.print((await Promise.all(texts)).join('\n'));
@@ -53,12 +53,12 @@ export function nameIn({ args }: Invocation): string {
 /** Warns of the recipes that have an error. */
 export async function recipesIn(confdir: string, { ports }: Invocation): Promise<Recipes> {
   const { directory, warnings } = confdir === '' ? defaultDirectory() : { directory: confdir, warnings: [] };
-  const { recipes, problems } = await readOwnRecipes(directory, []);
+  const { recipes, problems } = await readCustomRecipes(directory, []);
   for (const warning of [...warnings, ...problems.map(formatProblem)])
     await ports.stderr(`warning: ${warning}\n`);
   return recipes;
 }
 
-function isRecipe(found: FoundRecipe): found is Recipe {
-  return !('wrong' in found);
+function isRecipe(found: RecipeOrError): found is Recipe {
+  return !('error' in found);
 }

@@ -1,16 +1,30 @@
 import { readFile } from 'node:fs/promises';
+import type { Login } from '../../../client/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { withDeadline } from '../../../lib/io/index.js';
+import { type Clock, withDeadline } from '../../../lib/io/index.js';
 import { byteText, fieldsOf, parseJson } from '../../../lib/text/index.js';
-import { beginningOf, cleanKey, inSubtree } from '../subtree.js';
-import type { LatestTls } from '../tls.js';
-import type { Subtree } from '../source.js';
 import { basicAuthorization, encoded, type HttpAnswer, HttpNodes } from '../http-nodes.js';
-import type { KeyStore, Reading, Version } from '../relisting.js';
-import type { RemoteStore } from '../remote/spec.js';
+import type { KeyStore, Reading, RelistOptions, Version } from '../relisting.js';
+import type { SourceTiming, Subtree } from '../source.js';
+import { cleanKey, inSubtree, textPrefix } from '../subtree.js';
+import type { TlsFiles, TlsProvider } from '../tls.js';
 
-type ConsulSpec = Extract<RemoteStore, { readonly type: 'consul' }>;
+export interface ConsulSpec extends RelistOptions {
+  readonly type: 'consul';
+  /** Each node is `host:port` or a URL. They are tried in order. */
+  readonly nodes: readonly string[];
+  /** The URL scheme for nodes that have none. */
+  readonly scheme: string;
+  readonly token: string;
+  /** A file whose content, unless it is empty, replaces `token`. */
+  readonly tokenFile?: string;
+  /** Only Consul Enterprise has namespaces and partitions. */
+  readonly namespace?: string;
+  readonly partition?: string;
+  readonly basicAuth?: Login;
+  readonly tls?: TlsFiles;
+  readonly timing?: SourceTiming;
+}
 
 /** Maximum number of concurrent blocking queries; for more subtrees, the whole store is watched with one query. */
 const MAX_WAITING = 32;
@@ -44,7 +58,7 @@ export class ConsulStore implements KeyStore {
   /** The keys of the last listing of each subtree that had any. */
   readonly #known = new Map<Subtree, readonly string[]>();
 
-  constructor(spec: ConsulSpec, clock: Clock, tls?: LatestTls) {
+  constructor(spec: ConsulSpec, clock: Clock, tls?: TlsProvider) {
     const { nodes, scheme, timing } = spec;
     this.#spec = spec;
     this.#clock = clock;
@@ -162,7 +176,7 @@ export class ConsulStore implements KeyStore {
     signal: AbortSignal,
   ): Promise<HttpAnswer> {
     const { namespace, partition, basicAuth } = this.#spec;
-    const token = await tokenOf(this.#spec);
+    const token = await readToken(this.#spec);
     const search = new URLSearchParams({
       ...query,
       ...(namespace && { ns: namespace }),
@@ -178,7 +192,7 @@ export class ConsulStore implements KeyStore {
 }
 
 /** Reads the token file each time, because tokens are rotated. Fails with `usage` if it can't be read. */
-export async function tokenOf({ token, tokenFile }: ConsulSpec): Promise<string> {
+export async function readToken({ token, tokenFile }: ConsulSpec): Promise<string> {
   if (tokenFile === undefined) return token;
   try {
     return (await readFile(tokenFile, 'utf8')).trim() || token;
@@ -188,7 +202,7 @@ export async function tokenOf({ token, tokenFile }: ConsulSpec): Promise<string>
 }
 
 function prefixOf(subtree: Subtree): string {
-  return (beginningOf(subtree) ?? subtree).replace(/^\//, '');
+  return (textPrefix(subtree) ?? subtree).replace(/^\//, '');
 }
 
 /** Consul's documentation says to treat an index below 1 as 1; a query with index 0 wouldn't block. */

@@ -1,8 +1,8 @@
 import { byteStringToUtf8, ConfetdError, messageOf, utf8ToByteString } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { authorText, byteText } from '../../../lib/text/index.js';
-import { rangesOf, selects } from '../ranges.js';
 import type { Change, ChangeOrigin, Pair } from '../source.js';
+import { inKeyRanges, keyRanges } from '../subtree.js';
 import type {
   EmbeddedFeed,
   FeedBatch,
@@ -179,7 +179,7 @@ class Subscription implements FeedSink {
     gathered.revision = revision;
     gathered.committedAtMs = committedAtMs ?? gathered.committedAtMs;
     for (const { type, kv } of events) {
-      if (kv.key === '' || !selects(this.#byteSubtrees, kv.key)) continue;
+      if (kv.key === '' || !inKeyRanges(this.#byteSubtrees, kv.key)) continue;
       gathered.changes.push(
         type === 'put'
           ? { type, pair: pairOf(kv) }
@@ -214,7 +214,7 @@ class Subscription implements FeedSink {
     await this.#ready();
     let revision = this.#revision;
     let limit = PAGE_PAIRS;
-    for (const range of rangesOf(this.#subtrees)) {
+    for (const range of keyRanges(this.#subtrees)) {
       for (let { key } = range; ; ) {
         if (this.#closed) return;
         const page = await this.#feed.page({ key, end: range.end }, revision, limit);

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from '../source.js';
+import type { Pair, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
 import type { FeedMessage, FeedRequest } from './feed.js';
 
 interface Follower {
@@ -31,14 +31,14 @@ export class EmbeddedSource implements Source {
 
   /** `revision`: that of the snapshot; 0 for the newest one. */
   async load(subtrees: readonly Subtree[], signal: AbortSignal, revision = 0): Promise<Snapshot> {
-    let following: Following | undefined;
+    let following: SourceSubscription | undefined;
     let reason = 'the member of this process has not responded';
     const failure = (why: string) => new ConfetdError('source', `embedded: ${why}`);
     const loaded = new Promise<Snapshot>((resolve, reject) => {
       const lost = (why: string): void => {
         reason = why;
       };
-      const listener = { snapshot: resolve, changes: () => {}, lost, found: () => {} };
+      const listener = { snapshot: resolve, changes: () => {}, disconnected: lost, connected: () => {} };
       following = this.#follow(subtrees, listener, revision, (why) => reject(failure(why)));
     });
     try {
@@ -50,7 +50,7 @@ export class EmbeddedSource implements Source {
     }
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     return this.#follow(subtrees, listener, 0, () => {});
   }
 
@@ -59,7 +59,7 @@ export class EmbeddedSource implements Source {
     listener: SourceListener,
     revision: number,
     refused: Follower['refused'],
-  ): Following {
+  ): SourceSubscription {
     const id = ++this.#lastId;
     this.#followers.set(id, { listener, refused, pairs: [] });
     this.#options.post({ type: 'follow', id, subtrees, revision });
@@ -102,10 +102,10 @@ export class EmbeddedSource implements Source {
         this.#options.post({ type: 'ack', id });
         return;
       case 'found':
-        follower.listener.found('the member of this process');
+        follower.listener.connected('the member of this process');
         return;
       case 'lost':
-        follower.listener.lost(message.reason, message.sinceMs);
+        follower.listener.disconnected(message.reason, message.sinceMs);
     }
   }
 

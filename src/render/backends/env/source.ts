@@ -1,6 +1,13 @@
-import { Followings } from '../followings.js';
+import {
+  type Pair,
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceSubscription,
+  Subscriptions,
+  type Subtree,
+} from '../source.js';
 import { cleanKey, inSubtrees } from '../subtree.js';
-import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from '../source.js';
 
 /**
  * Environment variables as keys, mapped as in confd: `A_B` is `/a/b`. Read once, because the environment doesn't change
@@ -9,7 +16,7 @@ import type { Following, Pair, Snapshot, Source, SourceListener, Subtree } from 
 export class EnvSource implements Source {
   readonly name = 'env';
   readonly #pairs: readonly Pair[];
-  readonly #followings = new Followings();
+  readonly #followings = new Subscriptions();
 
   constructor(env: Readonly<Record<string, string | undefined>> = process.env) {
     this.#pairs = Object.entries(env)
@@ -22,11 +29,11 @@ export class EnvSource implements Source {
     return Promise.resolve({ origin: 'env', revision: 1, pairs });
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     return this.#followings.start(async (signal) => {
       const snapshot = await this.load(subtrees);
       if (signal.aborted) return;
-      listener.found('the environment');
+      listener.connected('the environment');
       listener.snapshot(snapshot);
     });
   }

@@ -1,22 +1,39 @@
+import type { Login } from '../../../client/index.js';
 import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
-import { Followings } from '../followings.js';
-import { type PollPorts, retryMs } from '../polling.js';
+import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { HttpNodes, type HttpOptions } from '../http-nodes.js';
-import { RereadSource } from '../relisting.js';
-import type { Rereading } from '../remote/spec.js';
-import type { EtcdSpec } from '../spec.js';
+import { type PollPorts, retryMs } from '../polling.js';
+import { RelistingSource, type RelistOptions } from '../relisting.js';
+import {
+  type History,
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceSubscription,
+  type SourceTiming,
+  Subscriptions,
+  type Subtree,
+} from '../source.js';
 import { inSubtree } from '../subtree.js';
-import type { LatestTls } from '../tls.js';
-import type { Following, History, Snapshot, Source, SourceListener, Subtree } from '../source.js';
+import type { TlsFiles, TlsProvider } from '../tls.js';
 import { detectKeyspaces, type Keyspaces } from './detect.js';
 import { EtcdV2Store } from './v2-store.js';
 
 /** Time limit for asking the v3 API whether it has the keys that v2 lacks. */
 const V3_CHECK_MS = 3_000;
 
-type Spec = EtcdSpec & { readonly v2: Rereading };
+/** The settings of the `etcdv3` backend or, with `v2`, of the `etcd` backend. */
+export interface EtcdSpec {
+  readonly type: 'etcdv3';
+  readonly endpoints: readonly string[];
+  readonly login?: Login;
+  readonly tls?: TlsFiles;
+  readonly timing?: SourceTiming;
+  /** If set, a server that has a separate v2 keyspace is read through the v2 API, with these options. */
+  readonly v2?: RelistOptions;
+}
+
+type EtcdV2Spec = EtcdSpec & { readonly v2: RelistOptions };
 
 /**
  * confd's backend `etcd`: the v2 API of a server that has v2 keys of its own, and otherwise the v3 API. An API that
@@ -25,14 +42,14 @@ type Spec = EtcdSpec & { readonly v2: Rereading };
 export class EtcdSource implements Source {
   readonly name = 'etcd';
   readonly history: History;
-  readonly #spec: Spec;
+  readonly #spec: EtcdV2Spec;
   readonly #ports: PollPorts & { readonly log: Log };
   readonly #http: HttpOptions;
   readonly #v3: Source;
-  readonly #followings = new Followings();
+  readonly #followings = new Subscriptions();
   #keyspaces: Keyspaces | undefined;
 
-  constructor(spec: Spec, v3: Source, ports: PollPorts & { readonly log: Log }, tls?: LatestTls) {
+  constructor(spec: EtcdV2Spec, v3: Source, ports: PollPorts & { readonly log: Log }, tls?: TlsProvider) {
     const scheme = tls === undefined ? 'http' : 'https';
     this.#spec = spec;
     this.#ports = ports;
@@ -73,15 +90,15 @@ export class EtcdSource implements Source {
     }
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
-    let following: Following | undefined;
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
+    let following: SourceSubscription | undefined;
     const started = this.#followings.start(async (signal) => {
       const keyspaces = await this.#untilDetected(subtrees, listener, signal);
       if (keyspaces === undefined || signal.aborted) return;
       const v2 = hasV2(keyspaces)
         ? this.#openV2((missing, until) => this.#refuseV3Keys(missing, until))
         : undefined;
-      following = (v2 ?? this.#v3).follow(subtrees, listener);
+      following = (v2 ?? this.#v3).subscribe(subtrees, listener);
       await unlessAborted(new Promise(() => undefined), signal);
       await (v2 ?? following).close();
     });
@@ -115,7 +132,7 @@ export class EtcdSource implements Source {
         return keyspaces;
       } catch (error) {
         if (signal.aborted) break;
-        if (messageOf(error) !== reported) listener.lost(messageOf(error));
+        if (messageOf(error) !== reported) listener.disconnected(messageOf(error));
         reported = messageOf(error);
         await sleep(clock, retryMs(random, failures, this.#spec.timing), signal);
       }
@@ -141,7 +158,7 @@ export class EtcdSource implements Source {
     const { clock, random } = this.#ports;
     const http = new HttpNodes(endpoints, this.#http);
     const store = new EtcdV2Store({ http, nodes: this.#nodes, login, clock, checkMissing });
-    return new RereadSource(store, { ...v2, clock, random, timing });
+    return new RelistingSource(store, { ...v2, clock, random, timing });
   }
 
   /** Fails if the v3 API has keys in subtrees that the v2 API lacks: then the wrong backend was chosen. */

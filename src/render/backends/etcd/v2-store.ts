@@ -1,11 +1,10 @@
 import type { Login } from '../../../client/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { withDeadline } from '../../../lib/io/index.js';
+import { type Clock, withDeadline } from '../../../lib/io/index.js';
 import { fieldsOf, parseJson } from '../../../lib/text/index.js';
 import { basicAuthorization, encoded, type HttpAnswer, type HttpNodes } from '../http-nodes.js';
 import type { KeyStore, Reading, Version } from '../relisting.js';
-import { cleanKey } from '../subtree.js';
 import type { Subtree } from '../source.js';
+import { cleanKey } from '../subtree.js';
 
 /** Error codes of the v2 API. */
 const KEY_NOT_FOUND = 100;

@@ -2,8 +2,8 @@ import type { Client } from '../../../client/index.js';
 import { type KeyRange, mapConcurrently, storeOrigin, toBytes } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
-import { rangesOf, selects } from '../ranges.js';
 import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../source.js';
+import { inKeyRanges, keyRanges } from '../subtree.js';
 
 const RANGES_AT_ONCE = 8;
 
@@ -38,7 +38,7 @@ export class WatchPosition {
       const { modRevision } = kv;
       const key = byteText(kv.key);
       revision = Math.max(revision, modRevision);
-      if (!selects(this.#subtrees, key)) continue;
+      if (!inKeyRanges(this.#subtrees, key)) continue;
       if (type === Event_EventType.DELETE) {
         changes.push({ type: 'delete', key, modRevision });
         count--;
@@ -65,7 +65,7 @@ export class WatchPosition {
     const watched = this.#watched;
     const options = { signal, requireLeader: true };
     const bounds = ({ key, end }: KeyRange) => ({ key: toBytes(key), rangeEnd: toBytes(end) });
-    const ranges = rangesOf(this.#subtrees);
+    const ranges = keyRanges(this.#subtrees);
     if (ranges[0] === undefined) return undefined;
     const { header } = await client.range({ ...bounds(ranges[0]), countOnly: true }, options);
     if (header === undefined || storeOrigin(header.clusterId, header.raftTerm) !== this.#origin)

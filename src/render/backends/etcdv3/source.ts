@@ -1,7 +1,13 @@
-import type { ClientOptions, WatchEnd, Watching } from '../../../client/index.js';
-import { Client } from '../../../client/index.js';
+import {
+  Client,
+  type ClientOptions,
+  type Login,
+  type WatchEnd,
+  type Watching,
+} from '../../../client/index.js';
 import {
   backoffMs,
+  byteStringToUtf8,
   ConfetdError,
   codeOf,
   type KeyRange,
@@ -13,10 +19,17 @@ import {
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
-import { Followings } from '../followings.js';
-import { hullOf, rangesOf } from '../ranges.js';
-import type { Following, History, Pair, Snapshot, Source, SourceListener, Subtree } from '../source.js';
-import { accessRemedy } from './access.js';
+import {
+  type History,
+  type Pair,
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceSubscription,
+  Subscriptions,
+  type Subtree,
+} from '../source.js';
+import { keyRanges, spanningRange } from '../subtree.js';
 import { decodePage, type PairsPage } from './decode.js';
 import { WatchPosition } from './position.js';
 
@@ -24,7 +37,7 @@ export interface EtcdV3Options extends ClientOptions {
   /** Maximum number of pairs per request; 25,000 by default. */
   readonly pageSize?: number;
   /** Delay before a broken watch is restored, and the maximum to which it is doubled; 50 ms and 5 s by default. */
-  readonly firstRetryMs?: number;
+  readonly initialRetryMs?: number;
   readonly maxRetryMs?: number;
 }
 
@@ -33,7 +46,7 @@ export class EtcdV3Source implements Source {
   readonly name = 'etcdv3';
   readonly history: History;
   readonly #cluster: Cluster;
-  readonly #followings = new Followings();
+  readonly #followings = new Subscriptions();
 
   constructor(options: EtcdV3Options) {
     this.#cluster = { ...options, client: new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options }) };
@@ -52,7 +65,7 @@ export class EtcdV3Source implements Source {
     }
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     let position: WatchPosition | undefined;
     const onWatch = (current: WatchPosition | undefined): void => {
       position = current;
@@ -146,7 +159,7 @@ async function readAt(
     // Doesn't read from a member that is cut off: that could block, or return older data than was seen before.
     return client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
   };
-  const [first = NO_KEY, ...others] = rangesOf(subtrees);
+  const [first = NO_KEY, ...others] = keyRanges(subtrees);
   // The revision of the first page applies to all others.
   const opening = await page(first, asked);
   const { clusterId, raftTerm } = opening.header;
@@ -191,7 +204,7 @@ async function follow(
     clock,
     random,
     login,
-    firstRetryMs = FIRST_BACKOFF_MS,
+    initialRetryMs = FIRST_BACKOFF_MS,
     maxRetryMs = MAX_BACKOFF_MS,
   } = cluster;
   /** Why the connection is lost; undefined if it isn't. */
@@ -203,7 +216,7 @@ async function follow(
     // A cluster that can be reached again may have another reason to refuse this daemon, which someone must remedy.
     if (reason === lost || (lost !== undefined && remedy === undefined)) return;
     lost = reason;
-    listener.lost(reason);
+    listener.disconnected(reason);
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
@@ -212,7 +225,7 @@ async function follow(
     const { revision } = snapshot;
     const position = new WatchPosition(subtrees, snapshot, listener);
     onWatch(position);
-    const { key, end } = hullOf(subtrees);
+    const { key, end } = spanningRange(subtrees);
     let watching: Watching | undefined;
     const ended = new Promise<WatchEnd>((resolve) => {
       watching = client.watch(
@@ -227,7 +240,7 @@ async function follow(
         {
           created: (_response, endpoint) => {
             lost = undefined;
-            listener.found(endpoint);
+            listener.connected(endpoint);
           },
           events: ({ events }) => {
             position.events(events);
@@ -263,7 +276,7 @@ async function follow(
       if (signal.aborted) return;
       lose(messageOf(error));
     }
-    await sleep(clock, backoffMs(attempt, { initialMs: firstRetryMs, maxMs: maxRetryMs }, random), signal);
+    await sleep(clock, backoffMs(attempt, { initialMs: initialRetryMs, maxMs: maxRetryMs }, random), signal);
   }
 }
 
@@ -302,3 +315,29 @@ const RANGES_AT_ONCE = 8;
 const MAX_ATTEMPTS = 10;
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 5_000;
+
+/**
+ * Adds what to do to an error of a cluster that doesn't let this daemon read its keys. Undefined if the error has
+ * another reason.
+ */
+export function accessRemedy(
+  reason: string,
+  subtrees: readonly Subtree[],
+  login: Login | undefined,
+): string | undefined {
+  if (/user name is empty/.test(reason))
+    return `the cluster requires a user: set --username and --password (${reason})`;
+  if (/authentication failed|invalid auth token/.test(reason) && login !== undefined)
+    return `the cluster refused the user ${login.username}: check --username and --password (${reason})`;
+  if (!/permission denied/.test(reason)) return undefined;
+  const user = login === undefined ? 'the user of this daemon' : `the user ${login.username}`;
+  return `${user} needs a role with read access to ${nameOf(subtrees)} (${reason})`;
+}
+
+/** The range that is watched, in the words of `role grant-permission`. */
+function nameOf(subtrees: readonly Subtree[]): string {
+  const { key, end } = spanningRange(subtrees);
+  if (subtrees.includes('')) return 'all keys: confetctl role grant-permission ROLE read --prefix ""';
+  const [from, to] = [key, end].map((bound) => JSON.stringify(byteStringToUtf8(bound)));
+  return `the keys of its templates: confetctl role grant-permission ROLE read ${from} ${to}`;
+}

@@ -1,7 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
-import type { TextPlace } from '../../../lib/text/index.js';
-import { jsonFaultPlace } from '../../../lib/text/index.js';
-import { plainScalar } from './yaml-scalars.js';
+import { jsonFaultPlace, type TextPlace } from '../../../lib/text/index.js';
+import { numberText } from '../flatten.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
 export type ParsedText =
@@ -53,4 +52,34 @@ async function parseYaml(text: string): Promise<ParsedText> {
 /** After a colon, the library quotes the text, which may be a password that begins with `*` or `|`. */
 function withoutQuote(message: string): string {
   return message.replace(/(?<=\S): .*/s, '');
+}
+
+const NULL = new Set(['', '~', 'null', 'Null', 'NULL']);
+const TRUE = /^(?:y|Y|yes|Yes|YES|true|True|TRUE|on|On|ON)$/;
+const FALSE = /^(?:n|N|no|No|NO|false|False|FALSE|off|Off|OFF)$/;
+const INFINITE = /^([-+]?)\.(?:inf|Inf|INF)$/;
+const NOT_A_NUMBER = /^\.(?:nan|NaN|NAN)$/;
+const INTEGER = /^([-+]?)(0[xX][\da-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9]\d*)$/;
+const FLOAT = /^[-+]?(?:\.\d+|\d+\.?\d*)(?:[eE][-+]?\d+)?$/;
+
+/**
+ * The text of a key's value for a plain YAML scalar, or null if there is none. Follows confd's parser, which mixes YAML 1.1
+ * and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
+ */
+export function plainScalar(text: string): string | null {
+  if (NULL.has(text)) return null;
+  if (TRUE.test(text)) return 'true';
+  if (FALSE.test(text)) return 'false';
+  const infinite = INFINITE.exec(text);
+  if (infinite !== null) return infinite[1] === '-' ? '-Inf' : '+Inf';
+  if (NOT_A_NUMBER.test(text)) return 'NaN';
+  if (!/^[-+.\d]/.test(text)) return text;
+  const digits = text.startsWith('.') ? text : text.replaceAll('_', '');
+  const [, sign, integer] = INTEGER.exec(digits) ?? [];
+  if (integer !== undefined) {
+    const value = BigInt(integer.replace(/^0(?=[0-7])/, '0o'));
+    return String(sign === '-' ? -value : value);
+  }
+  const number = FLOAT.test(digits) ? Number(digits) : Number.NaN;
+  return Number.isFinite(number) ? numberText(number) : text;
 }

@@ -1,9 +1,16 @@
 import { ConfetdError, compileGlob, type Glob, messageOf } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
 import { CountedKeys } from '../local-revisions.js';
-import { inSubtrees, keyOf } from '../subtree.js';
-import type { Change, Following, Snapshot, Source, SourceListener, Subtree } from '../source.js';
+import type { Change, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
+import { inSubtrees, keyOfChange } from '../subtree.js';
 import { readKeys } from './read.js';
+
+export interface FileSpec {
+  readonly type: 'file';
+  readonly paths: readonly string[];
+  /** A pattern (Go's path.Match) for the names of files in directories; all files by default. */
+  readonly filter?: string;
+}
 
 /**
  * Reports when files, or directories or their contents, may have changed. Resolves once every later change will be
@@ -61,7 +68,7 @@ export class FileSource implements Source {
     return this.#state.snapshot(subtrees);
   }
 
-  follow(subtrees: readonly Subtree[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     const follower: Follower = { subtrees, listener, started: false, lost: false };
     this.#followers.add(follower);
     this.#watching ??= this.#startWatching();
@@ -127,10 +134,10 @@ export class FileSource implements Source {
   /** `isFileLost`: a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose. */
   #tell(follower: Follower, changes: readonly Change[], isFileLost: boolean): void {
     const { subtrees, listener, started, lost } = follower;
-    if (lost || !started) listener.found(this.#paths.join(', '));
+    if (lost || !started) listener.connected(this.#paths.join(', '));
     follower.lost = false;
     follower.started = true;
-    const own = changes.filter((change) => inSubtrees(subtrees, keyOf(change)));
+    const own = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
     if (!started || ((lost || isFileLost) && own.some(({ type }) => type === 'delete'))) {
       listener.snapshot(this.#state.snapshot(subtrees));
       return;
@@ -144,7 +151,7 @@ export class FileSource implements Source {
 function lose(follower: Follower, reason: string): void {
   if (follower.lost) return;
   follower.lost = true;
-  follower.listener.lost(reason);
+  follower.listener.disconnected(reason);
 }
 
 function fileFilter(pattern: string): Glob {

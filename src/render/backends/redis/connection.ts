@@ -1,11 +1,22 @@
 import { createClient, RESP_TYPES } from '@redis/client';
 import type { TlsOptions } from '../../../client/index.js';
 import { bytesOf, byteText } from '../../../lib/text/index.js';
-import { nodeTlsOptions } from '../tls.js';
 import { ChangeSignal, orAborted } from '../change-signal.js';
-import type { RemoteStore } from '../remote/spec.js';
+import type { RelistOptions } from '../relisting.js';
+import type { SourceTiming } from '../source.js';
+import { nodeTlsOptions, type TlsFiles } from '../tls.js';
 
-export type RedisSpec = Extract<RemoteStore, { readonly type: 'redis' }>;
+export interface RedisSpec extends RelistOptions {
+  readonly type: 'redis';
+  /** Each node is `host:port`, `host:port/DB`, the path of a socket, or a URL. They are tried in order. */
+  readonly nodes: readonly string[];
+  readonly username: string;
+  readonly password: string;
+  /** Separates the segments of a Redis key, like the slash in a path. */
+  readonly separator: string;
+  readonly tls?: TlsFiles;
+  readonly timing?: SourceTiming;
+}
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Interval between pings, and the time within which each must be answered. */

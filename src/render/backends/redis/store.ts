@@ -1,10 +1,10 @@
 import { messageOf } from '../../../lib/index.js';
-import { cleanKey } from '../subtree.js';
-import type { LatestTls } from '../tls.js';
-import type { Subtree } from '../source.js';
-import { RedisLink, type RedisSpec } from './connection.js';
-import type { KeyStore, Reading } from '../relisting.js';
 import { orAborted } from '../change-signal.js';
+import type { KeyStore, Reading } from '../relisting.js';
+import type { Subtree } from '../source.js';
+import { cleanKey } from '../subtree.js';
+import type { TlsProvider } from '../tls.js';
+import { RedisLink, type RedisSpec } from './connection.js';
 
 /** Number of keys that one SCAN step examines, and that are read at a time. */
 const STEP = 1_000;
@@ -19,13 +19,13 @@ export class RedisStore implements KeyStore {
   readonly name = 'redis';
   readonly nodes: string;
   readonly #spec: RedisSpec;
-  readonly #tls: LatestTls | undefined;
+  readonly #tls: TlsProvider | undefined;
   /** Reads share this connection until one of them fails. The next read then opens another. */
   #link: Promise<RedisLink> | undefined;
   #disconnects = 0;
   #current = 0;
 
-  constructor(spec: RedisSpec, tls?: LatestTls) {
+  constructor(spec: RedisSpec, tls?: TlsProvider) {
     this.#tls = tls;
     this.#spec = spec;
     this.nodes = spec.nodes.join(', ');

@@ -1,14 +1,36 @@
 import { readFile } from 'node:fs/promises';
 import { formatDuration } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { withDeadline } from '../../../lib/io/index.js';
+import { type Log, withDeadline } from '../../../lib/io/index.js';
 import { fieldsOf, parseJson } from '../../../lib/text/index.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryMs } from '../polling.js';
-import { encoded, type HttpAnswer, type HttpNodes, type HttpRequest } from '../http-nodes.js';
 import { ChangeSignal } from '../change-signal.js';
-import type { RemoteStore, VaultLogin } from '../remote/spec.js';
+import { encoded, type HttpAnswer, type HttpNodes, type HttpRequest } from '../http-nodes.js';
+import { type PollPorts, READ_TIMEOUT_MS, retryMs } from '../polling.js';
+import type { RelistOptions } from '../relisting.js';
+import type { SourceTiming } from '../source.js';
+import type { TlsFiles } from '../tls.js';
 
-export type VaultSpec = Extract<RemoteStore, { readonly type: 'vault' }>;
+export interface VaultSpec extends RelistOptions {
+  readonly type: 'vault';
+  /** The URLs of the nodes. They are tried in order. */
+  readonly nodes: readonly string[];
+  readonly login: VaultLogin;
+  /** Sent with every request. */
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly tls?: TlsFiles;
+  readonly timing?: SourceTiming;
+}
+
+/** Vault's auth methods (developer.hashicorp.com/vault/docs/auth). `path` is where the method is mounted. */
+export type VaultLogin =
+  /** The token is empty if a Vault agent adds its own. */
+  | { readonly type: 'token'; readonly token: string }
+  | { readonly type: 'app-role'; readonly path: string; readonly roleId: string; readonly secretId: string }
+  | { readonly type: 'app-id'; readonly path: string; readonly appId: string; readonly userId: string }
+  | { readonly type: 'github'; readonly path: string; readonly token: string }
+  | { readonly type: 'userpass'; readonly path: string; readonly username: string; readonly password: string }
+  | { readonly type: 'kubernetes'; readonly path: string; readonly role: string; readonly jwtFile: string }
+  | { readonly type: 'cert'; readonly path: string };
+
 export type VaultPorts = PollPorts & { readonly log: Log };
 
 /** Limits for the delay between two renewals. The longer one is far below the maximum of a timer. */

@@ -1,10 +1,10 @@
 import { fieldsOf } from '../../../lib/text/index.js';
 import { flatten } from '../flatten.js';
-import { inSubtree } from '../subtree.js';
-import type { LatestTls } from '../tls.js';
-import type { Subtree } from '../source.js';
 import { encoded, type HttpAnswer, HttpNodes } from '../http-nodes.js';
 import type { KeyStore, Reading, Version } from '../relisting.js';
+import type { Subtree } from '../source.js';
+import { inSubtree } from '../subtree.js';
+import type { TlsProvider } from '../tls.js';
 import { bodyOf, errorText, type VaultPorts, VaultSession, type VaultSpec } from './session.js';
 
 /** Limits for nested directories and for the total number of secrets. */
@@ -47,7 +47,7 @@ export class VaultStore implements KeyStore {
   /** Where each subtree was found the last time that it had keys. */
   readonly #known = new Map<Subtree, Pick<Found, 'mount' | 'kinds'>>();
 
-  constructor(spec: VaultSpec, ports: VaultPorts, tls?: LatestTls) {
+  constructor(spec: VaultSpec, ports: VaultPorts, tls?: TlsProvider) {
     const { nodes, timing } = spec;
     const { clock } = ports;
     this.nodes = nodes.join(', ');

@@ -1,5 +1,4 @@
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { substitute } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
 import type { Probe, Proof, Question, ServiceSpec } from '../../service/index.js';
 import { fillCommand, fillPattern, fillText, type Values } from './placeholders.js';
 import type { Recipe } from './types.js';

@@ -1,5 +1,4 @@
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { withQuotedPaths } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, withQuotedPaths } from '../../../lib/subprocess/index.js';
 import { shellQuote } from '../../../lib/text/index.js';
 
 /** The values of a service's settings, by name. */

@@ -1,6 +1,5 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { Probe } from '../../service/index.js';
-import { PROBE_ADDRESSES } from '../../service/index.js';
+import { PROBE_ADDRESSES, type Probe } from '../../service/index.js';
 import { type Environment, fromEnvironment } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
 
@@ -34,7 +33,7 @@ export function readProbe(
     command: texts.serviceCommand(fields, 'command'),
     timeoutMs: fields.duration('timeout') ?? defaultTimeoutMs,
   };
-  fields.refuseUnknown();
+  fields.rejectUnknown();
   if (!['http', 'tcp', 'command'].some((key) => fields.has(key)))
     return table.error(
       'probe',

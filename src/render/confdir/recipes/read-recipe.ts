@@ -1,10 +1,11 @@
-import { openDocument } from '../toml/document.js';
-import type { Fields } from '../toml/fields.js';
+import { messageOf } from '../../../lib/index.js';
+import { type CommandSpec, namesAFile } from '../../../lib/subprocess/index.js';
+import { nearest } from '../../../lib/text/index.js';
+import type { Proof, Question } from '../../service/index.js';
+import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { settingsIn } from './placeholders.js';
 import { readProbe } from './probe.js';
-import { readProof } from './proof.js';
-import { RecipeTexts } from './texts.js';
 import type { Recipe, Setting } from './types.js';
 
 export interface ReadRecipe {
@@ -46,7 +47,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
       root.has('proof') ? 'proof' : 'reload_signal',
       'a signal has no exit code: use reload_cmd, or another proof',
     );
-  root.refuseUnknown();
+  root.rejectUnknown();
   const isValid = proof !== undefined && !problems.some(({ severity }) => severity === 'error');
   return {
     problems,
@@ -73,7 +74,7 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
       elsewhere: own?.text('elsewhere') ?? known?.elsewhere,
       help: own?.text('help') ?? known?.help ?? '',
     });
-    own?.refuseUnknown();
+    own?.rejectUnknown();
     if (RESERVED.includes(name) || !/^[a-z]\w*$/.test(name))
       table.error(
         name,
@@ -95,4 +96,166 @@ function readReload(root: Fields, texts: RecipeTexts): Recipe['reload'] {
   if (command !== undefined) return { command };
   if (signal !== undefined) return { signal };
   return restart ? 'restart' : undefined;
+}
+
+const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
+
+/** Each proof has exactly one of these keys. */
+const KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
+type Kind = (typeof KINDS)[number];
+
+/** Reads `proof`. With a `base`, it may consist only of a timeout, or be missing. */
+export function readProof(
+  root: Fields,
+  texts: RecipeTexts,
+  base: Recipe | undefined,
+): Pick<Recipe, 'proof' | 'proofTimeoutMs'> | undefined {
+  const fields = root.table('proof', '{ exit = true }');
+  if (fields === undefined) {
+    if (base !== undefined || root.has('proof')) return base;
+    return root.error(
+      'proof',
+      'proof is missing: write proof = { exit = true } if the reload command fails when the service refuses its configuration',
+    );
+  }
+  const timeoutMs = fields.duration('timeout') ?? base?.proofTimeoutMs ?? DEFAULT_PROOF_TIMEOUT_MS;
+  const kinds = KINDS.filter((kind) => fields.has(kind));
+  const [kind] = kinds;
+  const proof = kind === undefined ? base?.proof : proofOf(kind, fields, texts);
+  fields.rejectUnknown();
+  if (kinds.length > 1 || (kind === undefined && proof === undefined))
+    return root.error('proof', `proof needs exactly one of ${KINDS.join(', ')}`);
+  return proof === undefined ? undefined : { proof, proofTimeoutMs: timeoutMs };
+}
+
+function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefined {
+  switch (kind) {
+    case 'exit':
+    case 'sockets':
+      if (fields.boolean(kind) === false)
+        return fields.error(kind, `${kind} = false proves nothing: write ${kind} = true`);
+      return { type: kind };
+    case 'workers': {
+      const title = texts.pattern(fields, kind);
+      return title === undefined ? undefined : { type: kind, title };
+    }
+    case 'log': {
+      const taken = texts.pattern(fields, kind);
+      const refused = texts.pattern(fields, 'refused');
+      return taken === undefined ? undefined : { type: kind, taken, refused };
+    }
+    case 'haproxy': {
+      const socket = texts.text(fields, kind);
+      return socket === undefined ? undefined : { type: kind, socket };
+    }
+    default: {
+      const ask = questionOf(kind, fields, texts);
+      const changes = texts.pattern(fields, 'changes');
+      const refused = texts.pattern(fields, 'refused');
+      fields.require('changes', 'a regular expression for the text that a reload changes');
+      if (ask === undefined || changes === undefined) return undefined;
+      return { type: 'answer', ask, changes, refused };
+    }
+  }
+}
+
+function questionOf(
+  kind: 'command' | 'http' | 'socket',
+  fields: Fields,
+  texts: RecipeTexts,
+): Question | undefined {
+  if (kind === 'command') {
+    const command = texts.serviceCommand(fields, kind);
+    return command === undefined ? undefined : { command };
+  }
+  const place = texts.text(fields, kind);
+  if (kind === 'http') return place === undefined ? undefined : { http: place };
+  const send = texts.text(fields, 'send');
+  fields.require('send', 'send = "…", the line that is sent to the socket');
+  return place === undefined || send === undefined ? undefined : { socket: place, send };
+}
+
+/** Reads the texts of a recipe, and reports placeholders that aren't settings. */
+export class RecipeTexts {
+  readonly #settings: readonly string[];
+
+  constructor(settings: readonly string[]) {
+    this.#settings = settings;
+  }
+
+  text(fields: Fields, key: string): string | undefined {
+    return this.#checked(fields, key, fields.name(key));
+  }
+
+  texts(fields: Fields, key: string): readonly string[] | undefined {
+    return this.#checked(fields, key, fields.texts(key));
+  }
+
+  /** A command that is run for one file. */
+  command(fields: Fields, key: string): CommandSpec | undefined {
+    return this.#checked(fields, key, fields.command(key));
+  }
+
+  /** A command that is run for the service as a whole, so it can't depend on one file. */
+  serviceCommand(fields: Fields, key: string): CommandSpec | undefined {
+    const spec = this.command(fields, key);
+    if (spec === undefined || !namesAFile(spec)) return spec;
+    return fields.error(
+      key,
+      `${key} applies to the whole service, not to one file: use a setting such as {{config}}`,
+    );
+  }
+
+  pattern(fields: Fields, key: string): string | undefined {
+    const source = this.text(fields, key);
+    return source === undefined || isPattern(fields, key, source) ? source : undefined;
+  }
+
+  patterns(fields: Fields, key: string): readonly string[] | undefined {
+    const sources = this.texts(fields, key);
+    return sources?.every((source) => isPattern(fields, key, source)) === true ? sources : undefined;
+  }
+
+  /** Regular expressions whose first group is an address. */
+  addresses(fields: Fields, key: string): readonly string[] | undefined {
+    const sources = this.patterns(fields, key);
+    for (const source of sources ?? []) {
+      if (new RegExp(`${withoutPlaceholders(source)}|`).exec('')?.length === 1) {
+        return fields.error(
+          key,
+          `${JSON.stringify(source)} has no group: put the part that matches the address into parentheses`,
+        );
+      }
+    }
+    return sources;
+  }
+
+  #checked<T extends string | readonly string[]>(
+    fields: Fields,
+    key: string,
+    value: T | undefined,
+  ): T | undefined {
+    for (const name of settingsIn([value ?? ''].flat().join('\n'))) {
+      if (this.#settings.includes(name)) continue;
+      const near = nearest(name, [...this.#settings, 'src', 'dest']);
+      const hint = near === undefined ? `write ${name} = "…" under [settings]` : `did you mean {{${near}}}?`;
+      return fields.error(key, `${key}: {{${name}}} is not a setting of this recipe: ${hint}`);
+    }
+    return value;
+  }
+}
+
+function isPattern(fields: Fields, key: string, source: string): boolean {
+  try {
+    new RegExp(withoutPlaceholders(source), 'm');
+    return true;
+  } catch (error) {
+    const reason = messageOf(error).replace(/^.*: /, '').toLowerCase();
+    fields.error(key, `${JSON.stringify(source)} is not a valid regular expression: ${reason}`);
+    return false;
+  }
+}
+
+function withoutPlaceholders(source: string): string {
+  return source.replace(/\{\{\{?[^{}]*\}?\}\}/g, 'x');
 }

@@ -34,7 +34,7 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
   const name = place.name(key);
   if (name === undefined) return undefined;
   const recipe = around.recipes.find(name);
-  if ('wrong' in recipe) return place.error(key, recipe.wrong);
+  if ('error' in recipe) return place.error(key, recipe.error);
   const given = new Map<string, string>();
   for (const [setting, { fallback }] of recipe.settings) {
     const own = table && fromEnvironment(table, setting, table.text(setting), env);
@@ -42,7 +42,7 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
     else if (fallback === undefined && table?.has(setting) !== true)
       place.error(key, `${name} needs a ${setting}: write service = { name = "${name}", ${setting} = "…" }`);
   }
-  table?.refuseUnknown();
+  table?.rejectUnknown();
   const usual = valuesOf(recipe, given, cwd);
   const usualConfig = usual.get('config') ?? '';
   const main = given.has('config') ? undefined : ownMainFile(usualConfig, around.dests ?? []);

@@ -27,7 +27,7 @@ export interface Recipe
 }
 
 /** A recipe, or why it can't be used. */
-export type FoundRecipe = Recipe | { readonly wrong: string };
+export type RecipeOrError = Recipe | { readonly error: string };
 
 /** A value that a resource may set for its service. */
 export interface Setting {

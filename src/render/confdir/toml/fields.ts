@@ -1,11 +1,10 @@
 import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { TextPlace } from '../../../lib/text/index.js';
-import { nearest } from '../../../lib/text/index.js';
+import { nearest, placeOfBadByte, type TextPlace } from '../../../lib/text/index.js';
 import type { Problem } from '../types.js';
+import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
-import type { TomlTable } from './parse.js';
 
 /**
  * Typed access to the keys of one table. A wrong value is reported as a {@link Problem} that says what was expected,
@@ -205,7 +204,7 @@ export class Fields {
   }
 
   /** Reports every key that hasn't been read as an error. `elsewhere` may say where such a key belongs. */
-  refuseUnknown(elsewhere?: (key: string) => string | undefined): void {
+  rejectUnknown(elsewhere?: (key: string) => string | undefined): void {
     for (const key of Object.keys(this.#table)) {
       if (this.#known.has(key) || this.#problems.length >= MAX_PROBLEMS) continue;
       const near = nearest(key, this.#known);
@@ -294,4 +293,33 @@ function kindOf(value: unknown): string {
 function wholeMilliseconds(text: string): number | undefined {
   const ms = parseDuration(text);
   return ms === undefined || ms < 0 ? undefined : Math.ceil(ms);
+}
+
+export interface TomlDocument {
+  readonly root: Fields;
+  readonly table: TomlTable;
+}
+
+/** Parses a TOML file. Returns undefined if it can't be parsed; the reason is then added to `problems`. */
+export function openDocument(bytes: Buffer, file: string, problems: Problem[]): TomlDocument | undefined {
+  const fault = ({ line, column }: TextPlace, message: string): undefined => {
+    problems.push({ severity: 'error', file, line, column, message });
+    return undefined;
+  };
+  let text: string;
+  try {
+    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    return fault(placeOfBadByte(bytes), 'not UTF-8 text: save the file in that encoding');
+  }
+  // Not only a warning: the files that it defined would no longer be updated, and everything would look healthy.
+  if (text.trim() === '') {
+    return fault(
+      { line: 1, column: 1 },
+      'the file is empty, perhaps because the disk was full when it was saved: restore it, delete it, or write a comment into it to define nothing',
+    );
+  }
+  const { table, error: syntax } = parseToml(text);
+  if (syntax !== undefined) return fault(syntax, syntax.message);
+  return { root: new Fields(table, [], file, new Positions(text), problems), table };
 }

@@ -35,9 +35,9 @@ export class ConfigErrorList {
 /**
  * Returns the errors in conf.d and services. If the keys of a broken file of conf.d are unknown, it may depend on any.
  */
-export function errorsOf({ problems, resources, refused = [] }: Generation): readonly ConfigError[] {
+export function errorsOf({ problems, resources, rejected = [] }: Generation): readonly ConfigError[] {
   const subtrees = new Map<string, Subtree[]>();
-  for (const resource of [...resources, ...refused]) {
+  for (const resource of [...resources, ...rejected]) {
     const { file } = resource.position;
     subtrees.set(file, [...(subtrees.get(file) ?? []), ...resource.subtrees]);
   }

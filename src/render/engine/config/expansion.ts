@@ -1,8 +1,8 @@
 import { dirname, join } from 'node:path';
 import { isWithin, messageOf } from '../../../lib/index.js';
 import type { Mirror, Subtree } from '../../backends/index.js';
-import type { Item, Reserved, Resource } from '../../confdir/index.js';
-import { instanceOf } from '../../confdir/index.js';
+import type { Item, ReservedDirectory, Resource } from '../../confdir/index.js';
+import { instantiate } from '../../confdir/index.js';
 import type { RenderFiles } from '../ports/files.js';
 import type { StateDirectory } from '../target/state-directory.js';
 import type { ConfigError } from './config-errors.js';
@@ -24,7 +24,7 @@ export interface Expanded {
 /** Determines the files of all resources: one each, or one per item for those with a `for_each`. */
 export class Expansion {
   readonly #context: ExpansionContext;
-  readonly #reserved: readonly Reserved[];
+  readonly #reserved: readonly ReservedDirectory[];
   #declared: readonly Resource[] = [];
   /** Current items and skipped keys, by the name of the resource. */
   readonly #items = new Map<string, ReadonlySet<string>>();
@@ -33,7 +33,7 @@ export class Expansion {
   #recalled = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
-  constructor(context: ExpansionContext, reserved: readonly Reserved[]) {
+  constructor(context: ExpansionContext, reserved: readonly ReservedDirectory[]) {
     this.#context = context;
     this.#reserved = reserved;
   }
@@ -93,7 +93,7 @@ export class Expansion {
       }
       const { items, skipped } = matches;
       this.#items.set(parent.name, new Set([...items, ...skipped]));
-      wanted.push(...items.flatMap((key) => instanceOf(parent, key) ?? []));
+      wanted.push(...items.flatMap((key) => instantiate(parent, key) ?? []));
       warnings.push(...skipWarnings(parent, skipped));
       orphaned.push(...this.#orphansOf(parent, items.length, complain));
     }
@@ -118,7 +118,7 @@ export class Expansion {
 
   /** The files of the last known items. */
   #lastOf(parent: Resource): readonly Resource[] {
-    return [...(this.#items.get(parent.name) ?? [])].flatMap((key) => instanceOf(parent, key) ?? []);
+    return [...(this.#items.get(parent.name) ?? [])].flatMap((key) => instantiate(parent, key) ?? []);
   }
 
   /** The files of a resource's former items. */
@@ -129,7 +129,7 @@ export class Expansion {
     const found: Resource[] = [];
     for (const [dest, item] of this.#made) {
       if (item.of !== parent.name) continue;
-      const one = instanceOf(parent, item.key);
+      const one = instantiate(parent, item.key);
       // A key that is skipped keeps the file that it may have got under other settings.
       if (one === undefined) continue;
       // The item still exists and has this file.

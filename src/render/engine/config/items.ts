@@ -2,7 +2,7 @@ import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, shortened, sortAsBytes } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
-import { itemFault } from '../../confdir/index.js';
+import { itemNameError } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
 /** Maximum number of files of one `for_each`; more are a mistake in its glob. */
@@ -39,7 +39,7 @@ export function itemsOf(resource: Resource, mirror: Mirror): Matches | { readonl
   const items: string[] = [];
   const skipped: string[] = [];
   for (const key of sortAsBytes(matches))
-    (itemFault(resource, key) === undefined ? items : skipped).push(key);
+    (itemNameError(resource, key) === undefined ? items : skipped).push(key);
   if (items.length > MAX_ITEMS)
     return { wrong: `for_each = ${JSON.stringify(forEach.glob)} matches more than ${MAX_ITEMS} items` };
   return { items, skipped };
@@ -62,7 +62,7 @@ export function skipWarnings(resource: Resource, skipped: readonly string[]): re
   });
   const named = skipped.slice(0, MAX_NAMED).map((key) => {
     const shown = goQuote(shortened(prefix + key, MAX_SHOWN_CHARACTERS));
-    return warning(`the key ${shown}: ${itemFault(resource, key)}`, prefix + key);
+    return warning(`the key ${shown}: ${itemNameError(resource, key)}`, prefix + key);
   });
   const more = skipped.length - named.length;
   if (more === 0) return named;

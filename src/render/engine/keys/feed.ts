@@ -1,8 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../lib/io/index.js';
 import type { ChangedKey } from '../../../proto/generated/render.js';
-import type { ChangeBatch, Following, Mirror, Snapshot, Source, Subtree } from '../../backends/index.js';
-import { contains, outermost } from '../../backends/index.js';
+import type {
+  ChangeBatch,
+  Mirror,
+  Snapshot,
+  Source,
+  SourceSubscription,
+  Subtree,
+} from '../../backends/index.js';
+import { containsSubtree, outermost } from '../../backends/index.js';
 import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
@@ -17,7 +24,7 @@ export type KeyEvent =
 /** One call of Source.follow. */
 interface Subscription {
   readonly subtrees: readonly Subtree[];
-  following: Following;
+  following: SourceSubscription;
 }
 
 /**
@@ -51,8 +58,9 @@ export class KeyFeed {
   covers(subtrees: readonly Subtree[]): boolean {
     return subtrees.every(
       (subtree) =>
-        this.#current?.subtrees.some((have) => have === '' || (subtree !== '' && contains(have, subtree))) ??
-        false,
+        this.#current?.subtrees.some(
+          (have) => have === '' || (subtree !== '' && containsSubtree(have, subtree)),
+        ) ?? false,
     );
   }
 
@@ -65,7 +73,7 @@ export class KeyFeed {
     if (latest !== undefined && isDeepStrictEqual(latest.subtrees, wanted)) return;
     void this.#next?.following.close();
     const next = { subtrees: wanted, following: IDLE };
-    const following = this.#source.follow(wanted, {
+    const following = this.#source.subscribe(wanted, {
       snapshot: (snapshot) => this.#snapshot(next, snapshot),
       changes: (batch) => this.#changes(next, batch),
       newest: (revision) => {
@@ -73,10 +81,10 @@ export class KeyFeed {
         this.#mirror.newest = revision;
         this.#notify({ type: 'newest' });
       },
-      found: (where) => {
+      connected: (where) => {
         if (this.#isLive(next) && this.state.found(where)) this.#notify({ type: 'back', where });
       },
-      lost: (reason, sinceMs) => {
+      disconnected: (reason, sinceMs) => {
         if (this.#isLive(next) && this.state.lost(reason, sinceMs)) this.#notify({ type: 'lost', reason });
       },
     });
@@ -134,4 +142,4 @@ export class KeyFeed {
 
 const UNKNOWN = (key: string): ChangedKey => ({ key, revision: 0, deleted: false, ...UNKNOWN_ORIGIN });
 
-const IDLE: Following = { close: () => Promise.resolve() };
+const IDLE: SourceSubscription = { close: () => Promise.resolve() };

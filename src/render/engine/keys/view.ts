@@ -1,7 +1,7 @@
 import { compileGlob, type Glob } from '../../../lib/index.js';
 import { compareBytes, hasSurrogates, sortAsBytes } from '../../../lib/text/index.js';
 import type { Mirror, Pair } from '../../backends/index.js';
-import { beginningOf, inSubtrees } from '../../backends/index.js';
+import { inSubtrees, textPrefix } from '../../backends/index.js';
 import type { Dependencies, KeyView } from '../../template/index.js';
 import { pathBase } from '../../template/index.js';
 
@@ -146,7 +146,7 @@ export class MirrorView implements KeyView {
     if (inSubtrees(this.#subtrees, directory)) return true;
     return this.#subtrees.some((subtree) => {
       if (!subtree.startsWith(`${directory}/`)) return false;
-      const beginning = beginningOf(subtree);
+      const beginning = textPrefix(subtree);
       if (beginning === undefined && this.#mirror.get(subtree) !== undefined) return true;
       return this.#mirror.hasPrefix(beginning ?? `${subtree}/`);
     });

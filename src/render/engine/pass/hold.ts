@@ -1,5 +1,5 @@
 import { clusterOf } from '../../../lib/index.js';
-import { beginningOf, inSubtrees, Mirror, outermost } from '../../backends/index.js';
+import { inSubtrees, Mirror, outermost, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { FileNow } from '../ports/files.js';
 import { namesReadBy, overlaps, subtreesReadBy } from '../target/read-names.js';
@@ -77,7 +77,7 @@ export function countEntries(
   for (const subtree of outermost(subtrees)) {
     if (count >= enough) break;
     if (subtree !== '' && mirror.get(subtree) !== undefined) count++;
-    mirror.scan(subtree === '' ? '' : (beginningOf(subtree) ?? `${subtree}/`), () => ++count < enough);
+    mirror.scan(subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`), () => ++count < enough);
   }
   return count;
 }
@@ -150,7 +150,7 @@ export async function refuseAfterLoss(
   );
   if (lost.length === 0 || (await wereDeleted(target, lost, context))) return;
   target.heldByKeys = 'none';
-  const names = lost.map((subtree) => (beginningOf(subtree) ?? subtree) || '/').join(', ');
+  const names = lost.map((subtree) => (textPrefix(subtree) ?? subtree) || '/').join(', ');
   throw new Hold(
     `its keys under ${names} are gone, but weren't seen being deleted, so ${storeOf(origin)} may have lost its data: ${resource.dest} is kept until they are back. If they were deleted on purpose, ${acceptAdvice(resource.dest)}`,
   );

@@ -55,7 +55,7 @@ const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | un
     }
     return undefined;
   },
-  toml: async (text) => parseToml(text).fault,
+  toml: async (text) => parseToml(text).error,
   xml: async (text) => {
     const { SaxesParser } = await import('saxes');
     const parser = new SaxesParser({});

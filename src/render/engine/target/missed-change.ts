@@ -1,6 +1,6 @@
 import type { RenderCause } from '../../../proto/generated/render.js';
 import type { Mirror, Pair } from '../../backends/index.js';
-import { beginningOf, inSubtrees } from '../../backends/index.js';
+import { inSubtrees, textPrefix } from '../../backends/index.js';
 import { UNKNOWN_ORIGIN } from '../keys/changes.js';
 import type { Target } from './target.js';
 
@@ -19,7 +19,7 @@ export function missedChange(
   let left = MAX_KEYS;
   let first: Pair | undefined;
   for (const subtree of resource.subtrees)
-    mirror.scan(beginningOf(subtree) ?? subtree, (pair) => {
+    mirror.scan(textPrefix(subtree) ?? subtree, (pair) => {
       const { key, modRevision } = pair;
       const isEarlier = modRevision > since && modRevision < (first?.modRevision ?? Number.POSITIVE_INFINITY);
       if (isEarlier && (dependencies?.isAffectedBy(key) ?? inSubtrees(resource.subtrees, key))) first = pair;

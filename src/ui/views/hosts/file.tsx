@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { shellOperand } from '../../../lib/text/index.js';
-import { selects } from '../../../render/backends/index.js';
+import { inKeyRanges } from '../../../render/backends/index.js';
 import { type FileDetails, fileDetails } from '../../api/files.js';
 import { number } from '../../api/messages.js';
 import { decoded, shownOutput } from '../../model/bytes.js';
@@ -135,7 +135,7 @@ function Details({ view, dest }: HostFileProps) {
   const attempts = useSignal(0);
   // Asked again when the host has done something, not for each revision.
   const newest =
-    changes.value?.find(({ key }) => selects(report?.subtrees ?? [], decoded(key) ?? ''))?.revision ?? 0;
+    changes.value?.find(({ key }) => inKeyRanges(report?.subtrees ?? [], decoded(key) ?? ''))?.revision ?? 0;
   const hasApplied = (report?.revision ?? 0) >= newest;
   const trouble = JSON.stringify(report?.files.find((file) => file.dest === dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;

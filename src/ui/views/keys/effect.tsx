@@ -1,5 +1,5 @@
 import type { ByteString } from '../../../lib/index.js';
-import { selects } from '../../../render/backends/index.js';
+import { inKeyRanges } from '../../../render/backends/index.js';
 import { type Change, number } from '../../api/messages.js';
 import { type Preview, type PreviewedFile, previewOf } from '../../api/preview.js';
 import { decoded, shownOutput } from '../../model/bytes.js';
@@ -153,7 +153,7 @@ function hostsWithout(files: readonly PreviewedFile[], writes: EffectProps['writ
   return hosts.value
     .filter(
       ({ host: { name, report } }) =>
-        !known.has(name) && keys.some((key) => selects(report?.subtrees ?? [], key)),
+        !known.has(name) && keys.some((key) => inKeyRanges(report?.subtrees ?? [], key)),
     )
     .map(({ host }) => host.name);
 }

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
-import { selects } from '../../../render/backends/index.js';
+import { inKeyRanges } from '../../../render/backends/index.js';
 import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
 import { isSensitive, setMasked } from '../../masking.js';
 import { decoded, inLine, inLines, isEditable } from '../../model/bytes.js';
@@ -65,7 +65,7 @@ export function Key({ name }: { readonly name: ByteString }) {
 function UsedIn({ name }: { readonly name: ByteString }) {
   const key = decoded(name);
   const files = (local.value?.resources ?? []).filter(
-    ({ subtrees }) => key !== undefined && selects(subtrees, key),
+    ({ subtrees }) => key !== undefined && inKeyRanges(subtrees, key),
   );
   if (files.length === 0) return null;
   const host = cluster.value?.name ?? '';

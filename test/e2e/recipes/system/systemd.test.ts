@@ -46,7 +46,7 @@ const answers = (answer: number) =>
 
 function recipe(settings: Readonly<Record<string, string>> = {}): FilledRecipe {
   const found = new Recipes().find(NAME);
-  if ('wrong' in found) throw new Error(found.wrong);
+  if ('error' in found) throw new Error(found.error);
   const values = [...found.settings].map(
     ([name, { fallback = '' }]) => [name, settings[name] ?? fallback] as const,
   );

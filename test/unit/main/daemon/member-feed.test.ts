@@ -57,7 +57,7 @@ class Follower {
     this.#source = new EmbeddedSource({
       post: (request) => setImmediate(() => this.#server.receive(request)),
     });
-    this.#source.follow([subtree], {
+    this.#source.subscribe([subtree], {
       snapshot: (snapshot) => {
         this.snapshots.push(snapshot);
         this.told.push(-snapshot.revision);
@@ -70,8 +70,8 @@ class Follower {
         this.origins.push(...(batch.origins ?? []));
         this.mirror.apply(batch);
       },
-      found: () => {},
-      lost: (reason) => this.losses.push(reason),
+      connected: () => {},
+      disconnected: (reason) => this.losses.push(reason),
     });
   }
 

@@ -219,13 +219,13 @@ test('what resources and the backend’s client are told by the flags', () => {
     expect(spec.timing).toEqual({
       dialTimeoutMs: 1_000,
       readTimeoutMs: 2_000,
-      firstRetryMs: 3,
+      initialRetryMs: 3,
       maxRetryMs: 4_000,
       loadAttempts: 7,
     });
   }
   expect(sourceSpec(read(['--backend=etcdv3']).flags, {}).timing).toEqual({
-    firstRetryMs: 100,
+    initialRetryMs: 100,
     maxRetryMs: 5_000,
     loadAttempts: 3,
   });

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
-import { cleanKey, inSubtree, outermost } from '../../../../src/render/backends/subtree.js';
 import type { Change, Pair } from '../../../../src/render/backends/source.js';
+import { cleanKey, inSubtree, outermost } from '../../../../src/render/backends/subtree.js';
 
 const pair = (key: string, value = key, modRevision = 1): Pair => ({ key, value, modRevision });
 const put = (key: string, value = key, modRevision = 2): Change => ({

@@ -6,8 +6,8 @@ export class Recorder implements SourceListener {
   readonly state = new Map<string, string>();
   readonly snapshots: Snapshot[] = [];
   readonly batches: ChangeBatch[] = [];
-  readonly losses: string[] = [];
-  readonly finds: string[] = [];
+  readonly disconnections: string[] = [];
+  readonly connections: string[] = [];
   /** Of each change since the first snapshot, in the order in which they were told. */
   readonly revisions: number[] = [];
   revision = 0;
@@ -33,13 +33,13 @@ export class Recorder implements SourceListener {
     this.#wake();
   }
 
-  found(where: string): void {
-    this.finds.push(where);
+  connected(where: string): void {
+    this.connections.push(where);
     this.#wake();
   }
 
-  lost(reason: string): void {
-    this.losses.push(reason);
+  disconnected(reason: string): void {
+    this.disconnections.push(reason);
     this.#wake();
   }
 

@@ -17,11 +17,11 @@ export interface Exchange {
   readonly after?: Promise<void>;
 }
 
-export interface Recorded {
+export interface ReplayServer {
   /** `127.0.0.1:PORT` */
   readonly node: string;
   /** Requests so far, as `METHOD /path`. */
-  readonly asked: readonly string[];
+  readonly requests: readonly string[];
   /** What is answered from now on, each of them any number of times. */
   play(exchanges: readonly Exchange[]): void;
   /** Closes its connections, as a restart does. */
@@ -29,12 +29,12 @@ export interface Recorded {
 }
 
 /** A server that answers as another one was recorded to; what wasn't recorded gets the status `otherwise`. */
-export async function recorded(exchanges: readonly Exchange[], otherwise = 501): Promise<Recorded> {
+export async function replayServer(exchanges: readonly Exchange[], otherwise = 501): Promise<ReplayServer> {
   let playing = exchanges;
-  const asked: string[] = [];
+  const requests: string[] = [];
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const line = `${request.method} ${request.url}`;
-    asked.push(line);
+    requests.push(line);
     const text = (await request.toArray()).map(String).join('');
     const fits = (one: Exchange): boolean =>
       one.request === line &&
@@ -42,7 +42,7 @@ export async function recorded(exchanges: readonly Exchange[], otherwise = 501):
       (one.carries === undefined || text === JSON.stringify(one.carries));
     const found = playing.find(fits);
     if (found === undefined) {
-      response.writeHead(otherwise).end(`not recorded: ${line} ${text}`);
+      response.writeHead(otherwise).end(`not replayServer: ${line} ${text}`);
       return;
     }
     await found.after;
@@ -60,7 +60,7 @@ export async function recorded(exchanges: readonly Exchange[], otherwise = 501):
   if (address === null || typeof address === 'string') throw new Error('no port');
   return {
     node: `127.0.0.1:${address.port}`,
-    asked,
+    requests,
     disconnect: () => server.closeAllConnections(),
     play: (next) => {
       playing = next;

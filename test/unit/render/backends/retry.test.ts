@@ -1,12 +1,10 @@
 import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
 import { isUnreachable, withRetries } from '../../../../src/render/backends/retry.js';
 import { ManualClock, ManualSource } from '../engine/rig.js';
+import { ports as networkPorts } from './ports.js';
 
 /** A source that fails so many times, and what it was asked. */
 function failing(times: number, error: Error) {
@@ -40,7 +38,7 @@ describe('a load that finds nobody', () => {
   it('is tried again so often, with pauses that double up to the most', async () => {
     const clock = new ManualClock();
     const { source, count } = failing(9, away);
-    const timing = { loadAttempts: 4, firstRetryMs: 100, maxRetryMs: 150 };
+    const timing = { loadAttempts: 4, initialRetryMs: 100, maxRetryMs: 150 };
     const retrying = withRetries(source, timing, { ...ports, clock });
     const pauses: number[] = [];
     const schedule = clock.schedule.bind(clock);
@@ -112,19 +110,7 @@ describe('who nobody reaches', () => {
         },
       } as const;
       const timing = { dialTimeoutMs: 300, readTimeoutMs: 2_000 };
-      const source = await openSource(
-        { ...specs[type], timing },
-        {
-          clock: new NodeClock(),
-          random: new NodeRandom(),
-          log: silentLog,
-          env: {},
-          watch: async () => ({ close: async () => undefined }),
-          embedded: () => {
-            throw new Error('there is no member');
-          },
-        },
-      );
+      const source = await openSource({ ...specs[type], timing }, networkPorts);
       const error: unknown = await source
         .load(['/'], AbortSignal.timeout(5_000))
         .catch((reason: unknown) => reason);

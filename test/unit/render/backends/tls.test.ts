@@ -3,15 +3,12 @@ import { readFile, truncate, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import tls from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
+import type { SourceSpec } from '../../../../src/render/backends/registry.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
-import type { SourceSpec } from '../../../../src/render/backends/spec.js';
 import { openTls } from '../../../../src/render/backends/tls.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
+import { ports } from './ports.js';
 
-const ports = { clock: new NodeClock(), random: new NodeRandom(), log: silentLog, env: {} };
 let files: Certificates;
 let authority: Pair;
 let server: tls.Server;
@@ -61,13 +58,7 @@ test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
       redis: { ...common, type: 'redis', nodes: [node], username: '', password: '', separator: '/' },
       vault: { ...common, type: 'vault', nodes: [`https://${node}`], login: { type: 'token', token: 't' } },
     };
-    const source = await openSource(specs[type], {
-      ...ports,
-      watch: async () => ({ close: async () => undefined }),
-      embedded: () => {
-        throw new Error('there is no member');
-      },
-    });
+    const source = await openSource(specs[type], ports);
     for (const _time of [1, 2]) {
       shown = [];
       await expect(source.load(['/secret/a'], AbortSignal.timeout(10_000))).rejects.toThrow();

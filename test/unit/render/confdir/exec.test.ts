@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { readExec } from '../../../../src/render/confdir/exec.js';
 import { Fields } from '../../../../src/render/confdir/toml/fields.js';
-import { Positions } from '../../../../src/render/confdir/toml/positions.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
+import { Positions } from '../../../../src/render/confdir/toml/positions.js';
 import type { Problem } from '../../../../src/render/confdir/types.js';
 
 function read(text: string, command?: readonly string[]) {

@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
 import { readFile } from '../../../../src/render/confdir/file.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
-import { NO_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
+import { BUILT_IN_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
 import { repeats } from '../../../support/nightly.js';
 
 const INPUTS = repeats(10_000);
 
 const around = {
-  defaults: NO_DEFAULTS,
+  defaults: BUILT_IN_DEFAULTS,
   file: 'f.toml',
   name: 'f',
   templates: '/t',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { instanceOf } from '../../../../src/render/confdir/for-each.js';
+import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
 import { only, root, template, useDirectory, write } from './temporary-confdir.js';
 
@@ -51,7 +51,7 @@ describe('several templates', () => {
       minEntries: 1,
     });
     if (parent === undefined) return;
-    expect(instanceOf(parent, '/sites/x')).toMatchObject({
+    expect(instantiate(parent, '/sites/x')).toMatchObject({
       name: 'a[/sites/x]',
       dest: '/tmp/x.conf',
       subtrees: ['/p/sites/x', '/p/global'],
@@ -59,7 +59,7 @@ describe('several templates', () => {
       item: { of: 'a', key: '/sites/x', name: 'x' },
     });
     for (const key of ['/sites/.', '/sites/..', '/sites/a\nb', '/sites/', `/sites/${'x'.repeat(251)}`]) {
-      expect(instanceOf(parent, key), key).toBeUndefined();
+      expect(instantiate(parent, key), key).toBeUndefined();
     }
   });
 });

@@ -15,9 +15,9 @@ describe('ownership', () => {
     await write('a.toml', at(`${root}/out/x.conf`));
     await write('b.toml', at(`${root}/link/x.conf`));
     await write('c.toml', at(`${root}/out/y.conf`));
-    const { resources, problems, refused } = await load(root);
+    const { resources, problems, rejected } = await load(root);
     expect(resources.map(({ name }) => name)).toEqual(['c']);
-    expect(refused?.map(({ name }) => name)).toEqual(['a', 'b']);
+    expect(rejected?.map(({ name }) => name)).toEqual(['a', 'b']);
     expect(problems.map(({ message }) => message)).toEqual([
       `dest ${root}/out/x.conf is claimed by ${root}/conf.d/b.toml:1 too: neither is rendered until one is changed`,
       `dest ${root}/link/x.conf is claimed by ${root}/conf.d/a.toml:1 too: neither is rendered until one is changed`,

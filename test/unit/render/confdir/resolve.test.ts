@@ -7,7 +7,7 @@ import {
   readFiles,
   reservedDirectories,
 } from '../../../../src/render/confdir/load.js';
-import { settle } from '../../../../src/render/confdir/resolve.js';
+import { resolveGeneration } from '../../../../src/render/confdir/resolve.js';
 import type { Generation } from '../../../../src/render/confdir/types.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
 
@@ -25,11 +25,11 @@ class Daemon {
   }
 
   /** What is in force: `NAME DEST` of each resource. */
-  async read(templateFaults?: ReadonlyMap<string, string>): Promise<readonly string[]> {
-    this.#now = await settle(await readFiles(root, this.options), {
+  async read(templateErrors?: ReadonlyMap<string, string>): Promise<readonly string[]> {
+    this.#now = await resolveGeneration(await readFiles(root, this.options), {
       reserved: reservedDirectories(root, this.options),
       previous: this.#now.files ?? [],
-      ...(templateFaults === undefined ? {} : { templateFaults }),
+      ...(templateErrors === undefined ? {} : { templateErrors }),
     });
     return this.#now.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
   }
@@ -189,7 +189,10 @@ describe('which version of a file of conf.d is in force', () => {
     const numbers = Array.from({ length: 2_000 }, (_, index) => index);
     const previous = numbers.map((index) => file(index, index)) as never[];
     const files = numbers.map((index) => file(index, Math.min(index + 1, 1_999))) as never[];
-    const { resources } = await settle({ files, problems: [], missing: false }, { reserved: [], previous });
+    const { resources } = await resolveGeneration(
+      { files, problems: [], missing: false },
+      { reserved: [], previous },
+    );
     expect(resources.map(({ dest }) => dest)).toEqual(numbers.map((index) => `/none/${index}`));
   });
 });

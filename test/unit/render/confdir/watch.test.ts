@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { type Watching, watchConfdir } from '../../../../src/render/confdir/watch.js';
+import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.js';
 
 let root: string;
-let watching: Watching | undefined;
+let watching: PathWatcher | undefined;
 let calls: number;
 let wake: () => void;
 

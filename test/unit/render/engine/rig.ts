@@ -5,10 +5,10 @@ import type { CommandOptions, CommandResult, CommandSpec } from '../../../../src
 import type {
   Change,
   ChangeOrigin,
-  Following,
   Snapshot,
   Source,
   SourceListener,
+  SourceSubscription,
 } from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Accounts } from '../../../../src/render/engine/ports/accounts.js';
@@ -92,7 +92,7 @@ export class ManualSource implements Source {
     return Promise.resolve(this.snapshotNow());
   }
 
-  follow(subtrees: readonly string[], listener: SourceListener): Following {
+  subscribe(subtrees: readonly string[], listener: SourceListener): SourceSubscription {
     this.followed.push(subtrees);
     this.#listeners.add(listener);
     return {
@@ -113,11 +113,11 @@ export class ManualSource implements Source {
   }
 
   lose(reason: string, sinceMs?: number): void {
-    for (const listener of this.#listeners) listener.lost(reason, sinceMs);
+    for (const listener of this.#listeners) listener.disconnected(reason, sinceMs);
   }
 
   find(where: string): void {
-    for (const listener of this.#listeners) listener.found(where);
+    for (const listener of this.#listeners) listener.connected(where);
   }
 
   /** Who makes the next revisions; undefined if the source doesn't say. */

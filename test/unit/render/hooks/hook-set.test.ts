@@ -22,7 +22,7 @@ class ManualSource implements Source {
     return Promise.reject(new Error('not used'));
   }
 
-  follow(subtrees: readonly string[], listener: SourceListener) {
+  subscribe(subtrees: readonly string[], listener: SourceListener) {
     this.subtrees = subtrees;
     this.listener = listener;
     return { close: () => Promise.resolve() };

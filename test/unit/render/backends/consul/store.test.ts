@@ -1,11 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../../src/lib/node/random.js';
-import { openRemote } from '../../../../../src/render/backends/remote/open.js';
-import { type Exchange, type Recorded, recorded } from '../replay-server.js';
+import { openSource } from '../../../../../src/render/backends/registry.js';
+import { ports } from '../ports.js';
 import { Recorder } from '../recorder.js';
+import { type Exchange, type ReplayServer, replayServer } from '../replay-server.js';
 
-const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const { signal } = new AbortController();
 
 interface Options {
@@ -15,7 +13,7 @@ interface Options {
 }
 
 const open = (nodes: readonly string[], { token = '', basicAuth, watch = true }: Options = {}) =>
-  openRemote(
+  openSource(
     {
       type: 'consul',
       nodes,
@@ -49,7 +47,7 @@ const waits = (exchange: Exchange, index: number, after: Promise<void>): Exchang
 });
 
 test('keys have a slash in front, values are decoded, and what only begins alike is left out', async () => {
-  const server = await recorded([
+  const server = await replayServer([
     list(
       'app',
       12,
@@ -75,7 +73,7 @@ test('keys have a slash in front, values are decoded, and what only begins alike
 });
 
 test('a prefix without keys is a 404, and no failure', async () => {
-  const server = await recorded([{ ...list('none', 7), status: 404 }]);
+  const server = await replayServer([{ ...list('none', 7), status: 404 }]);
   const source = await open([server.node]);
   expect((await source.load(['/none'], signal)).pairs).toEqual([]);
   await source.close();
@@ -89,36 +87,36 @@ test('changes are learned of by a query that waits at the last index', async () 
   const never = new Promise<void>(() => undefined);
   const first = list('app', 12, pair('app/a', '1'));
   const second = list('app', 15, pair('app/b', '2', 15));
-  const server = await recorded([first, waits(second, 12, changed)]);
+  const server = await replayServer([first, waits(second, 12, changed)]);
   const source = await open([server.node]);
   const recorder = new Recorder();
-  const following = source.follow(['/app'], recorder);
+  const subscription = source.subscribe(['/app'], recorder);
   await recorder.until(() => recorder.state.get('/app/a') === '1');
   server.play([second, waits(second, 12, changed), waits(second, 15, never)]);
   change();
   await recorder.until(() => recorder.state.get('/app/b') === '2');
   expect([...recorder.state.keys()]).toEqual(['/app/b']);
-  expect(recorder.finds).toEqual([server.node]);
+  expect(recorder.connections).toEqual([server.node]);
   expect(recorder.batches[0]?.changes).toContainEqual({ type: 'delete', key: '/app/a', modRevision: 2 });
-  await following.close();
+  await subscription.close();
   await source.close();
 });
 
 test('without --watch no query waits', async () => {
-  const server = await recorded([list('app', 12, pair('app/a', '1'))]);
+  const server = await replayServer([list('app', 12, pair('app/a', '1'))]);
   const source = await open([server.node], { watch: false });
   const recorder = new Recorder();
-  const following = source.follow(['/app'], recorder);
+  const subscription = source.subscribe(['/app'], recorder);
   await recorder.until(() => recorder.state.size === 1);
   await ports.clock.yield();
-  expect(server.asked).toEqual(['GET /v1/kv/app?recurse=true']);
-  await following.close();
+  expect(server.requests).toEqual(['GET /v1/kv/app?recurse=true']);
+  await subscription.close();
   await source.close();
 });
 
 test('a token and a login go along; where they are refused, the sentence says which flag', async () => {
   const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
-  const server = await recorded([
+  const server = await replayServer([
     { ...list('app', 1, pair('app/a', '1')), needs: { 'x-consul-token': 'T', authorization } },
     { ...list('app', 1), status: 403, body: 'Permission denied' },
   ]);
@@ -136,7 +134,7 @@ test('a token and a login go along; where they are refused, the sentence says wh
 });
 
 test('a node that is down is left for the next; without any, each is named', async () => {
-  const server = await recorded([list('app', 1, pair('app/a', '1'))]);
+  const server = await replayServer([list('app', 1, pair('app/a', '1'))]);
   const source = await open(['127.0.0.1:1', server.node]);
   expect((await source.load(['/app'], signal)).pairs).toHaveLength(1);
   await source.close();
@@ -148,7 +146,7 @@ test('a node that is down is left for the next; without any, each is named', asy
 });
 
 test('what isn’t consul is told so', async () => {
-  const server = await recorded([{ request: 'GET /v1/kv/app?recurse=true', body: { page: 'hello' } }]);
+  const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', body: { page: 'hello' } }]);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow('is it consul?');
   await source.close();
@@ -161,14 +159,14 @@ const missing = (request: string, status: number, index: number): Exchange => ({
 });
 
 /** Follows `/app` and `/web`, which have one key each at index 12, until the server has answered with `then`. */
-async function followed(then: readonly Exchange[], between = (_server: Recorded): void => undefined) {
+async function followed(then: readonly Exchange[], between = (_server: ReplayServer): void => undefined) {
   const web = list('web', 12, pair('web/a', '1'));
-  const server = await recorded([list('app', 12, pair('app/a', '1')), web]);
+  const server = await replayServer([list('app', 12, pair('app/a', '1')), web]);
   const spec = { type: 'consul', nodes: [server.node], scheme: 'http', token: '', watch: false } as const;
-  const source = await openRemote({ ...spec, intervalMs: 50 }, ports);
+  const source = await openSource({ ...spec, intervalMs: 50 }, ports);
   onTestFinished(() => source.close());
   const recorder = new Recorder();
-  source.follow(['/app', '/web'], recorder);
+  source.subscribe(['/app', '/web'], recorder);
   await recorder.until(() => recorder.state.size === 2);
   server.play([...then, web]);
   between(server);
@@ -201,7 +199,7 @@ test('a restart that no request has noticed is no deletion, whatever the index',
 
 test('a 404 that says that it was filtered is no empty prefix', async () => {
   const headers = { 'x-consul-results-filtered-by-acls': 'true' };
-  const server = await recorded([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
+  const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow('may not read the keys under "/app"');
   await source.close();

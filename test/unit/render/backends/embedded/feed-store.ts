@@ -69,12 +69,12 @@ export class FeedStore implements EmbeddedFeed {
     return pairs;
   }
 
-  page: EmbeddedFeed['page'] = async ({ key, end }, asked, limit) => {
+  page: EmbeddedFeed['page'] = async ({ key, end }, requests, limit) => {
     this.pages++;
     this.beforePage();
     await Promise.resolve();
     if (this.broken !== '') throw new ConfetdError('unavailable', this.broken);
-    const revision = asked || this.revision;
+    const revision = requests || this.revision;
     if (revision < this.compacted) throw new ConfetdError('out_of_range', 'compacted');
     const all = [...this.at(revision)]
       .filter(([name]) => (end === '' ? name === key : name >= key && (end === '\0' || name < end)))

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../../../src/lib/io/clock.js';
 import type { FeedMessage, FeedRequest } from '../../../../../src/render/backends/embedded/feed.js';
 import { FeedServer } from '../../../../../src/render/backends/embedded/feed-server.js';
-import { CUT_OFF_AFTER_MS, LEADER_SAMPLE_MS } from '../../../../../src/render/backends/embedded/leader-monitor.js';
+import {
+  CUT_OFF_AFTER_MS,
+  LEADER_SAMPLE_MS,
+} from '../../../../../src/render/backends/embedded/leader-monitor.js';
 import { EmbeddedSource } from '../../../../../src/render/backends/embedded/source.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/source.js';
@@ -72,7 +75,7 @@ class Wire {
   }
 
   follow(...subtrees: string[]) {
-    return this.source.follow(subtrees, {
+    return this.source.subscribe(subtrees, {
       snapshot: (snapshot) => {
         this.snapshots.push(snapshot);
         this.mirror.load(snapshot);
@@ -81,8 +84,8 @@ class Wire {
         this.batches.push(batch);
         this.mirror.apply(batch);
       },
-      found: () => this.lost.push('found'),
-      lost: (reason, sinceMs = 0) => this.lost.push(`${reason} since ${sinceMs - 1_000_000}`),
+      connected: () => this.lost.push('found'),
+      disconnected: (reason, sinceMs = 0) => this.lost.push(`${reason} since ${sinceMs - 1_000_000}`),
     });
   }
 
@@ -333,9 +336,9 @@ describe('the embedded source', () => {
 
   it('tells nothing after it was closed, and the server forgets it', async () => {
     const wire = new Wire();
-    const following = wire.follow('/s');
+    const subscription = wire.follow('/s');
     await turns();
-    await following.close();
+    await subscription.close();
     await turns();
     const before = wire.messages.length;
     wire.store.put({ '/s/a': '1' });

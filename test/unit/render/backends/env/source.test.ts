@@ -36,14 +36,14 @@ describe('the environment', () => {
     const snapshots: Snapshot[] = [];
     const places: string[] = [];
     const listener = {
-      found: (where: string) => places.push(where),
+      connected: (where: string) => places.push(where),
       snapshot: (snapshot: Snapshot) => snapshots.push(snapshot),
       changes: () => expect.unreachable(),
-      lost: () => expect.unreachable(),
+      disconnected: () => expect.unreachable(),
     };
-    source.follow([''], listener);
+    source.subscribe([''], listener);
     expect(snapshots).toEqual([]);
-    await source.follow([''], listener).close();
+    await source.subscribe([''], listener).close();
     await new Promise(setImmediate);
     expect(snapshots).toHaveLength(1);
     expect(places).toEqual(['the environment']);

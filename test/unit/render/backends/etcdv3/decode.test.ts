@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../../../src/lib/bytes.js';
 import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { decodePage } from '../../../../../src/render/backends/etcdv3/decode.js';
-import { hullOf, rangesOf, selects } from '../../../../../src/render/backends/ranges.js';
+import { inKeyRanges, keyRanges, spanningRange } from '../../../../../src/render/backends/subtree.js';
 import { anyText } from '../../../../support/any-text.js';
 
 const int64 = fc.nat({ max: Number.MAX_SAFE_INTEGER });
@@ -81,20 +81,20 @@ describe('ranges of subtrees', () => {
         // etcd has no empty key.
         fc.pre(wanted !== '');
         const bytes = utf8ToByteString(wanted);
-        const found = rangesOf(subtrees).filter((range) => holds(range, bytes)).length;
-        expect(found).toBe(selects(subtrees, wanted) ? 1 : 0);
-        if (found > 0) expect(holds(hullOf(subtrees), bytes)).toBe(true);
+        const found = keyRanges(subtrees).filter((range) => holds(range, bytes)).length;
+        expect(found).toBe(inKeyRanges(subtrees, wanted) ? 1 : 0);
+        if (found > 0) expect(holds(spanningRange(subtrees), bytes)).toBe(true);
       }),
       { numRuns: 500 },
     );
   });
 
   test('a path is the key and its directory, not its neighbours', () => {
-    expect(rangesOf(['/a'])).toEqual([
+    expect(keyRanges(['/a'])).toEqual([
       { key: '/a', end: '' },
       { key: '/a/', end: prefixEnd('/a/') },
     ]);
-    expect(rangesOf(['/a/b', '/a', '/a-b'])).toHaveLength(4);
-    expect(rangesOf(['', '/a'])).toEqual([{ key: '\0', end: '\0' }]);
+    expect(keyRanges(['/a/b', '/a', '/a-b'])).toHaveLength(4);
+    expect(keyRanges(['', '/a'])).toEqual([{ key: '\0', end: '\0' }]);
   });
 });

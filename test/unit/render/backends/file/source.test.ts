@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { numberText } from '../../../../../src/render/backends/flatten.js';
 import { FileSource, type WatchPaths } from '../../../../../src/render/backends/file/source.js';
+import { numberText } from '../../../../../src/render/backends/flatten.js';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../../src/render/backends/source.js';
 
 let directory: string;
@@ -216,15 +216,15 @@ function manualWatch() {
 class Told implements SourceListener {
   readonly events: (Snapshot | ChangeBatch | string)[] = [];
   /** How often it was said that all is well. */
-  finds = 0;
+  connections = 0;
   #wake = (): void => {};
-  found = (): void => {
-    this.finds++;
+  connected = (): void => {
+    this.connections++;
     this.#wake();
   };
   snapshot = (snapshot: Snapshot) => this.#add(snapshot);
   changes = (batch: ChangeBatch) => this.#add(batch);
-  lost = (reason: string) => this.#add(reason);
+  disconnected = (reason: string) => this.#add(reason);
   async until(count: number): Promise<void> {
     while (this.events.length < count) {
       await new Promise<void>((resolve) => {
@@ -233,7 +233,7 @@ class Told implements SourceListener {
     }
   }
   async untilFound(count: number): Promise<void> {
-    while (this.finds < count) {
+    while (this.connections < count) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -251,7 +251,7 @@ describe('following files', () => {
     await writeFile(at('a.yaml'), 'a: 1\nb: 2\n');
     const source = new FileSource([at('a.yaml')], watch);
     const [all, some] = [new Told(), new Told()];
-    const following = [source.follow([''], all), source.follow(['/a'], some)];
+    const subscription = [source.subscribe([''], all), source.subscribe(['/a'], some)];
     await all.until(1);
     await some.until(1);
     expect(some.events[0]).toMatchObject({ revision: 1, pairs: [{ key: '/a', value: '1', modRevision: 1 }] });
@@ -278,7 +278,7 @@ describe('following files', () => {
     });
     expect((await source.load([''], signal)).revision).toBe(3);
 
-    for (const one of following) await one.close();
+    for (const one of subscription) await one.close();
     expect(closed()).toBe(1);
     await writeFile(at('a.yaml'), 'b: 5\n');
     await source.load([''], signal);
@@ -291,7 +291,7 @@ describe('following files', () => {
     await writeFile(at('a.yaml'), 'a: 1\n');
     const source = new FileSource([at('a.yaml')], watch);
     const told = new Told();
-    source.follow([''], told);
+    source.subscribe([''], told);
     await told.until(1);
     await writeFile(at('a.yaml'), 'a: [\n');
     change();
@@ -312,10 +312,10 @@ describe('following files', () => {
     const { watch, change } = manualWatch();
     const source = new FileSource([at('a.yaml')], watch);
     const told = new Told();
-    source.follow([''], told);
+    source.subscribe([''], told);
     await told.until(1);
     expect(told.events[0]).toContain('no such file');
-    expect(told.finds).toBe(0);
+    expect(told.connections).toBe(0);
     await writeFile(at('a.yaml'), 'a: 1\n');
     change();
     await told.until(2);

@@ -1,18 +1,16 @@
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../../src/lib/node/random.js';
-import { openRemote } from '../../../../../src/render/backends/remote/open.js';
-import type { VaultLogin } from '../../../../../src/render/backends/remote/spec.js';
-import { type Exchange, recorded } from '../replay-server.js';
+import { openSource } from '../../../../../src/render/backends/registry.js';
+import type { VaultLogin } from '../../../../../src/render/backends/vault/session.js';
+import { ports } from '../ports.js';
 import { Recorder } from '../recorder.js';
+import { type Exchange, replayServer } from '../replay-server.js';
 
-const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const { signal } = new AbortController();
 const TOKEN: VaultLogin = { type: 'token', token: 's.T' };
 const needs = { 'x-vault-token': 's.T' };
 
 const open = (node: string, login: VaultLogin = TOKEN, intervalMs = 600_000) =>
-  openRemote({ type: 'vault', nodes: [`http://${node}`], login, watch: true, intervalMs }, ports);
+  openSource({ type: 'vault', nodes: [`http://${node}`], login, watch: true, intervalMs }, ports);
 
 /** As vault 1.15 answers. */
 const secret = (data: unknown) => ({
@@ -25,8 +23,8 @@ const secret = (data: unknown) => ({
   warnings: null,
   auth: null,
 });
-const mount = (asked: string, path: string, version: '1' | '2'): Exchange => ({
-  request: `GET /v1/sys/internal/ui/mounts/${asked}`,
+const mount = (requests: string, path: string, version: '1' | '2'): Exchange => ({
+  request: `GET /v1/sys/internal/ui/mounts/${requests}`,
   needs,
   body: secret({ type: 'kv', path: `${path}/`, options: { version }, description: '' }),
 });
@@ -69,7 +67,7 @@ async function keys(node: string, subtrees: readonly string[], login?: VaultLogi
 }
 
 test('version 2: directories are walked, fields are keys, a secret its JSON or its one value', async () => {
-  const server = await recorded(KV2);
+  const server = await replayServer(KV2);
   expect(await keys(server.node, ['/secret/app'])).toEqual({
     '/secret/app/db': '{"user":"ann","port":5432,"tls":{"ca":"PEM"}}',
     '/secret/app/db/port': '5432',
@@ -83,7 +81,7 @@ test('version 2: directories are walked, fields are keys, a secret its JSON or i
 });
 
 test('version 2, with the path that confd needs: what the HTTP API responds is the secret', async () => {
-  const server = await recorded([
+  const server = await replayServer([
     mount('secret/data/app', 'secret', '2'),
     nothing('GET /v1/secret/data/app'),
     { request: 'GET /v1/secret/metadata/app/?list=true', needs, body: secret({ keys: ['db'] }) },
@@ -97,7 +95,7 @@ test('version 2, with the path that confd needs: what the HTTP API responds is t
 });
 
 test('version 1: no data/ and metadata/ in its paths; a key may name one field', async () => {
-  const server = await recorded([
+  const server = await replayServer([
     mount('kv/app/user', 'kv', '1'),
     nothing('GET /v1/kv/app/user'),
     nothing('GET /v1/kv/app/user/?list=true'),
@@ -125,12 +123,12 @@ test.each<[VaultLogin, string, unknown]>([
   ],
   [{ type: 'cert', path: 'cert' }, 'POST /v1/auth/cert/login', {}],
 ])('the login of %j', async (login, request, carries) => {
-  const server = await recorded([
+  const server = await replayServer([
     { request, carries, body: { ...secret(null), auth: { client_token: 's.T', lease_duration: 3600 } } },
     ...KV2,
   ]);
   expect(await keys(server.node, ['/secret/app'], login)).toHaveProperty('/secret/app/token', 'only');
-  expect(server.asked[0]).toBe(request);
+  expect(server.requests[0]).toBe(request);
 });
 
 test('a token that has run out is replaced by a new login', async () => {
@@ -139,7 +137,7 @@ test('a token that has run out is replaced by a new login', async () => {
     request: 'POST /v1/auth/approle/login',
     body: { ...secret(null), auth: { client_token: token } },
   });
-  const server = await recorded([logins('s.T'), ...KV2]);
+  const server = await replayServer([logins('s.T'), ...KV2]);
   const source = await open(server.node, login);
   await source.load(['/secret/app'], signal);
   const refused = KV2.map(({ request }) => ({
@@ -154,7 +152,7 @@ test('a token that has run out is replaced by a new login', async () => {
 });
 
 test('what goes wrong is told with vault’s words, never with a secret', async () => {
-  const server = await recorded([
+  const server = await replayServer([
     {
       request: 'POST /v1/auth/userpass/login/ann',
       status: 400,
@@ -178,14 +176,14 @@ test('what goes wrong is told with vault’s words, never with a secret', async 
 });
 
 test('vault tells nobody of changes: it is read every interval', async () => {
-  const server = await recorded(KV2);
+  const server = await replayServer(KV2);
   const source = await open(server.node, TOKEN, 30);
   const recorder = new Recorder();
-  const following = source.follow(['/secret/app'], recorder);
+  const subscription = source.subscribe(['/secret/app'], recorder);
   await recorder.until(() => recorder.state.get('/secret/app/deep/x/a') === 'b');
   server.play([{ request: 'GET /v1/secret/data/app/deep/x', body: version({ a: 'c' }) }, ...KV2]);
   await recorder.until(() => recorder.state.get('/secret/app/deep/x/a') === 'c');
-  await following.close();
+  await subscription.close();
   await source.close();
 });
 
@@ -200,13 +198,13 @@ test.each([
   ['secret/app', 'secret/data/app', version({ user: 'ann' })],
   ['team/kv/app', 'team/kv/data/app', version({ user: 'ann' })],
 ])('%s is found although nothing but %s may be requested', async (name, path, body) => {
-  const server = await recorded([{ request: `GET /v1/${path}`, body }], 403);
+  const server = await replayServer([{ request: `GET /v1/${path}`, body }], 403);
   expect(await keys(server.node, [`/${name}`])).toHaveProperty([`/${name}/user`], 'ann');
 });
 
 test('a directory that may no longer be listed is an error, although the secret of its name is read', async () => {
   const own = { request: 'GET /v1/secret/data/app', body: version({ a: 'b' }) };
-  const server = await recorded([own, ...KV2]);
+  const server = await replayServer([own, ...KV2]);
   const source = await open(server.node);
   await source.load(['/secret/app'], signal);
   server.play([denied('GET /v1/secret/metadata/app/?list=true'), own, ...KV2]);

@@ -7,7 +7,7 @@ import {
   readFiles,
   reservedDirectories,
 } from '../../../../../src/render/confdir/load.js';
-import { settle } from '../../../../../src/render/confdir/resolve.js';
+import { resolveGeneration } from '../../../../../src/render/confdir/resolve.js';
 import type { ConfdFile, Generation } from '../../../../../src/render/confdir/types.js';
 import { root, template, useDirectory, write } from '../temporary-confdir.js';
 
@@ -19,7 +19,7 @@ const options: LoadOptions = {};
 
 async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
   const reserved = reservedDirectories(root, options);
-  return settle(await readFiles(root, options, previous), { reserved, previous });
+  return resolveGeneration(await readFiles(root, options, previous), { reserved, previous });
 }
 
 /** As after a restart: from copies of the files that were in effect. */

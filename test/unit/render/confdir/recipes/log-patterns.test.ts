@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { shippedRecipes } from '../../../../../src/render/confdir/shipped-recipes.js';
+import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
 /** Real lines. What others write into the log, such as a name that a client has sent, decides nothing. */
 const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; others: string[] }>> = {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { shippedRecipes } from '../../../../../src/render/confdir/shipped-recipes.js';
+import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
 /** Settings that every recipe may have, explained in docs/services.md once for all. */
 const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];
@@ -7,7 +7,7 @@ const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];
 describe('the recipes of the package', () => {
   it.each(shippedRecipes.names)('%s is valid, and its own settings are explained', (name) => {
     const recipe = shippedRecipes.read(name);
-    if ('wrong' in recipe) throw new Error(recipe.wrong);
+    if ('error' in recipe) throw new Error(recipe.error);
     const unexplained = [...recipe.settings]
       .filter(([setting, { help }]) => help === '' && !COMMON.includes(setting))
       .map(([setting]) => setting);

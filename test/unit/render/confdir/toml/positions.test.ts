@@ -1,7 +1,7 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, it } from 'vitest';
-import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.js';
 import { parseToml } from '../../../../../src/render/confdir/toml/parse.js';
+import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.js';
 
 const lines = (...text: string[]) => text.join('\n');
 
@@ -95,7 +95,7 @@ describe('Positions', () => {
       }
     };
     for (const document of documents) {
-      expect(parseToml(document).fault, document).toBeUndefined();
+      expect(parseToml(document).error, document).toBeUndefined();
       walk(smolParse(document), [], new Positions(document));
     }
   });

@@ -1,0 +1,16 @@
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../../src/lib/node/random.js';
+import type { SourcePorts } from '../../../../src/render/backends/registry.js';
+
+/** The ports for opening a backend that is reached over the network. */
+export const ports: SourcePorts = {
+  clock: new NodeClock(),
+  random: new NodeRandom(),
+  log: silentLog,
+  env: {},
+  watch: async () => ({ close: async () => undefined }),
+  embedded: () => {
+    throw new Error('there is no member');
+  },
+};
