@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { framed } from '../src/lib/grpc-framing.js';
+import { framed } from '../src/proto/grpc-framing.js';
 import {
   DEFAULT_WINDOW,
   FLAG,

@@ -6,7 +6,7 @@ import { GLOBAL_FLAGS } from '../src/cli/confetctl/globals.js';
 import { COMMANDS } from '../src/cli/confetctl/registry.js';
 import { API_2 } from '../src/cli/etcdctl-v2/registry.js';
 import { packageVersion } from '../src/cli/version.js';
-import type { FlagSet } from '../src/lib/flags/flag.js';
+import type { FlagSet } from '../src/lib/flags/spec.js';
 import { flagRows } from '../src/lib/flags/usage.js';
 import { USAGE } from '../src/main/confetd.js';
 import { DAEMON_FLAGS } from '../src/main/flags/flags.js';

@@ -13,7 +13,7 @@ const LOOK_EVERY_MS = 20;
 const START_LIMIT_MS = 60_000;
 const LAST_CHANGE_LIMIT_MS = 30_000;
 
-export interface Pace {
+export interface SliceBudget {
   readonly changes: number;
   readonly everyMs: number;
   readonly requestsPerSecond: number;
@@ -31,7 +31,11 @@ export interface Outcome {
 }
 
 /** Replaces servers one by one under load. */
-export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<Outcome> {
+export async function changeServers(
+  program: Program,
+  kind: ServiceKind,
+  pace: SliceBudget,
+): Promise<Outcome> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
   const upstreams = await Upstreams.start(last);
   const key = (number: number): string => `/web/s${number % SERVERS}`;

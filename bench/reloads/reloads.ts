@@ -2,12 +2,12 @@ import type { Bench } from '../plan.js';
 import { format } from '../report.js';
 import { versionOf } from '../servers.js';
 import { type BadOutcome, changeBadly } from './bad-changes.js';
-import { changeServers, type Outcome, type Pace } from './changes.js';
+import { changeServers, type Outcome, type SliceBudget } from './changes.js';
 import { type Program, programs, waiting } from './programs.js';
 import { SERVICES, type ServiceKind } from './services.js';
 
-const FULL: Pace = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
-const QUICK: Pace = { changes: 10, everyMs: 600, requestsPerSecond: 50 };
+const FULL: SliceBudget = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
+const QUICK: SliceBudget = { changes: 10, everyMs: 600, requestsPerSecond: 50 };
 
 /** Replaces servers of HAProxy and nginx under load, with confetd, confd and consul-template. */
 export async function reloads(bench: Bench): Promise<void> {

@@ -1,11 +1,11 @@
 import type { FlagSet } from '../lib/flags/index.js';
 import {
   type FlagValues,
+  findFlag,
   flagLines,
-  flagOf,
   type GivenFlags,
   parseFlags,
-  settle,
+  resolveSettings,
 } from '../lib/flags/index.js';
 
 /** The commands of a program, by name (one or two words), and the flags that they share. */
@@ -39,7 +39,7 @@ export function commandsFor<Invocation>() {
     synopsis: '',
     flags: flags ?? {},
     ...help,
-    start: (invocation, given) => run(invocation, settle(flags ?? ({} as Flags), given).values),
+    start: (invocation, given) => run(invocation, resolveSettings(flags ?? ({} as Flags), given).values),
   });
 }
 
@@ -94,7 +94,7 @@ export function leadingWords(
 }
 
 function takesNextWord(word: string, flags: FlagSet): boolean {
-  const spec = flagOf(flags, word);
+  const spec = findFlag(flags, word);
   return spec !== undefined && spec.kind !== 'boolean';
 }
 

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../lib/io/index.js';
 import { type Log, logTo } from '../lib/io/index.js';
-import { printableLine, someOf } from '../lib/text/index.js';
+import { printableLine, truncatedList } from '../lib/text/index.js';
 
 /** The terminal stream, usually standard error, on which a status line may be shown. */
 export interface StatusStream {
@@ -129,7 +129,7 @@ export function waited(elapsedMs: number): string {
 
 /** Lists at most three names, and how many more there are. */
 export function few(names: readonly string[]): string {
-  return someOf(names, 3);
+  return truncatedList(names, 3);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { backoffMs, codeOf, messageOf } from '../lib/index.js';
 import type { Random } from '../lib/io/index.js';
-import { type Clock, sleep, within } from '../lib/io/index.js';
+import { type Clock, sleep, withTimeout } from '../lib/io/index.js';
 import type { Admission, RolloutTurns, TurnRequest } from '../render/index.js';
 import { ALIVE, NEEDED_PERMISSION } from './keys.js';
 import type { ProcessLeases } from './registration/process-leases.js';
@@ -62,7 +62,7 @@ export class Turns implements RolloutTurns {
   async close(): Promise<void> {
     this.#waiting.close();
     this.#closing.abort();
-    await within(this.#ports.clock, STOP_MS, Promise.all(this.#ending.values()));
+    await withTimeout(this.#ports.clock, STOP_MS, Promise.all(this.#ending.values()));
   }
 
   async ask(request: TurnRequest): Promise<Admission> {

@@ -22,7 +22,7 @@ export function toBytes(text: ByteString): Buffer {
 /** Up to this length, a loop is faster than a call into Node's native code. */
 const SHORT_BYTES = 64;
 
-/** Writes a {@link ByteString}, for which there must be room, at `at`; returns the offset after it. */
+/** Writes a {@link ByteString}, which must fit, at `at`; returns the offset after it. */
 export function writeByteString(target: Buffer, at: number, text: ByteString): number {
   const { length } = text;
   if (length > SHORT_BYTES) return at + target.write(text, at, 'latin1');

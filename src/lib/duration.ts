@@ -46,11 +46,11 @@ export function formatDuration(ms: number): string {
 }
 
 /** Formats an integer with the decimal point moved `digits` to the left, without trailing zeros. */
-function decimal(whole: number, digits: number): string {
+function decimal(value: number, digits: number): string {
   const scale = 10 ** digits;
-  const fraction = String(whole % scale)
+  const fraction = String(value % scale)
     .padStart(digits, '0')
     .replace(/0+$/, '');
-  const integer = String(Math.floor(whole / scale));
+  const integer = String(Math.floor(value / scale));
   return fraction === '' ? integer : `${integer}.${fraction}`;
 }

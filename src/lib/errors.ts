@@ -21,8 +21,8 @@ export const GRPC_STATUS = {
   unknown: 2,
   // This process can't continue or can't start.
   internal: 13,
-  data_folder: 13,
-  folder_in_use: 13,
+  data_dir: 13,
+  data_dir_in_use: 13,
   wal_corrupt: 15,
   port_in_use: 13,
   disk: 13,
@@ -40,7 +40,7 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(GRPC_STATUS, code);
 }
 
-/** The code for a status that another server has sent. */
+/** The error code for a gRPC status that another server has sent. */
 export function codeOfStatus(status: number): ErrorCode {
   const codes = Object.keys(GRPC_STATUS) as ErrorCode[];
   return codes.find((code) => GRPC_STATUS[code] === status) ?? 'unknown';
@@ -50,7 +50,7 @@ export function codeOfStatus(status: number): ErrorCode {
 export class ConfetdError extends Error {
   override readonly name = 'ConfetdError';
   readonly code: ErrorCode;
-  /** For a message that may quote values of keys: where it went wrong, without quoting any. */
+  /** For a message that may quote values of keys: where the error occurred, without those values. */
   readonly summary: string | undefined;
 
   constructor(code: ErrorCode, message: string, options?: { cause?: unknown; summary?: string }) {
@@ -70,7 +70,7 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof ConfetdError ? error.code : undefined;
 }
 
-/** An error like those of the system, such as ENOENT. */
+/** Creates an error like Node.js's system errors, with a `code` such as ENOENT. */
 export function systemError(code: string, message: string): Error {
   return Object.assign(new Error(`${code}: ${message}`), { code });
 }

@@ -1,4 +1,11 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Code that knows nothing of the store or the renderer, and that every other directory may import.
+ *
+ * - This level: errors and their codes (errors.ts), keys as byte strings (bytes.ts), backoff, the mutex, and work that
+ *   yields to the event loop (sliced.ts).
+ * - io/: the interfaces for time, disk, randomness and logging. node/: their real implementations, and system calls.
+ * - subprocess/ runs commands, flags/ parses command lines, and text/ formats and escapes text.
+ */
 
 export { AssertionError, assert, unreachable } from './assert.js';
 export { type Backoff, backoffMs } from './backoff.js';
@@ -32,23 +39,13 @@ export {
   systemError,
 } from './errors.js';
 export { etcdError, etcdMessage } from './etcd-errors.js';
-export type { Eventual } from './eventual.js';
-export {
-  framed,
-  MESSAGE_HEAD_BYTES,
-  MessageReader,
-  percentEncoded,
-  tooLarge,
-  writeMessageHead,
-} from './grpc-framing.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
+export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';
 export { PACKAGE_ROOT } from './package-root.js';
 export { compileGlob, type Glob } from './path-match.js';
 export { Prng } from './prng.js';
-export { isInRange, RESERVED, RESERVED_DIRECTORY, withoutReserved } from './reserved-keys.js';
-export { SHARED_KEYS_HEADER } from './shared-keys.js';
-export { atOnce, inSlices, Pace, type Sliced } from './sliced.js';
+export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';
 export {
   clusterOf,
   firstTermAfter,
@@ -57,4 +54,4 @@ export {
   type LastEntry,
   storeOrigin,
 } from './store-history.js';
-export { varintBytes, writeVarint, writeVarint64 } from './varint.js';
+export type { Thenable } from './thenable.js';

@@ -1,11 +1,11 @@
 /**
- * Work that is divided into slices: at each `yield` the event loop may get a turn. The result doesn't depend on whether
- * it does, nor on where the slices end.
+ * Work that is divided into slices: at each `yield`, the event loop may run other tasks. The result depends neither on
+ * whether it does, nor on where the slices end.
  */
 export type Sliced<T> = Generator<void, T, void>;
 
-/** Does all the work in this turn. */
-export function atOnce<T>(work: Sliced<T>): T {
+/** Does all the work without yielding to the event loop. */
+export function runToCompletion<T>(work: Sliced<T>): T {
   for (;;) {
     const step = work.next();
     if (step.done === true) return step.value;
@@ -13,17 +13,17 @@ export function atOnce<T>(work: Sliced<T>): T {
 }
 
 /**
- * Does the first slice immediately. If there is more, returns a promise for the result and calls `yieldTurn` between
- * slices to yield to the event loop.
+ * Does the first slice immediately. If there is more, returns a promise for the result and calls `yieldToLoop` between
+ * slices.
  */
-export function inSlices<T>(work: Sliced<T>, yieldTurn: () => Promise<void>): T | Promise<T> {
+export function runInSlices<T>(work: Sliced<T>, yieldToLoop: () => Promise<void>): T | Promise<T> {
   const first = work.next();
-  return first.done === true ? first.value : rest(work, yieldTurn);
+  return first.done === true ? first.value : runRemaining(work, yieldToLoop);
 }
 
-async function rest<T>(work: Sliced<T>, yieldTurn: () => Promise<void>): Promise<T> {
+async function runRemaining<T>(work: Sliced<T>, yieldToLoop: () => Promise<void>): Promise<T> {
   for (;;) {
-    await yieldTurn();
+    await yieldToLoop();
     const step = work.next();
     if (step.done === true) return step.value;
   }
@@ -36,21 +36,21 @@ const ROW_BYTES = 4 * 1024;
  * Decides when a slice is full, by the amount of work and never by a clock, so that the same work is always divided in
  * the same way.
  */
-export class Pace {
+export class SliceBudget {
   /** Number of rows in one slice. */
   readonly rows: number;
-  #left: number;
+  #remaining: number;
 
   constructor(rows: number) {
     this.rows = rows;
-    this.#left = rows;
+    this.#remaining = rows;
   }
 
   /** Adds completed work. Returns true when it is time to yield. */
-  spent(rows: number, bytes = 0): boolean {
-    this.#left -= rows + bytes / ROW_BYTES;
-    if (this.#left > 0) return false;
-    this.#left = this.rows;
+  consume(rows: number, bytes = 0): boolean {
+    this.#remaining -= rows + bytes / ROW_BYTES;
+    if (this.#remaining > 0) return false;
+    this.#remaining = this.rows;
     return true;
   }
 }

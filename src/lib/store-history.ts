@@ -1,8 +1,8 @@
 import { crc32c } from './crc32c.js';
 
 /**
- * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. What shows every client that the
- * history was replaced is raft's term: a restore starts in a range of terms of its own.
+ * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. Raft's term tells every client
+ * that the history was replaced: each restore starts in its own range of terms.
  */
 const TERMS_PER_HISTORY = 1_000_000_000;
 const HISTORIES = 1_000_000;
@@ -13,17 +13,18 @@ export interface LastEntry {
   readonly term: bigint;
 }
 
-/** The first term of a restored cluster: the same for all of its members, and another one for another snapshot. */
+/** The first term of a restored cluster: the same for all of its members, and different for each snapshot. */
 export function firstTermAfter({ index, term }: LastEntry): number {
   const digest = crc32c(0, Buffer.from(`${index} ${term}`)) >>> 0;
   return (1 + (digest % HISTORIES)) * TERMS_PER_HISTORY + 1;
 }
 
-/** 0 for a cluster that was never restored, or restored by another program. */
+/** The number of a term's history: 0 for a cluster that was never restored, or restored by another program. */
 function historyOf(raftTerm: number): number {
   return Math.floor(raftTerm / TERMS_PER_HISTORY);
 }
 
+/** Whether no restore lies between two terms of a cluster. */
 export function isSameHistory(oneTerm: number, otherTerm: number): boolean {
   return historyOf(oneTerm) === historyOf(otherTerm);
 }
@@ -34,6 +35,7 @@ export function storeOrigin(clusterId: bigint, raftTerm: number): string {
   return `${clusterId.toString(16)}${history === 0 ? '' : `-${history}`}`;
 }
 
+/** The cluster ID, in hexadecimal, in a result of {@link storeOrigin}. */
 export function clusterOf(origin: string): string {
   return origin.replace(/-\d+$/, '');
 }

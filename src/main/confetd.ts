@@ -93,5 +93,5 @@ async function run(): Promise<number> {
 function exitCodeOf(error: unknown): number {
   const code = codeOf(error);
   if (code === 'usage') return 2;
-  return code === 'data_folder' || code === 'wal_corrupt' ? 78 : 1;
+  return code === 'data_dir' || code === 'wal_corrupt' ? 78 : 1;
 }

@@ -1,4 +1,19 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The schemas of all messages and records (*.proto), and their wire format. The etcd_*, raft and wal schemas are
+ * compatible with etcd's; the others are confetd's own.
+ *
+ * `npm run proto` writes generated/, one module for each schema. These modules are imported directly, so that a short run
+ * loads only the schemas that it uses. wire.ts has the reader and the writer that they call.
+ */
 
+export {
+  framed,
+  MESSAGE_PREFIX_BYTES,
+  MessageReader,
+  percentEncoded,
+  tooLarge,
+  writeMessagePrefix,
+} from './grpc-framing.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
+export { varintBytes, writeVarint, writeVarint64 } from './varint.js';
 export { BinaryReader, BinaryWriter, EMPTY, WireType } from './wire.js';

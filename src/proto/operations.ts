@@ -21,13 +21,13 @@ export function deleteOp(request: Partial<DeleteRangeRequest>): RequestOp {
   return { request: { $case: 'requestDeleteRange', value: DeleteRangeRequest.fromPartial(request) } };
 }
 
-/** Holds if the key was created at this revision; for 0, if it doesn't exist. */
+/** True if the key was created at this revision; for 0, if it doesn't exist. */
 export function createdAt(key: Buffer, revision: number): Compare {
   const targetUnion = { $case: 'createRevision', value: revision } as const;
   return Compare.fromPartial({ key, target: Compare_CompareTarget.Create, targetUnion });
 }
 
-/** Holds if the key was last changed at this revision; for 0, if it doesn't exist. */
+/** True if the key was last changed at this revision; for 0, if it doesn't exist. */
 export function modifiedAt(key: Buffer, revision: number): Compare {
   const targetUnion = { $case: 'modRevision', value: revision } as const;
   return Compare.fromPartial({ key, target: Compare_CompareTarget.Mod, targetUnion });

@@ -1,4 +1,4 @@
-import { varintBytes, writeVarint, writeVarint64 } from '../lib/index.js';
+import { varintBytes, writeVarint, writeVarint64 } from './varint.js';
 
 /** The lower three bits of a field's tag. */
 export const WireType = {

@@ -2,12 +2,10 @@
 
 export { AdminGroup } from './authorization/admin-group.js';
 export { ClientApi } from './client-api.js';
-export type { BrowserPolicy } from './http/browser-policy.js';
-export { listedHosts, ownHosts } from './http/browser-policy.js';
+export { type BrowserPolicy, listedHosts, ownHosts } from './http/browser-policy.js';
 export { PATH_FORMATTERS, type PathFormatters, pathRoutes } from './http/path-routes.js';
 export { json, text } from './http/response.js';
-export type { Route } from './http/router.js';
-export { httpRouter } from './http/router.js';
+export { httpRouter, type Route } from './http/router.js';
 export type { PageFile, PageFiles } from './http/web-page.js';
 export { certificateRejection } from './listener/certificate-policy.js';
 export {

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock, Log } from '../lib/io/index.js';
-import { sparingLog } from '../lib/io/index.js';
+import { rateLimitedLog } from '../lib/io/index.js';
 import type { MemberService } from '../store/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
@@ -55,7 +55,7 @@ export class PeerApi extends Listener {
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
-      admit: adminGroup && admitPeers(adminGroup, sparingLog(log, clock)),
+      admit: adminGroup && admitPeers(adminGroup, rateLimitedLog(log, clock)),
       http: enforceBrowserPolicy((request, response) => {
         const clientUrls = attached.member?.singleMemberClientUrls;
         if (clientUrls === undefined) router(request, response);

@@ -46,7 +46,7 @@ export class SimBackends {
     const batches = Number.parseInt(record.slice(ID_DIGITS), 16);
     if (state === undefined || (batches !== state.batches && batches !== state.batches + 1)) {
       await file.close();
-      throw new ConfetdError('data_folder', `${name} isn't a state of this machine`);
+      throw new ConfetdError('data_dir', `${name} isn't a state of this machine`);
     }
     if (batches > state.batches) await state.memory.write(state.pending);
     state.batches = batches;

@@ -1,5 +1,5 @@
-import type { Eventual } from '../../src/lib/eventual.js';
 import type { Clock, Timer } from '../../src/lib/io/clock.js';
+import type { Thenable } from '../../src/lib/thenable.js';
 
 interface Task {
   readonly atMs: number;
@@ -76,7 +76,7 @@ export class VirtualClock implements Clock {
   }
 
   /** Advances until a result is known. Fails if no scheduled task could lead to it. */
-  async until<T>(result: Eventual<T>, limitMs = 3_600_000): Promise<T> {
+  async until<T>(result: Thenable<T>, limitMs = 3_600_000): Promise<T> {
     const asPromise = async (): Promise<T> => await result;
     const promise = asPromise();
     let settled = false;

@@ -1,6 +1,6 @@
 import { messageOf } from '../../src/lib/errors.js';
-import type { Eventual } from '../../src/lib/eventual.js';
 import { sleep } from '../../src/lib/io/clock.js';
+import type { Thenable } from '../../src/lib/thenable.js';
 import type { Member as MemberRow } from '../../src/proto/generated/etcd_rpc.js';
 import type { Member } from '../../src/store/member/member.js';
 import { TABLES } from '../../src/store/mvcc/backend/backend.js';
@@ -91,7 +91,7 @@ export class Healing {
     return undefined;
   }
 
-  async #call<T>(machine: Machine, run: (member: Member) => Eventual<T>): Promise<T | undefined> {
+  async #call<T>(machine: Machine, run: (member: Member) => Thenable<T>): Promise<T | undefined> {
     const reply = await this.#caller.call(machine, CALL_MS, run);
     if (reply.kind === 'error') this.#world.trace.add('sim', `${machine.name}: ${messageOf(reply.error)}`);
     return reply.kind === 'answer' ? reply.response : undefined;

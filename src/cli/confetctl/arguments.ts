@@ -1,4 +1,4 @@
-import { type FlagValues, flag, wholeNumber } from '../../lib/flags/index.js';
+import { type FlagValues, flag, parseInteger } from '../../lib/flags/index.js';
 import { prefixEnd, toByteString, toBytes } from '../../lib/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { badArguments, type Invocation } from './command.js';
@@ -87,7 +87,7 @@ export function utf8(text: string): Buffer {
 export function revisionOf({ args: [text, ...more] }: Invocation, name: string): number | undefined {
   if (more.length > 0) throw badArguments(`${name} takes one revision`);
   if (text === undefined) return undefined;
-  const revision = wholeNumber(text);
+  const revision = parseInteger(text);
   if (revision !== undefined && revision >= 1) return revision;
   throw badArguments(`${name}: ${JSON.stringify(text)} is not a revision: expected a number from 1 on`);
 }

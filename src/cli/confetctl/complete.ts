@@ -1,5 +1,5 @@
 import type { FlagSet } from '../../lib/flags/index.js';
-import { flagOf } from '../../lib/flags/index.js';
+import { findFlag } from '../../lib/flags/index.js';
 import { type CommandSet, type Entry, findCommand } from '../command-set.js';
 import type { Invocation } from './command.js';
 
@@ -44,7 +44,7 @@ function withoutSplits(words: readonly string[]): string[] {
 function valuesOf(flags: FlagSet, previous: string, current: string): Offer[] | undefined {
   const [, attached] = /^(--[^=]+=)/.exec(current) ?? [];
   if (attached === undefined && !previous.startsWith('-')) return undefined;
-  const spec = flagOf(flags, attached?.slice(0, -1) ?? previous);
+  const spec = findFlag(flags, attached?.slice(0, -1) ?? previous);
   if (spec === undefined || (spec.kind === 'boolean' && attached === undefined)) return undefined;
   const values = spec.kind === 'boolean' ? ['true', 'false'] : (spec.suggestions ?? []);
   return values.map((value) => [`${attached ?? ''}${value}`, spec.usage]);

@@ -1,6 +1,6 @@
-import { flagLines, parseFlags, settle } from '../../lib/flags/index.js';
+import { flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { ConfetdError, etcdMessage, messageOf } from '../../lib/index.js';
-import { nearest, printable } from '../../lib/text/index.js';
+import { closestMatch, printable } from '../../lib/text/index.js';
 import {
   type CommandSet,
   commandUsage,
@@ -81,7 +81,7 @@ async function run(argv: readonly string[], ports: Ports): Promise<void> {
   if (name === undefined || command === undefined) return ports.stdout(await help(words, rest, ports));
   const given = await parseCommand(API_3, name, command, rest, ports);
   if (given === undefined) return;
-  const { values: globals, warnings } = settle(GLOBAL_FLAGS, given, {
+  const { values: globals, warnings } = resolveSettings(GLOBAL_FLAGS, given, {
     env: ports.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
     knownVariables: KNOWN_VARIABLES,
@@ -134,7 +134,7 @@ function unknownCommand(words: readonly string[]): Error {
   const names = [...Object.keys(API_3.commands), ...Object.keys(API_2.commands)];
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);
   const whole = words.join(' ');
-  const near = nearest(whole, names) ?? nearest(words[0] ?? '', firstWords);
+  const near = closestMatch(whole, names) ?? closestMatch(words[0] ?? '', firstWords);
   const hint = near === undefined || near === words[0] ? 'see confetctl --help' : `did you mean ${near}?`;
   return new ConfetdError('usage', `unknown command ${JSON.stringify(whole)} for "confetctl": ${hint}`);
 }

@@ -1,5 +1,5 @@
 import type { FlagSet } from '../../lib/flags/index.js';
-import { parseFlags, settle } from '../../lib/flags/index.js';
+import { parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { toByteString, toBytes } from '../../lib/index.js';
 import { bytesOf, unquote } from '../../lib/text/index.js';
 
@@ -18,7 +18,7 @@ export function parseWords<Flags extends FlagSet>(flags: Flags, words: readonly 
   // Flags are text but arguments may be arbitrary bytes; latin1 preserves both through the parser.
   const given = parseFlags(flags, words.map(toByteString), { interspersed: true });
   const args = given.rest.map(toBytes);
-  return { flags: settle(flags, given).values, args, argsBeforeDashes: given.restBeforeDashes };
+  return { flags: resolveSettings(flags, given).values, args, argsBeforeDashes: given.restBeforeDashes };
 }
 
 /** The bytes of a Go string literal, `"…"` or `` `…` ``; undefined if it isn't one. */

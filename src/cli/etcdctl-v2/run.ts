@@ -1,4 +1,4 @@
-import { flag, flagLines, parseFlags, settle } from '../../lib/flags/index.js';
+import { flag, flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { commandUsage, findCommand, parseCommand, summaryLines } from '../command-set.js';
 import type { Ports } from '../confetctl/ports.js';
 import { ExitError, failure } from '../exit-error.js';
@@ -40,7 +40,7 @@ async function run(name: string, argv: readonly string[], ports: Ports): Promise
   const given = await parseCommand(API_2, name, command, argv, ports);
   if (given === undefined) return;
   // No warnings about unknown variables: the environment may be set up for API 3.
-  const { values: globals } = settle(GLOBAL_FLAGS, given, {
+  const { values: globals } = resolveSettings(GLOBAL_FLAGS, given, {
     env: ports.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
   });

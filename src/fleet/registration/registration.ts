@@ -1,6 +1,6 @@
 import { backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
 import { watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
@@ -92,7 +92,7 @@ export class Registration {
     this.#checks.abort();
     this.#wake();
     const isDone = this.#done.then(() => true);
-    if (await within(this.#ports.clock, withinMs, isDone)) return true;
+    if (await withTimeout(this.#ports.clock, withinMs, isDone)) return true;
     // Without a lease there is nothing left to do.
     this.#lease = undefined;
     this.#wake();

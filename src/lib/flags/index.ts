@@ -1,15 +1,19 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Command lines as Go's flag and pflag packages parse them, because those of etcd, etcdctl and confd must keep working
+ * (`-onetime`, `--onetime=false`). spec.ts declares a flag, parse.ts reads the arguments, and settings.ts adds the
+ * environment, a configuration file and the defaults. Each error names its flag, variable or file.
+ */
 
-export { type FlagSet, flag } from './flag.js';
 export {
-  convert,
   type FlagValues,
-  flagOf,
+  findFlag,
+  flagNames,
   type GivenFlags,
-  namesOf,
   parseFlags,
+  parseFlagValue,
+  parseInteger,
   visibleNames,
-  wholeNumber,
-} from './flags.js';
-export { type Origin, type Settings, settle } from './settings.js';
+} from './parse.js';
+export { type Origin, resolveSettings, type Settings } from './settings.js';
+export { type FlagSet, flag } from './spec.js';
 export { flagLines } from './usage.js';

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../errors.js';
-import { hintAt } from '../text/nearest.js';
-import type { FlagSet, FlagSpec } from './flag.js';
-import { convert, type FlagValue, type FlagValues, type GivenFlags } from './flags.js';
+import { didYouMeanClause } from '../text/did-you-mean.js';
+import { type FlagValue, type FlagValues, type GivenFlags, parseFlagValue } from './parse.js';
+import type { FlagSet, FlagSpec } from './spec.js';
 
 /** Where a flag's value came from, for messages and `--help`. */
 export type Origin = 'flag' | 'default' | { readonly variable: string } | { readonly file: string };
@@ -29,7 +29,7 @@ export interface Settings<Flags extends FlagSet> {
  * Resolves each flag: from the command line, then the environment in the order of the prefixes, then the file, then the
  * default. Throws a `usage` error that names the flag, the variable or the file's key.
  */
-export function settle<Flags extends FlagSet>(
+export function resolveSettings<Flags extends FlagSet>(
   flags: Flags,
   given: GivenFlags,
   options: SettingsOptions = {},
@@ -40,43 +40,44 @@ export function settle<Flags extends FlagSet>(
   const known = new Set(options.knownVariables ?? []);
   for (const [name, spec] of Object.entries(flags)) {
     const variables = envPrefixes.flatMap((prefix) =>
-      [name, ...(spec.aliases ?? [])].map((each) => prefix + upper(each)),
+      [name, ...(spec.aliases ?? [])].map((alias) => prefix + variableName(alias)),
     );
     for (const variable of variables) known.add(variable);
-    const [value, origin] = settleOne(name, spec);
+    const [value, origin] = resolveFlag(name, spec);
     values[name] = value;
     origins[name] = origin;
 
-    function settleOne(flag: string, of: FlagSpec): [FlagValue, Origin] {
-      const fromLine = given.given.get(flag);
-      if (fromLine !== undefined) return [fromLine, 'flag'];
+    function resolveFlag(flag: string, flagSpec: FlagSpec): [FlagValue, Origin] {
+      const fromCommandLine = given.given.get(flag);
+      if (fromCommandLine !== undefined) return [fromCommandLine, 'flag'];
       for (const variable of variables) {
         const text = env[variable];
         // An empty variable counts as unset, as in etcd: `ETCD_NAME=` in a unit file keeps the default.
-        const isSet = text !== '' || (of.kind === 'list' && of.mayBeEmpty === true);
-        if (text !== undefined && isSet) return [convert(of, text, `in ${variable}`), { variable }];
+        const isSet = text !== '' || (flagSpec.kind === 'list' && flagSpec.mayBeEmpty === true);
+        if (text !== undefined && isSet)
+          return [parseFlagValue(flagSpec, text, `in ${variable}`), { variable }];
       }
       const entry = file?.entries[flag];
       if (file !== undefined && entry !== undefined && entry !== null) {
-        return [fromFile(of, entry, `for ${flag} in ${file.path}`), { file: file.path }];
+        return [fromFile(flagSpec, entry, `for ${flag} in ${file.path}`), { file: file.path }];
       }
-      return [of.default, 'default'];
+      return [flagSpec.default, 'default'];
     }
   }
   const warnings = Object.keys(env)
     .filter((variable) => envPrefixes.some((prefix) => variable.startsWith(prefix)) && !known.has(variable))
     .sort()
     .map((variable) => {
-      const prefix = envPrefixes.find((each) => variable.startsWith(each)) ?? '';
-      const similar = [...known].filter((each) => each.startsWith(prefix));
-      return `${variable} in the environment is not a known setting; it is ignored${hintAt(variable, similar)}`;
+      const prefix = envPrefixes.find((candidate) => variable.startsWith(candidate)) ?? '';
+      const similar = [...known].filter((name) => name.startsWith(prefix));
+      return `${variable} in the environment is not a known setting; it is ignored${didYouMeanClause(variable, similar)}`;
     });
   // Each value was converted by its flag's own kind.
   return { values: values as FlagValues<Flags>, origins: origins as Settings<Flags>['origins'], warnings };
 }
 
 /** `listen-client-urls` → `LISTEN_CLIENT_URLS`. */
-function upper(name: string): string {
+function variableName(name: string): string {
   return name.replaceAll('-', '_').toUpperCase();
 }
 
@@ -86,7 +87,7 @@ function fromFile(spec: FlagSpec, entry: unknown, where: string): FlagValue {
       throw new ConfetdError('usage', `invalid value ${where}: expected one value, not a list`);
     return entry.map((item) => scalar(item, where));
   }
-  return convert(spec, scalar(entry, where), where);
+  return parseFlagValue(spec, scalar(entry, where), where);
 }
 
 function scalar(entry: unknown, where: string): string {

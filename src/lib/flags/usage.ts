@@ -1,5 +1,5 @@
 import { formatDuration } from '../duration.js';
-import type { FlagSet, FlagSpec } from './flag.js';
+import type { FlagSet, FlagSpec } from './spec.js';
 
 /** Each flag with its default, as on a command line, and its description. */
 export function flagRows(flags: FlagSet): readonly (readonly [flag: string, usage: string])[] {

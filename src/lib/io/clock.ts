@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 /** A timer that can be cancelled; cancelling one that has fired has no effect. */
 export interface Timer {
   cancel(): void;
@@ -25,33 +26,57 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
       resolve();
       return;
     }
-    const end = (): void => {
+    const finish = (): void => {
       timer.cancel();
-      signal?.removeEventListener('abort', end);
+      signal?.removeEventListener('abort', finish);
       resolve();
     };
-    const timer = clock.schedule(delayMs, end);
-    signal?.addEventListener('abort', end, { once: true });
+    const timer = clock.schedule(delayMs, finish);
+    signal?.addEventListener('abort', finish, { once: true });
   });
 }
 
-/** Waits for a task, but resolves with undefined after `limitMs`. The task isn't cancelled. */
-export function within<T>(clock: Clock, limitMs: number, task: Promise<T>): Promise<T | undefined> {
+/** Waits for a task, but resolves with undefined after `timeoutMs`. The task isn't cancelled. */
+export function withTimeout<T>(clock: Clock, timeoutMs: number, task: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const timer = clock.schedule(limitMs, () => resolve(undefined));
+    const timer = clock.schedule(timeoutMs, () => resolve(undefined));
     task.finally(() => timer.cancel()).then(resolve, reject);
   });
 }
 
-/** Resolves with undefined when the signal aborts first. What the promise does after that is ignored. */
+/** Resolves with undefined when the signal aborts first. A later result of the promise is ignored. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const end = (): void => resolve(undefined);
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
-    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', end));
+    const onAbort = (): void => resolve(undefined);
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) onAbort();
+    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', onAbort));
   });
 }
 
-/** Pauses for the given number of milliseconds, or less if there is no time to wait. */
-export type Rest = (ms: number) => Promise<void>;
+/** Sleeps for the given number of milliseconds, or less if the operation is aborted or reaches its deadline. */
+export type Delay = (ms: number) => Promise<void>;
+
+/** Runs `task` with a signal that aborts when the outer one does, or after `timeoutMs`. */
+export async function withDeadline<Result>(
+  clock: Clock,
+  timeoutMs: number,
+  outer: AbortSignal | undefined,
+  task: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const abort = new AbortController();
+  const onAbort = (): void => abort.abort(outer?.reason);
+  if (outer?.aborted) onAbort();
+  // Any number of tasks may share the outer signal.
+  if (outer !== undefined) setMaxListeners(0, outer);
+  outer?.addEventListener('abort', onAbort);
+  const timer = clock.schedule(timeoutMs, () =>
+    abort.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
+  );
+  try {
+    return await task(abort.signal);
+  } finally {
+    timer.cancel();
+    outer?.removeEventListener('abort', onAbort);
+  }
+}

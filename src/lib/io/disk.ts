@@ -11,10 +11,10 @@ export interface Disk {
   exists(path: string): Promise<boolean>;
   /** Creates a directory and its missing parents; an existing one is not an error. */
   makeDirectory(path: string): Promise<void>;
-  open(path: string, how: OpenMode): Promise<DiskFile>;
+  open(path: string, mode: OpenMode): Promise<DiskFile>;
   /**
-   * Reads a whole file once; it may have gigabytes. Disturbs other users of the disk as little as possible and creates
-   * no garbage. A chunk is valid until the next one is requested.
+   * Reads a whole file, which may have gigabytes, with little impact on other I/O and without allocating for each
+   * chunk. A chunk is valid until the next one is requested.
    */
   stream(path: string): AsyncGenerator<Buffer, void, undefined>;
   rename(from: string, to: string): Promise<void>;
@@ -36,7 +36,7 @@ export interface DiskFile {
   read(position: number, length: number): Promise<Buffer>;
   /** Writes all of `data` at `position`. The buffer must not be modified until the promise settles. */
   write(position: number, data: Buffer): Promise<void>;
-  /** The same on this thread: it blocks the event loop until the data is written. Only for `durable` files. */
+  /** Like `write`, but on this thread: it blocks the event loop until the data is written. Only for `durable` files. */
   writeBlocking?(position: number, data: Buffer): void;
   /** Truncates the file, or extends it with zeros. */
   truncate(length: number): Promise<void>;

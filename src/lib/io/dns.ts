@@ -1,11 +1,11 @@
 export interface SrvTarget {
-  /** Without a dot at the end. */
+  /** A host name without the trailing dot. */
   readonly host: string;
   readonly port: number;
 }
 
 export interface Dns {
-  /** The targets of an SRV record; empty if there is no such record. Rejects if the answer isn't known. */
+  /** The targets of an SRV record; empty if there is no such record. Rejects if the lookup fails. */
   srv(record: string): Promise<readonly SrvTarget[]>;
   /** The IP addresses of a host; empty if they can't be found. */
   addresses(host: string): Promise<readonly string[]>;

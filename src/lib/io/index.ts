@@ -1,8 +1,19 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The interfaces through which all other code reaches time, disk, randomness, DNS and the log, and helpers on top of
+ * them. Nothing here performs I/O. main/ passes in the implementations of ../node/, and tests pass in simulated ones, so
+ * that one seed determines a whole run. Start with clock.ts and disk.ts.
+ */
 
-export { type Clock, type Rest, sleep, type Timer, unlessAborted, within } from './clock.js';
-export { withDeadline } from './deadline.js';
-export { DirectWrites } from './direct-writes.js';
+export { BlockingWritePolicy } from './blocking-writes.js';
+export {
+  type Clock,
+  type Delay,
+  sleep,
+  type Timer,
+  unlessAborted,
+  withDeadline,
+  withTimeout,
+} from './clock.js';
 export { type Disk, type DiskFile, readFile, writeFile } from './disk.js';
 export type { Dns, SrvTarget } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
@@ -10,4 +21,4 @@ export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';
 export { type Log, type LogLevel, logTo, silentLog } from './log.js';
 export type { Memory } from './memory.js';
 export type { Random } from './random.js';
-export { sparingLog } from './sparing-log.js';
+export { rateLimitedLog } from './rate-limited-log.js';

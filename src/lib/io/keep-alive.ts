@@ -1,62 +1,62 @@
 import type { Clock, Timer } from './clock.js';
 
 export interface KeepAliveLimits {
-  /** How long a peer may be silent before it is pinged; 0 for any time. */
+  /** How long a peer may be silent before it is pinged; 0 disables pings. */
   readonly intervalMs: number;
   /** How long it may take to respond. */
   readonly timeoutMs: number;
 }
 
 /**
- * Pings a silent peer, and gives it up if it doesn't respond: after a power failure or in a broken network, no packet says
- * that a connection has ended.
+ * Pings a silent peer, and reports a timeout if it doesn't respond: after a power failure or in a broken network, no packet
+ * signals the end of a connection.
  */
 export class KeepAlive {
   readonly #clock: Clock;
   readonly #limits: KeepAliveLimits;
   readonly #ping: () => void;
-  readonly #lost: () => void;
-  #hasHeard = false;
-  #isPinged = false;
+  readonly #onTimeout: () => void;
+  #hasActivity = false;
+  #isPingPending = false;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, limits: KeepAliveLimits, ping: () => void, lost: () => void) {
+  constructor(clock: Clock, limits: KeepAliveLimits, ping: () => void, onTimeout: () => void) {
     this.#clock = clock;
     this.#limits = limits;
     this.#ping = ping;
-    this.#lost = lost;
-    if (limits.intervalMs > 0) this.#listen();
+    this.#onTimeout = onTimeout;
+    if (limits.intervalMs > 0) this.#scheduleCheck();
   }
 
-  /** To be called whenever the peer has sent something. */
-  heard(): void {
-    this.#hasHeard = true;
-    if (this.#isPinged) this.#listen();
+  /** Records that the peer has sent something. */
+  onActivity(): void {
+    this.#hasActivity = true;
+    if (this.#isPingPending) this.#scheduleCheck();
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#isPinged = false;
+    this.#isPingPending = false;
   }
 
-  #listen(): void {
+  #scheduleCheck(): void {
     this.stop();
-    this.#hasHeard = false;
+    this.#hasActivity = false;
     const { intervalMs, timeoutMs } = this.#limits;
     this.#timer = this.#clock.schedule(intervalMs, () => {
-      if (this.#hasHeard) {
-        this.#listen();
+      if (this.#hasActivity) {
+        this.#scheduleCheck();
         return;
       }
-      this.#isPinged = true;
-      this.#timer = this.#clock.schedule(timeoutMs, () => void this.#giveUp());
+      this.#isPingPending = true;
+      this.#timer = this.#clock.schedule(timeoutMs, () => void this.#onPingTimeout());
       this.#ping();
     });
   }
 
-  async #giveUp(): Promise<void> {
+  async #onPingTimeout(): Promise<void> {
     // If this process was suspended, the response may have arrived without having been read.
     await this.#clock.yield();
-    if (this.#isPinged) this.#lost();
+    if (this.#isPingPending) this.#onTimeout();
   }
 }

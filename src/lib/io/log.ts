@@ -16,13 +16,13 @@ export type LogLevel = keyof Log | 'silent';
 
 const SEVERITY: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 
-/** Passes each line from `least` on to `write`. */
+/** Returns a log that passes each entry of `minLevel` or above to `write`. */
 export function logTo(
   write: (level: keyof Log, fields: object, message: string) => void,
-  least: LogLevel = 'debug',
+  minLevel: LogLevel = 'debug',
 ): Log {
   const at = (level: keyof Log) =>
-    SEVERITY[level] >= SEVERITY[least]
+    SEVERITY[level] >= SEVERITY[minLevel]
       ? (fields: object, message: string): void => write(level, fields, message)
       : (): void => undefined;
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };

@@ -12,21 +12,21 @@ export interface DirectoryLock {
 }
 
 /**
- * Locks a directory, which must exist, for this process. Fails with `folder_in_use` if another process holds the lock,
- * naming that process. The lock ends with the process, even if it is killed.
+ * Locks a directory, which must exist, for this process. Fails with `data_dir_in_use` if another process holds the lock,
+ * naming that process. The lock is released when the process exits, even if it is killed.
  */
-export async function acquire(directory: string): Promise<DirectoryLock> {
+export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   let file: FileHandle | undefined;
   try {
     // The directory itself, because a lock file could be removed while it is held.
     file = await open(directory, 'r');
     const failure = await lock(file.fd);
-    const held = file;
-    if (failure === undefined) return { release: () => held.close() };
+    const locked = file;
+    if (failure === undefined) return { release: () => locked.close() };
     // Linux has one number for both names.
     if (failure !== 'EAGAIN' && failure !== 'EWOULDBLOCK') throw new Error(`flock: ${failure}`);
     throw new ConfetdError(
-      'folder_in_use',
+      'data_dir_in_use',
       `data directory ${directory} is in use by another confetd (pid ${await holderOf(file)}): stop it, or set ` +
         '--data-dir to another directory',
     );
@@ -34,7 +34,7 @@ export async function acquire(directory: string): Promise<DirectoryLock> {
     await file?.close();
     if (error instanceof ConfetdError) throw error;
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `data directory ${directory} can't be locked (${messageOf(error)}): set --data-dir to a directory that this ` +
         'user can write to',
       { cause: error },

@@ -88,14 +88,14 @@ export class NodeDisk implements Disk {
     await mkdir(path, { recursive: true, mode: 0o700 });
   }
 
-  async open(path: string, how: OpenMode): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
     // Without O_NONBLOCK, opening a pipe would block until it has a writer.
     const flags = {
       read: constants.O_RDONLY | constants.O_NONBLOCK,
       write: 'r+',
       create: 'wx+',
       durable: constants.O_RDWR | constants.O_DSYNC,
-    }[how];
+    }[mode];
     return new NodeFile(await open(path, flags, 0o600));
   }
 

@@ -1,8 +1,14 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The real implementations of the interfaces in ../io/, and the system calls that Node.js lacks, made through koffi.
+ *
+ * Two rules of the threat model are enforced here: safe-path.ts keeps other accounts from redirecting a path, and
+ * child-start.ts keeps child processes from inheriting descriptors. Files that load koffi when they are imported aren't
+ * listed below, and are imported on demand.
+ */
 
 export { withChildStartLock } from './child-start.js';
 export { NodeClock } from './clock.js';
-export { acquire } from './directory-lock.js';
+export { lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { nodeDns } from './dns.js';
 export { type ConnectingTls, exchange, httpClient } from './http.js';
@@ -13,12 +19,12 @@ export type { Account } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { NodeRandom } from './random.js';
 export { readToEnd } from './read-to-end.js';
-export { followTlsFiles } from './renewable-tls.js';
+export { loadReloadableTls } from './reloadable-tls.js';
 export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket } from './safe-path.js';
 export { SdNotify } from './sd-notify.js';
 export { serverName } from './server-name.js';
 export type { ConnectionOwner } from './socket-owner.js';
 export { writeStderr, writeStdout } from './stdio.js';
 export { type Directory, describeUser, describeWriter, isTrusted, writersOf } from './writers.js';
-export { type CertificateTerms, createCertificate } from './x509.js';
+export { type CertificateOptions, createCertificate } from './x509.js';
 export { ACL, attributeNames, getAttribute, setAttribute } from './xattr.js';

@@ -1,4 +1,5 @@
 import { openSync, write, writeSync } from 'node:fs';
+import { type Backoff, backoffMs } from '../backoff.js';
 import { ConfetdError, messageOf, systemCode } from '../errors.js';
 import { writeStderr } from './stdio.js';
 
@@ -13,10 +14,10 @@ export interface LogDestination {
 export function logDestination(outputs: readonly string[]): LogDestination {
   const writers = outputs.map((output) => {
     const fd = descriptorOf(output);
-    const failed = (error: Error): void => {
+    const onError = (error: Error): void => {
       if (fd !== 2) writeStderr(`confetd: --log-outputs ${output}: ${messageOf(error)}\n`);
     };
-    const writer = new LineWriter(fd, failed);
+    const writer = new LineWriter(fd, onError);
     process.on('exit', () => writer.end());
     return writer;
   });
@@ -43,33 +44,32 @@ function descriptorOf(output: string): number {
 
 /** Maximum size of the lines that wait for a slow reader or a full disk, in characters. */
 const MAX_PENDING = 4 << 20;
-const FIRST_RETRY_MS = 10;
-const MAX_RETRY_MS = 1_000;
+const WRITE_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
 /** How long the exit may wait for the reader of a full pipe, in milliseconds. */
 const MAX_EXIT_MS = 1_000;
 
 /**
- * Writes lines to a file descriptor without blocking. Never fails: a log that can't be written must not end the daemon.
+ * Writes lines to a file descriptor without blocking. Never fails: a log that can't be written must not stop the daemon.
  * While the disk is full or the reader of a pipe is stalled, lines wait; those beyond the limit are lost, which the log
  * says afterwards. Once the reader of a pipe has gone, everything is discarded.
  */
 export class LineWriter {
   readonly #fd: number;
   /** Called for the first of several failed writes. */
-  readonly #failed: (error: Error) => void;
+  readonly #onError: (error: Error) => void;
   #pending: string[] = [];
   #length = 0;
   #lost = 0;
-  /** What is being written, or is to be written again. */
+  /** The bytes of the current write, or of the one to retry. */
   #batch: Buffer = Buffer.alloc(0);
   /** `waiting`: for the next attempt after an error. */
   #state: 'idle' | 'writing' | 'waiting' | 'closed' = 'idle';
   #hasFailed = false;
-  #retryMs = FIRST_RETRY_MS;
+  #retries = 0;
 
-  constructor(fd: number, failed: (error: Error) => void = () => undefined) {
+  constructor(fd: number, onError: (error: Error) => void = () => undefined) {
     this.#fd = fd;
-    this.#failed = failed;
+    this.#onError = onError;
   }
 
   write(line: string): void {
@@ -83,36 +83,36 @@ export class LineWriter {
     if (this.#state === 'idle') this.#next();
   }
 
-  /** Writes what is left when the process exits. Gives up on an error, and on a reader that doesn't read. */
+  /** Flushes the remaining lines when the process exits. Gives up on an error, and on a reader that doesn't read. */
   end(): void {
     if (this.#state === 'closed') return;
     const until = Date.now() + MAX_EXIT_MS;
-    const rest = this.#take();
-    // A batch that is being written can't be taken back; writing it again would repeat its lines.
-    let left = this.#state === 'writing' ? rest : Buffer.concat([this.#batch, rest]);
+    const queued = this.#dequeue();
+    // A batch that is being written can't be cancelled; writing it again would repeat its lines.
+    let left = this.#state === 'writing' ? queued : Buffer.concat([this.#batch, queued]);
     this.#state = 'closed';
     while (left.length > 0) {
       try {
         left = left.subarray(writeSync(this.#fd, left));
       } catch (error) {
         if (systemCode(error) !== 'EAGAIN' || Date.now() > until) return;
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FIRST_RETRY_MS);
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, WRITE_BACKOFF.initialMs);
       }
     }
   }
 
-  #take(): Buffer {
+  #dequeue(): Buffer {
     if (this.#lost > 0) this.#pending.push(`${this.#lost} lines of the log were lost\n`);
-    const taken = Buffer.from(this.#pending.join(''));
+    const batch = Buffer.from(this.#pending.join(''));
     this.#pending = [];
     this.#length = 0;
     this.#lost = 0;
-    return taken;
+    return batch;
   }
 
   #next(): void {
     if (this.#state === 'closed') return;
-    if (this.#batch.length === 0) this.#batch = this.#take();
+    if (this.#batch.length === 0) this.#batch = this.#dequeue();
     if (this.#batch.length === 0) {
       this.#state = 'idle';
       return;
@@ -123,7 +123,7 @@ export class LineWriter {
         this.#recover(error);
         return;
       }
-      this.#retryMs = FIRST_RETRY_MS;
+      this.#retries = 0;
       this.#hasFailed = false;
       this.#batch = this.#batch.subarray(written);
       this.#next();
@@ -134,13 +134,12 @@ export class LineWriter {
     const code = systemCode(error);
     if (code === 'EPIPE') this.#state = 'closed';
     if (this.#state === 'closed') return;
-    // A pipe that is full for the moment is no failure.
+    // A pipe that is full for the moment isn't a failure.
     if (code !== 'EAGAIN' && !this.#hasFailed) {
       this.#hasFailed = true;
-      this.#failed(error);
+      this.#onError(error);
     }
     this.#state = 'waiting';
-    setTimeout(() => this.#next(), this.#retryMs).unref();
-    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+    setTimeout(() => this.#next(), backoffMs(this.#retries++, WRITE_BACKOFF)).unref();
   }
 }

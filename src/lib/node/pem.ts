@@ -8,7 +8,7 @@ export interface PemFile {
 }
 
 /**
- * Parses the first certificate of a file. Fails with `usage`. A truncated file is refused: OpenSSL would silently ignore
+ * Parses the first certificate of a file. Fails with `usage`. A truncated file is rejected: OpenSSL would silently ignore
  * its last certificate.
  */
 export function certificateIn({ name, pem }: PemFile): X509Certificate {

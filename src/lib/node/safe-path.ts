@@ -35,7 +35,7 @@ const O_PATH = 0o10000000;
 const DESCRIPTORS = '/proc/self/fd';
 const hasDescriptorPaths = process.platform === 'linux' && existsSync(DESCRIPTORS);
 
-/** What a path refers to. It is valid only during the call of {@link withEntry}. */
+/** The directory entry that a path resolves to. It is valid only during the call of {@link withEntry}. */
 export interface Entry {
   /** Absolute, without links. */
   readonly path: string;
@@ -56,7 +56,7 @@ interface Link {
 export interface WalkOptions {
   /** Whether a link in the last component is followed. */
   readonly follow: boolean;
-  /** What counts as `/`, such as the root directory of a process in a container. */
+  /** The directory that counts as `/`, such as the root directory of a process in a container. */
   readonly root?: string;
   /** Creates missing directories with this mode, and reports the parent of each. */
   readonly create?: { readonly mode: number; readonly onCreate: (parent: string) => void };
@@ -141,10 +141,12 @@ export function renameFile(from: string, to: string): void {
     withEntry(to, { follow: false }, (target) => {
       if (source.directory.path !== target.directory.path) {
         const allowed = writersOf(target.directory);
-        const writer = writersOf(source.directory, source.stats).find((one) => !isAmong(one, allowed));
+        const writer = writersOf(source.directory, source.stats).find(
+          (candidate) => !isAmong(candidate, allowed),
+        );
         if (writer !== undefined)
-          throw refusal(
-            `${source.path} isn't moved to ${target.path}, because ${describeWriter(writer)} could exchange it on the way: stage it elsewhere, or ${restrict(writer)}`,
+          throw unsafePathError(
+            `${source.path} isn't moved to ${target.path}, because ${describeWriter(writer)} could exchange it on the way: stage it elsewhere, or ${restrictionAdvice(writer)}`,
           );
       }
       renameSync(source.handle, target.handle);
@@ -164,7 +166,7 @@ function openEntry(entry: Entry, flags: number): OpenFile {
     checkHardLinks(entry, stats);
     const writers = writersOf(entry.directory, stats);
     // A hard link that was removed right after it was opened doesn't show in the number of links.
-    const isSuspect = stats.nlink > 0 && strangerTo(stats, writers) !== undefined;
+    const isSuspect = stats.nlink > 0 && nonOwnerWriter(stats, writers) !== undefined;
     if (isSuspect && hasDescriptorPaths && readlinkSync(`${DESCRIPTORS}/${file}`).endsWith(' (deleted)'))
       throw replaced(entry.path);
     return { file, stats, isExposed: writers.length > 0, mayBePlanted: mayBePlanted(entry.directory, stats) };
@@ -239,8 +241,8 @@ function enter(
     return { path, handle, stats: stats.size === 0 ? lstatSync(`${handle}/.`) : stats, parent, writers };
   if (!hasDescriptorPaths) {
     if (process.geteuid?.() !== 0) return { path, handle, stats, parent, writers };
-    throw refusal(
-      `${describeWriter(writer)} can replace the directory ${path}, and without /proc, root can't use it safely: mount /proc, or ${restrict(writer)}`,
+    throw unsafePathError(
+      `${describeWriter(writer)} can replace the directory ${path}, and without /proc, root can't use it safely: mount /proc, or ${restrictionAdvice(writer)}`,
     );
   }
   if (opened.size === MAX_OPEN)
@@ -276,28 +278,28 @@ function isVolumeLink(name: string, target: string): boolean {
 
 function checkLinks(links: readonly Link[], target: string, stats: Stats): void {
   for (const { path, writers } of links) {
-    const writer = strangerTo(stats, writers);
+    const writer = nonOwnerWriter(stats, writers);
     if (writer !== undefined)
-      throw refusal(
-        `the symbolic link ${path} isn't followed, because ${describeWriter(writer)} could have put it there and doesn't own ${target}: remove the link, use the real path instead, or make it again as root and ${restrict(writer)}`,
+      throw unsafePathError(
+        `the symbolic link ${path} isn't followed, because ${describeWriter(writer)} could have put it there and doesn't own ${target}: remove the link, use the real path instead, or recreate it as root and ${restrictionAdvice(writer)}`,
       );
   }
 }
 
 function checkHardLinks({ path, directory }: Entry, stats: Stats): void {
-  const writer = isHardLinked(stats) ? strangerTo(stats, writersOf(directory, stats)) : undefined;
+  const writer = isHardLinked(stats) ? nonOwnerWriter(stats, writersOf(directory, stats)) : undefined;
   if (writer !== undefined)
-    throw refusal(
-      `the hard link ${path} isn't used, because ${describeWriter(writer)} could have put it there and doesn't own the file: remove it, replace it with a copy, or ${restrict(writer)}`,
+    throw unsafePathError(
+      `the hard link ${path} isn't used, because ${describeWriter(writer)} could have put it there and doesn't own the file: remove it, replace it with a copy, or ${restrictionAdvice(writer)}`,
     );
 }
 
-/** A writer who isn't the owner of a file. */
-function strangerTo({ uid }: Stats, writers: readonly Writer[]): Writer | undefined {
+/** Finds an account among the writers that doesn't own the file. */
+function nonOwnerWriter({ uid }: Stats, writers: readonly Writer[]): Writer | undefined {
   return writers.findLast((writer) => writer.type !== 'user' || writer.uid !== uid);
 }
 
-function restrict({ directory }: Writer): string {
+function restrictionAdvice({ directory }: Writer): string {
   return `let no other account write to ${directory}`;
 }
 
@@ -311,11 +313,13 @@ function unlessReplaced<T>(path: string, call: () => T): T {
 }
 
 function replaced(path: string): ConfetdError {
-  return refusal(`${path} was replaced while it was being opened: stop the process that keeps replacing it`);
+  return unsafePathError(
+    `${path} was replaced while it was being opened: stop the process that keeps replacing it`,
+  );
 }
 
 /** Other accounts choose the targets of their links, which must not add lines to a log. */
-function refusal(message: string): ConfetdError {
+function unsafePathError(message: string): ConfetdError {
   return new ConfetdError('config', printableLine(message));
 }
 

@@ -22,7 +22,7 @@ const [NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY] = [4, 20];
 const CONNECTED_STATES = [1, 4, 5];
 // rtnetlink(7)
 const [NETLINK_ROUTE, RTM_GETROUTE, RTA_DST, RTA_OIF, RTN_UNICAST] = [0, 26, 1, 4, 1];
-/** What a user namespace reports for every account that it doesn't map: user_namespaces(7). */
+/** The UID that a user namespace reports for every account that it doesn't map: user_namespaces(7). */
 const OVERFLOW_UID = 65_534;
 
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
@@ -99,7 +99,7 @@ function uidOf(source: Endpoint, destination: Endpoint, device: number): number 
   viewOf(request).setUint32(44, device, IS_LITTLE_ENDIAN);
   // struct inet_diag_msg
   const found = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
-  // Without an exact match, the kernel answers with a socket that listens on that port.
+  // Without an exact match, the kernel responds with a socket that listens on that port.
   if (found === undefined || !CONNECTED_STATES.includes(found.getUint8(1))) return undefined;
   // A socket that its program has closed has no inode, and is reported as root's.
   return found.getUint32(68, IS_LITTLE_ENDIAN) === 0 ? undefined : found.getUint32(64, IS_LITTLE_ENDIAN);
@@ -124,7 +124,7 @@ function isOwnAddress(to: Endpoint, device: number): boolean {
 }
 
 /**
- * Sends one request to the kernel, which answers before `send` returns. Returns the payload of the answer, or undefined
+ * Sends one request to the kernel, which responds before `send` returns. Returns the payload of the response, or undefined
  * for the errors in `notFound`; throws for others.
  */
 function netlink(
@@ -142,9 +142,9 @@ function netlink(
   try {
     checked(send(fd, request, request.length, 0));
     const buffer = Buffer.alloc(256);
-    const answer = buffer.subarray(0, checked(recv(fd, buffer, buffer.length, MSG_DONTWAIT)));
-    const body = viewOf(answer.subarray(NLMSG_HEADER_BYTES));
-    if (viewOf(answer).getUint16(4, IS_LITTLE_ENDIAN) !== NLMSG_ERROR) return body;
+    const response = buffer.subarray(0, checked(recv(fd, buffer, buffer.length, MSG_DONTWAIT)));
+    const body = viewOf(response.subarray(NLMSG_HEADER_BYTES));
+    if (viewOf(response).getUint16(4, IS_LITTLE_ENDIAN) !== NLMSG_ERROR) return body;
     const code = getSystemErrorName(body.getInt32(0, IS_LITTLE_ENDIAN));
     if (notFound.includes(code)) return undefined;
     throw systemError(code, 'netlink request failed');

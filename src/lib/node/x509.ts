@@ -2,20 +2,20 @@ import { createPublicKey, type KeyObject, randomBytes, webcrypto } from 'node:cr
 import { isIP } from 'node:net';
 import type { Extension } from '@peculiar/x509';
 
-export interface CertificateTerms {
-  /** Common names. */
+export interface CertificateOptions {
+  /** The common names of the subject and the issuer. */
   readonly subject: string;
   readonly issuer: string;
   /** The subject's public key, and the issuer's private key; both on the curve P-256. */
   readonly publicKey: KeyObject;
   readonly signer: KeyObject;
-  /** In hexadecimal, unique for each issuer; random by default. */
+  /** The serial number in hexadecimal, unique for each issuer; random by default. */
   readonly serial?: string;
   readonly validFromMs: number;
   readonly validToMs: number;
   /** Host names and IP addresses. */
   readonly hosts?: readonly string[];
-  /** What the certificate is for; everything by default. */
+  /** The extended key usages; unrestricted by default. */
   readonly usages?: readonly ('server' | 'client')[];
   /** Whether it is the certificate of a CA; false by default. */
   readonly ca?: boolean;
@@ -23,29 +23,29 @@ export interface CertificateTerms {
 
 const CURVE = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
-/** Makes an X.509 certificate in PEM format, which Node can't do by itself. */
-export async function createCertificate(terms: CertificateTerms): Promise<string> {
+/** Creates an X.509 certificate in PEM format, which Node can't do by itself. */
+export async function createCertificate(options: CertificateOptions): Promise<string> {
   // Loaded only when needed, because it takes a tenth of a second. The library needs the polyfill.
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
   const { subtle } = webcrypto;
   const verifier = (key: KeyObject) =>
     subtle.importKey('spki', key.export({ type: 'spki', format: 'der' }), CURVE, true, ['verify']);
-  const publicKey = await verifier(terms.publicKey);
-  const issuerKey = await verifier(createPublicKey(terms.signer));
+  const publicKey = await verifier(options.publicKey);
+  const issuerKey = await verifier(createPublicKey(options.signer));
   const signingKey = await subtle.importKey(
     'pkcs8',
-    terms.signer.export({ type: 'pkcs8', format: 'der' }),
+    options.signer.export({ type: 'pkcs8', format: 'der' }),
     CURVE,
     false,
     ['sign'],
   );
-  const { hosts = [], usages = [], ca = false } = terms;
+  const { hosts = [], usages = [], ca = false } = options;
   const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
   const extensions: Extension[] = [
     new x509.BasicConstraintsExtension(ca, undefined, true),
-    // Some clients, such as Python's, refuse certificates without these identifiers.
+    // Some clients, such as Python's, reject certificates without these identifiers.
     await x509.SubjectKeyIdentifierExtension.create(publicKey),
     await x509.AuthorityKeyIdentifierExtension.create(issuerKey),
     new x509.KeyUsagesExtension(ca ? keyCertSign | cRLSign : digitalSignature, true),
@@ -55,11 +55,11 @@ export async function createCertificate(terms: CertificateTerms): Promise<string
   const names = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const);
   if (names.length > 0) extensions.push(new x509.SubjectAlternativeNameExtension(names));
   const certificate = await x509.X509CertificateGenerator.create({
-    subject: [{ CN: [terms.subject] }],
-    issuer: [{ CN: [terms.issuer] }],
-    serialNumber: terms.serial ?? randomSerial(),
-    notBefore: new Date(terms.validFromMs),
-    notAfter: new Date(terms.validToMs),
+    subject: [{ CN: [options.subject] }],
+    issuer: [{ CN: [options.issuer] }],
+    serialNumber: options.serial ?? randomSerial(),
+    notBefore: new Date(options.validFromMs),
+    notAfter: new Date(options.validToMs),
     publicKey,
     signingKey,
     signingAlgorithm: { ...CURVE, hash: 'SHA-256' },

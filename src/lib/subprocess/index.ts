@@ -1,16 +1,18 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Runs one command to its end: a check, a reload or a hook. A run never rejects, keeps a bounded amount of output, and
+ * kills the command's whole process group at a timeout. Start with run.ts.
+ */
 
-export { endGroup } from './group.js';
+export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
+export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';
-export { commandEnvironment, searchPath } from './search-path.js';
 export {
   commandText,
   commandTitle,
-  namesAFile,
-  namesSrc,
-  otherAction,
+  hasPlaceholder,
+  hasSrcPlaceholder,
   substitute,
+  unsupportedAction,
   withQuotedPaths,
 } from './substitute.js';
 export type { CommandResult, CommandSpec, RunCommand } from './types.js';
-export { fitsVariable } from './variable.js';

@@ -3,7 +3,7 @@ import { closeSync, constants, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 import { withChildStartLock } from '../node/child-start.js';
-import { searchPath } from './search-path.js';
+import { searchPath } from './environment.js';
 
 // pipe2(2) and fcntl(2)
 const O_CLOEXEC = 0o2000000;
@@ -76,7 +76,7 @@ export class OutputPipe {
 
   /** Delivers the rest of the output of a command that has exited. Later output of its background processes is discarded. */
   close(): void {
-    if (this.#readRest() === 'ended' || this.#startSink()) this.#reader.destroy();
+    if (this.#drain() === 'closed' || this.#startSink()) this.#reader.destroy();
     else {
       // Without a sink, the background processes have a reader at least as long as this process runs. The failed start has
       // made the descriptor blocking.
@@ -86,8 +86,8 @@ export class OutputPipe {
   }
 
   /** Everything that the command has written is in the pipe by now, so there is nothing to wait for. */
-  #readRest(): 'ended' | 'open' {
-    if (this.#reader.destroyed) return 'ended';
+  #drain(): 'closed' | 'open' {
+    if (this.#reader.destroyed) return 'closed';
     // Emits what the stream has buffered, which comes first.
     while (this.#reader.read() !== null);
     const buffer = Buffer.allocUnsafe(READ_BYTES);
@@ -99,7 +99,7 @@ export class OutputPipe {
         // EAGAIN: the pipe is empty, and a process still has the write end.
         break;
       }
-      if (length === 0) return 'ended';
+      if (length === 0) return 'closed';
       this.#onOutput(Buffer.from(buffer.subarray(0, length)));
     }
     return 'open';

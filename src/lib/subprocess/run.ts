@@ -1,28 +1,30 @@
+import type { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
+import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
-import { type Clock, unlessAborted, within } from '../io/clock.js';
-import { endGroup } from './group.js';
+import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
+import { commandEnvironment } from './environment.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
-import { commandEnvironment } from './search-path.js';
-import { loadSpawn } from './spawn.js';
-import { Tail } from './tail.js';
+import { killProcessGroup } from './process-group.js';
 import type { CommandOptions, CommandResult, CommandSpec, RunCommand } from './types.js';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
 const DEFAULT_KILL_GRACE_MS = 2_000;
 
-type Ended = { readonly exitCode: number | null; readonly signal: string | null };
-type Stopped = 'timeout' | 'cancelled';
+type Exit = { readonly exitCode: number | null; readonly signal: string | null };
+type StopReason = 'timeout' | 'cancelled';
 type Outcome = Pick<CommandResult, 'outcome' | 'exitCode'>;
 
 /**
- * The real {@link RunCommand}. The child leads its own process group, so that a timeout also ends the processes that it
+ * The real {@link RunCommand}. The child leads its own process group, so that a timeout also kills the processes that it
  * started. The run ends when the child exits. Background processes keep running, also after confetd has exited, and
  * their output is discarded.
  */
 export function commandRunner(clock: Clock): RunCommand {
   return async (spec, options) => {
     const start = clock.monotonicMs();
-    const output = new Tail(MAX_OUTPUT_BYTES);
+    const output = new TailBuffer(MAX_OUTPUT_BYTES);
     const onOutput = (chunk: Buffer): void => {
       output.push(chunk);
       options.onOutput?.(chunk);
@@ -59,14 +61,15 @@ async function run(
       }),
     );
     if (child.pid === undefined) throw await failure();
-    const exit = new Promise<Ended>((resolve) => {
+    const exit = new Promise<Exit>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
     // A command may exit without reading its input.
     child.stdin?.on('error', () => {}).end(options.input);
 
     const stopped = await stopOrExit(exit, options, clock);
-    if (stopped !== undefined) await endGroup(child.pid, options.killGraceMs ?? DEFAULT_KILL_GRACE_MS, clock);
+    if (stopped !== undefined)
+      await killProcessGroup(child.pid, options.killGraceMs ?? DEFAULT_KILL_GRACE_MS, clock);
     const { exitCode, signal } = await exit;
 
     if (stopped === 'cancelled') return withoutExitCode('cancelled');
@@ -82,15 +85,15 @@ function withoutExitCode(outcome: string): Outcome {
   return { outcome, exitCode: undefined };
 }
 
-/** Resolves with undefined when the child exits, or with the reason for ending it early. */
+/** Resolves with undefined when the child exits, or with the reason for killing it. */
 async function stopOrExit(
-  exit: Promise<Ended>,
+  exit: Promise<Exit>,
   { timeoutMs, signal }: CommandOptions,
   clock: Clock,
-): Promise<Stopped | undefined> {
-  const inTime = within(clock, timeoutMs, exit);
-  const ended = await (signal === undefined ? inTime : unlessAborted(inTime, signal));
-  if (ended !== undefined) return undefined;
+): Promise<StopReason | undefined> {
+  const inTime = withTimeout(clock, timeoutMs, exit);
+  const exited = await (signal === undefined ? inTime : unlessAborted(inTime, signal));
+  if (exited !== undefined) return undefined;
   return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
@@ -105,4 +108,75 @@ function spawnFailure(spec: CommandSpec, error: unknown): string {
 
 function seconds(ms: number): string {
   return ms < 1000 ? `${ms}ms` : `${ms / 1000}s`;
+}
+
+/**
+ * Starts a process. Its `pid` is undefined if that failed, and `failure` then resolves with the system's error. Throws for
+ * invalid arguments.
+ */
+type Spawn = (
+  program: string,
+  args: readonly string[],
+  options: Options,
+) => { readonly child: ChildProcess; readonly failure: () => Promise<unknown> };
+
+/** Loads execa on demand, because that takes 60 ms and many runs need no command. */
+async function loadSpawn(): Promise<Spawn> {
+  const { execa } = await import('execa');
+  return (program, args, options) => {
+    let created: ChildProcess | undefined;
+    const onCreated = (message: unknown): void => {
+      created = (message as { readonly process: ChildProcess }).process;
+    };
+    subscribe('child_process', onCreated);
+    try {
+      const child = execa(program, args, { ...options, reject: false });
+      return { child, failure: async () => (await child).cause };
+    } catch (error) {
+      if (created === undefined || created.pid !== undefined) throw error;
+      // If descriptors have run out, execa 9.6 throws a TypeError of its own and doesn't listen for the child's `error`
+      // event, which would crash this thread.
+      const event = once(created, 'error');
+      return { child: created, failure: async () => (await event)[0] };
+    } finally {
+      unsubscribe('child_process', onCreated);
+    }
+  };
+}
+
+/** Keeps the last bytes of a stream of chunks in bounded memory. */
+class TailBuffer {
+  readonly #limit: number;
+  readonly #chunks: Buffer[] = [];
+  #size = 0;
+  #isTruncated = false;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  push(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#size += chunk.length;
+    // Drops whole chunks while the rest is sufficient, so at most one chunk more than the limit is kept.
+    for (
+      let first = this.#chunks[0];
+      first !== undefined && this.#size - first.length >= this.#limit;
+      first = this.#chunks[0]
+    ) {
+      this.#chunks.shift();
+      this.#size -= first.length;
+      this.#isTruncated = true;
+    }
+  }
+
+  /** Returns the bytes as UTF-8 text, starting at a character boundary. */
+  text(): string {
+    let bytes = Buffer.concat(this.#chunks);
+    const isTruncated = this.#isTruncated || bytes.length > this.#limit;
+    if (bytes.length > this.#limit) bytes = bytes.subarray(bytes.length - this.#limit);
+    let start = 0;
+    while (isTruncated && start < 3 && ((bytes[start] ?? 0) & 0xc0) === 0x80) start++;
+    return bytes.toString('utf8', start);
+  }
 }

@@ -28,17 +28,17 @@ export function withQuotedPaths(spec: CommandSpec): CommandSpec {
 }
 
 /** Whether {@link substitute} inserts `src` into a command. */
-export function namesSrc(spec: CommandSpec): boolean {
+export function hasSrcPlaceholder(spec: CommandSpec): boolean {
   return [...commandText(spec).matchAll(PLACEHOLDER)].some(([, name]) => name === 'src');
 }
 
 /** Whether a command depends on the file that was changed. */
-export function namesAFile(spec: CommandSpec): boolean {
+export function hasPlaceholder(spec: CommandSpec): boolean {
   return [spec].flat().some((word) => word.search(PLACEHOLDER) >= 0);
 }
 
 /** The first template action in a command that {@link substitute} leaves as it is. */
-export function otherAction(command: string): string | undefined {
+export function unsupportedAction(command: string): string | undefined {
   return /\{\{(?:.*?\}\}|.*)/s.exec(command.replace(PLACEHOLDER, ''))?.[0];
 }
 

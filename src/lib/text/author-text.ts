@@ -1,10 +1,10 @@
-/** Who made a change, as far as it is known. */
+/** The author of a change, as far as it is known. */
 export interface NamedAuthor {
   /** Empty if authentication was off. */
   readonly user: string;
   /** The common name in the client's certificate; empty if it had none. */
   readonly certificate: string;
-  /** The member did it by itself, such as expiring a lease. */
+  /** Whether the member made the change without a request, as when a lease expires. */
   readonly byMember: boolean;
   /** The name of the member that proposed the change, or its ID. */
   readonly member: string;

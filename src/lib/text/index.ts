@@ -1,4 +1,8 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Pure functions on text: arbitrary bytes in strings (byte-text.ts), Go's formats, which etcd and confd use (go-*.ts),
+ * and the parts of messages. Untrusted text passes through printable.ts before it reaches a terminal or a log, and through
+ * shell-quote.ts before it becomes a word of a command.
+ */
 
 export { authorText, type NamedAuthor } from './author-text.js';
 export {
@@ -11,18 +15,16 @@ export {
   sortAsBytes,
   wellFormed,
 } from './byte-text.js';
-export { parseBool } from './go-bool.js';
+export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
 export { type FloatVerb, formatFloat } from './go-float.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
-export { goQuote, goQuoteRune, isPrintable } from './go-quote.js';
-export { unquote, unquoteChar } from './go-unquote.js';
+export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';
 export { humanBytes } from './human-bytes.js';
 export { fieldsOf, isRecord, parseJson } from './json.js';
-export { jsonFault, jsonFaultPlace, jsonKind } from './json-fault.js';
-export { didYouMean, hintAt, nearest } from './nearest.js';
+export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.js';
+export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
 export { printable, printableData, printableJson, printableLine } from './printable.js';
 export { shellOperand, shellQuote } from './shell-quote.js';
-export { shortened, someOf } from './shorten.js';
-export { placeAt, placeOfBadByte, type TextPlace } from './text-place.js';
 export { TRIGGER_TEXT } from './trigger-text.js';
+export { truncated, truncatedList } from './truncate.js';
 export { withoutVolatile } from './volatile.js';

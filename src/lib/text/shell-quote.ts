@@ -3,7 +3,7 @@ export function shellQuote(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Quotes the first operand of a command, after its options. One that begins with a dash isn't taken for an option. */
+/** Quotes the first operand of a command, after its options. Adds `--` if it could be mistaken for an option. */
 export function shellOperand(text: string): string {
   return `${text.startsWith('-') ? '-- ' : ''}${shellQuote(text)}`;
 }

@@ -1,4 +1,4 @@
-/** What can make the renderer look at a file, in words. */
+/** Descriptions of the events that make the renderer render a file. */
 export const TRIGGER_TEXT = {
   change: 'keys changed',
   start: 'the renderer started',

@@ -6,7 +6,7 @@
 const VOLATILE =
   /\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d:\d\d(?:[.,]\d+)?|\d+(?:\.\d+)? m?s\b|\d+#\d+|\((?<=\[[A-Z]+\] +\()\d+\)(?= : )|(?<=[\w.-])\[\d+\](?=: )|(?<=\[redacted )[\da-f]{8}/g;
 
-/** What remains the same in the output of a command when it fails again, or on another host. Only for comparing. */
+/** Removes the parts of a command's output that differ between runs and hosts, so that failures can be compared. */
 export function withoutVolatile(output: string): string {
   return output.replace(VOLATILE, '0');
 }

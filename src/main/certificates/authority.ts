@@ -9,13 +9,13 @@ import {
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import { type CertificateTerms, createCertificate } from '../../lib/node/index.js';
+import { type CertificateOptions, createCertificate } from '../../lib/node/index.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;
 const CERTIFICATE_DAYS = 730;
 
-export type Terms = Pick<CertificateTerms, 'subject' | 'hosts' | 'usages'>;
+export type Terms = Pick<CertificateOptions, 'subject' | 'hosts' | 'usages'>;
 
 /** A CA whose certificate and key are in a directory of their own. */
 export class Authority {

@@ -2,7 +2,7 @@
 // describe, an unused one is moved aside, and the contradictions with any other are reported.
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
-import { acquire } from '../../lib/node/index.js';
+import { lockDirectory } from '../../lib/node/index.js';
 import { formatId, memberId, parseMembers, samePeerUrls, tokenDigest } from '../../store/cluster/index.js';
 import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
 import { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from '../../store/index.js';
@@ -11,7 +11,7 @@ import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from './member-config.js';
 
 /**
- * Moves an unused member aside if the settings ask for a proxy or for another cluster. Fails with `folder_in_use`, and
+ * Moves an unused member aside if the settings ask for a proxy or for another cluster. Fails with `data_dir_in_use`, and
  * with `usage` if --initial-cluster is malformed.
  */
 export async function replaceUnusedMember(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<void> {
@@ -20,7 +20,7 @@ export async function replaceUnusedMember(flags: DaemonFlags, ports: UnusedMembe
   if (flags.backend !== 'embedded' || !hasClusterSettings || flags['force-new-cluster']) return;
   const directory = dataDirectory(flags);
   if (!(await ports.disk.exists(join(directory, 'member')))) return;
-  const lock = await acquire(directory);
+  const lock = await lockDirectory(directory);
   try {
     const identity = await findUnusedMember(directory, ports);
     if (identity === undefined || describesLoneMember(flags, identity)) return;
@@ -44,13 +44,13 @@ export async function abandonedMember(flags: DaemonFlags, ports: UnusedMemberPor
   const path = join(dataDirectory(flags), 'member');
   if (flags.backend === 'embedded' || flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
   try {
-    const lock = await acquire(dataDirectory(flags));
+    const lock = await lockDirectory(dataDirectory(flags));
     const unused = await findUnusedMember(dataDirectory(flags), ports);
     await lock.release();
     if (unused !== undefined) return [];
   } catch (error) {
     // Another daemon serves it.
-    if (codeOf(error) === 'folder_in_use') return [];
+    if (codeOf(error) === 'data_dir_in_use') return [];
   }
   return [
     `${path} holds a member with data, which is neither served nor rendered, because the backend is ${flags.backend}: to use it, remove --backend and --node; if it is no longer needed, remove it from its cluster and move this directory away`,

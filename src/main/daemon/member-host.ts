@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { Registry } from 'prom-client';
 import type { ConfetdError } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { acquire, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import type { AdminGroup, ListenerTls, RenderControl } from '../../server/index.js';
 import {
   apiVersions,
@@ -72,7 +72,7 @@ export async function startMemberHost(
 ): Promise<MemberHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, config.directory);
-  const lock = await acquire(config.directory);
+  const lock = await lockDirectory(config.directory);
   const instead = commandWithOtherPorts(process.argv.slice(2), flags);
   const versions = apiVersions(flags['reported-version']);
   const random = new NodeRandom();

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { ListenerTls, RenderControl, Route } from '../../server/index.js';
 import {
@@ -276,7 +276,7 @@ async function answerOf(
   clock: Clock,
 ): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
   try {
-    const status = await within(clock, PATIENCE_MS, render.status());
+    const status = await withTimeout(clock, PATIENCE_MS, render.status());
     if (status !== undefined) return { status, message: '' };
     return { message: `the renderer did not respond within ${PATIENCE_MS / 1000} s` };
   } catch (error) {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { acquire, httpClient, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { httpClient, lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import { hostPort, parseListenUrl, registerCertificateMetrics } from '../../server/index.js';
 import { ClusterProxy, SavedPeers } from '../../server/proxy/index.js';
 import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
@@ -93,7 +93,7 @@ export async function startProxyHost(
 ): Promise<ProxyHost> {
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
-  const lock = await acquire(directory);
+  const lock = await lockDirectory(directory);
   try {
     const forPeers = (await peerTls(flags, directory, { clock, log }))?.connecting;
     const tls = await memberTls(flags, forPeers, { clock, log });

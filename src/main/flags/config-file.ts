@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { FlagSet } from '../../lib/flags/index.js';
-import { namesOf, visibleNames } from '../../lib/flags/index.js';
+import { flagNames, visibleNames } from '../../lib/flags/index.js';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import { hintAt } from '../../lib/text/index.js';
+import { didYouMeanClause } from '../../lib/text/index.js';
 import type { Problem } from '../../render/confdir/index.js';
 import { Fields, Positions, parseToml, readExec, type TomlTable } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
@@ -31,7 +31,7 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
   const { table, entries: found } = parse(path, text);
   const entries: Record<string, unknown> = {};
   const warnings: string[] = [];
-  const names = namesOf(flags);
+  const names = flagNames(flags);
   // These flags locate the file or make the process exit, so they can't be set in it.
   for (const name of ['config-file', 'version']) names.delete(name);
   for (const { key, value, where, prefix = '' } of found) {
@@ -39,7 +39,7 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
     if (flag === undefined) {
       const written = key.slice(prefix.length);
       const known = visibleNames(flags).filter((name) => name.startsWith(prefix));
-      const hint = hintAt(
+      const hint = didYouMeanClause(
         written.replaceAll('_', '-'),
         known.map((name) => name.slice(prefix.length)),
       );

@@ -4,7 +4,7 @@ import type { Origin, Settings } from '../../lib/flags/index.js';
 import { type GivenFlags, parseFlags } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { LogLevel } from '../../lib/io/index.js';
-import { nearest } from '../../lib/text/index.js';
+import { closestMatch } from '../../lib/text/index.js';
 import type { LoadOptions } from '../../render/confdir/index.js';
 import { defaultWait, PREFIX_MODES, type Selection } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
@@ -240,7 +240,7 @@ function expectedFor(extra: string): string {
     return `a flag that is on or off takes its value after an equals sign, as in --strict-reconfig-check=${extra}`;
   if (['gateway', 'grpc-proxy'].includes(extra))
     return 'use --proxy on, with the members in --initial-cluster';
-  const near = nearest(extra, ['render', 'validate', ...BACKENDS]);
+  const near = closestMatch(extra, ['render', 'validate', ...BACKENDS]);
   return near === undefined ? 'confetd takes flags, and a command after --' : `did you mean ${near}?`;
 }
 

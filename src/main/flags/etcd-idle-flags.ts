@@ -1,6 +1,6 @@
-import { convert, type FlagSet, flag } from '../../lib/flags/index.js';
+import { type FlagSet, flag, parseFlagValue } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import { nearest } from '../../lib/text/index.js';
+import { closestMatch } from '../../lib/text/index.js';
 
 const DISCOVERY = 'it is for etcd’s discovery with the v3 API: use --discovery';
 
@@ -116,14 +116,14 @@ export function featureGates(text: string): ReadonlyMap<string, boolean> {
       const [name = '', value = ''] = gate.split('=').map((part) => part.trim());
       if (!Object.hasOwn(FEATURE_GATES, name)) {
         const known = Object.keys(FEATURE_GATES);
-        const near = nearest(name, known);
+        const near = closestMatch(name, known);
         const hint = near === undefined ? `expected some of ${known.join(', ')}` : `did you mean ${near}?`;
         throw new ConfetdError(
           'usage',
           `--feature-gates: there is no feature ${JSON.stringify(name)}: ${hint}`,
         );
       }
-      return [name, convert(flag.boolean(''), value, `for ${name} in --feature-gates`) === true];
+      return [name, parseFlagValue(flag.boolean(''), value, `for ${name} in --feature-gates`) === true];
     }),
   );
 }

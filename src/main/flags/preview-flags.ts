@@ -1,4 +1,4 @@
-import { type FlagSet, type FlagValues, flag, parseFlags, settle } from '../../lib/flags/index.js';
+import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
@@ -99,7 +99,7 @@ export function readPreviewLine<Own extends FlagSet>(
   const { values, implied, warnings } = readSettings(line, env, word !== undefined);
   return {
     flags: { ...values, ...implied },
-    own: settle(known, given).values,
+    own: resolveSettings(known, given).values,
     words: word === undefined ? rest : rest.slice(1),
     warnings,
   };

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlagSet } from '../../lib/flags/index.js';
-import { type GivenFlags, parseFlags, type Settings, settle } from '../../lib/flags/index.js';
+import { type GivenFlags, parseFlags, resolveSettings, type Settings } from '../../lib/flags/index.js';
 import { ConfetdError, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
 import { BACKENDS, FOREIGN_BACKENDS } from './confd-flags.js';
@@ -31,10 +31,10 @@ export function readSettings(
     knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
   };
   // First pass without the file, only to find out which file to read.
-  const first = settle({ 'config-file': DAEMON_FLAGS['config-file'] }, given, sources);
+  const first = resolveSettings({ 'config-file': DAEMON_FLAGS['config-file'] }, given, sources);
   const path = first.origins['config-file'] === 'default' ? defaultConfigFile() : first.values['config-file'];
   const file = readConfigFile(path, DAEMON_FLAGS);
-  const settings = settle(DAEMON_FLAGS, given, file === undefined ? sources : { ...sources, file });
+  const settings = resolveSettings(DAEMON_FLAGS, given, file === undefined ? sources : { ...sources, file });
   const { values, origins, warnings } = settings;
   const confdir =
     origins.confdir === 'default'

@@ -1,5 +1,5 @@
 import type { FlagSet } from '../../lib/flags/index.js';
-import { type FlagValues, parseFlags, settle } from '../../lib/flags/index.js';
+import { type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import type { Config } from '../flags/config.js';
 import { type PreviewLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { plainLog } from '../wiring/text-log.js';
@@ -39,6 +39,6 @@ function lineOf<Own extends FlagSet>(
   known: Own,
   own: Partial<FlagValues<Own>>,
 ): PreviewLine<Own> {
-  const defaults = settle(known, parseFlags(known, [])).values;
+  const defaults = resolveSettings(known, parseFlags(known, [])).values;
   return { flags, own: { ...defaults, ...own }, words: [], warnings };
 }

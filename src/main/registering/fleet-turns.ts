@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { Turns } from '../../fleet/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { Admission, RolloutTurns, TurnRequest } from '../../render/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { OwnStore } from './own-store.js';
@@ -34,7 +34,7 @@ export class FleetTurns implements RolloutTurns {
 
   async ask(request: TurnRequest): Promise<Admission> {
     const { store, clock } = this.#options;
-    const turns = this.#turns ?? (await within(clock, RETRY_MS, this.#open()));
+    const turns = this.#turns ?? (await withTimeout(clock, RETRY_MS, this.#open()));
     if (store.unsuitable !== undefined) return { status: 'go', revision: 0 };
     return turns?.ask(request) ?? { status: 'wait', reason: 'the store isn’t open yet', retryMs: RETRY_MS };
   }

@@ -16,7 +16,7 @@ export const servicePorts: ServicePorts = {
   start(command) {
     const child = start(command);
     // The command runs in its own process group, so it must be ended here. Only SIGKILL leaves no time for that.
-    const kill = (): void => void child.endGroup(0);
+    const kill = (): void => void child.killProcessGroup(0);
     process.on('exit', kill);
     void child.ended.then(() => process.off('exit', kill));
     return child;

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
 import { silentLog } from '../../lib/io/index.js';
-import { acquire, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { lockDirectory, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import { parseInitialCluster } from '../../store/cluster/index.js';
 import { archiveUnusedMember, findUnusedMember, prepareDirectory } from '../../store/index.js';
 import {
@@ -43,7 +43,7 @@ export const snapshotFiles: SnapshotFiles = {
     const file = await openSnapshot(disk, path, options.skipHashCheck ? 'ignored' : 'required');
     try {
       await prepareDirectory(disk, directory);
-      const lock = await acquire(directory);
+      const lock = await lockDirectory(directory);
       try {
         const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
         const ports = { ...lmdbStates(disk, quotaBytes), clock: new NodeClock(), log: silentLog };

@@ -4,7 +4,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type TlsOptions, tlsOptions } from '../../client/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { followTlsFiles, type PemFile, serverName } from '../../lib/node/index.js';
+import { loadReloadableTls, type PemFile, serverName } from '../../lib/node/index.js';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the
@@ -47,7 +47,7 @@ export async function openTls(
   const paths = [files.certFile, files.keyFile, files.caFile ?? files.caDirectory].filter(
     (path) => path !== undefined,
   );
-  return await followTlsFiles(paths, { ...ports, read: () => readTls(files, names) });
+  return await loadReloadableTls(paths, { ...ports, read: () => readTls(files, names) });
 }
 
 /** Converts the options for Node.js's TLS and HTTPS modules. */

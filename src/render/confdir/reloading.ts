@@ -1,4 +1,4 @@
-import { namesAFile } from '../../lib/subprocess/index.js';
+import { hasPlaceholder } from '../../lib/subprocess/index.js';
 import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
 import type { FilledRecipe } from './recipes/fill.js';
 import { readService, type ServiceSurroundings } from './recipes/service.js';
@@ -38,7 +38,7 @@ export function readReloading(fields: Fields, around: ReloadingSurroundings): Re
     );
   } else if (rollback && !reloads)
     fields.error('rollback_on_reload_failure', 'rollback_on_reload_failure requires a reload_cmd');
-  if (recipe !== undefined && reloadCmd !== undefined && namesAFile(reloadCmd)) {
+  if (recipe !== undefined && reloadCmd !== undefined && hasPlaceholder(reloadCmd)) {
     fields.error(
       'reload_cmd',
       'reload_cmd applies to the whole service, not to one file: write the path itself',

@@ -1,5 +1,5 @@
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { namesAFile, otherAction } from '../../lib/subprocess/index.js';
+import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js';
 import { type Environment, fromEnvironment } from './environment.js';
 import { followedSubtrees, readForEach } from './for-each.js';
 import { cleanPrefix, joinKey, variableKey } from './keys.js';
@@ -74,7 +74,7 @@ export function readResource(
   const { recipe, ...reloading } =
     group?.reloading ?? readReloading(fields, { ...around, dests: destPath === undefined ? [] : [destPath] });
   const checkCmd = fields.command('check_cmd', 'unset');
-  const action = typeof checkCmd === 'string' ? otherAction(checkCmd) : undefined;
+  const action = typeof checkCmd === 'string' ? unsupportedAction(checkCmd) : undefined;
   if (action !== undefined) {
     fields.error(
       'check_cmd',
@@ -229,7 +229,7 @@ export function readGroup(
   };
   for (const key of ['verify_cmd', 'reload_cmd'] as const) {
     const command = key === 'verify_cmd' ? settings.verifyCmd : settings.reloadCmd;
-    if (command !== undefined && namesAFile(command))
+    if (command !== undefined && hasPlaceholder(command))
       fields.error(
         key,
         `${key} of a group applies to all of its files: $CONFETD_DEST lists them, one per line`,

@@ -1,4 +1,4 @@
-import { fitsVariable } from '../../lib/subprocess/index.js';
+import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 import type { HookEvent, HookInput } from './types.js';
 
 /**
@@ -17,8 +17,8 @@ export function environmentOf(input: HookInput): Record<string, string> {
   env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
   env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
   env.ETCD_WATCH_REVISION = String(last.modRevision);
-  if (fitsVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
-  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  if (fitsEnvironmentVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
+  if (fitsEnvironmentVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
   return env;
 }
 

@@ -1,4 +1,4 @@
-import { placeAt } from '../../lib/text/index.js';
+import { positionAt } from '../../lib/text/index.js';
 import { allNodes, type CommandNode, parseGoTemplate } from '../template/index.js';
 import { asksStore, type KeyReference } from './references.js';
 
@@ -17,13 +17,13 @@ export function goReferences(text: string, fileName: string): GoReferences {
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   for (const node of allNodes(trees.values())) {
     if (node.type === 'template' && !trees.has(node.name))
-      undefinedTemplates.push({ name: node.name, ...placeAt(text, node.at) });
+      undefinedTemplates.push({ name: node.name, ...positionAt(text, node.at) });
     if (node.type === 'pipe') {
       for (const [at, command] of node.commands.entries()) {
         const [first] = command.operands;
         if (first.type !== 'identifier' || !asksStore(first.name)) continue;
         const key = firstArgument(command, node.commands[at - 1]);
-        if (key !== undefined) keys.push({ name: first.name, key, ...placeAt(text, first.at) });
+        if (key !== undefined) keys.push({ name: first.name, key, ...positionAt(text, first.at) });
       }
     }
   }

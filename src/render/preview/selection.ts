@@ -1,6 +1,6 @@
 import { basename, relative, resolve } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
-import { someOf } from '../../lib/text/index.js';
+import { truncatedList } from '../../lib/text/index.js';
 import type { Resource } from '../confdir/index.js';
 
 /** Maximum number of candidates that an error lists. */
@@ -36,5 +36,5 @@ export function selection(
 function candidates(resources: readonly Resource[]): string {
   if (resources.length === 0) return 'there are no resources';
   const lines = resources.map(({ dest, position }) => `${dest} (${basename(position.file)})`);
-  return `expected one of ${someOf(lines, MAX_NAMED)}`;
+  return `expected one of ${truncatedList(lines, MAX_NAMED)}`;
 }

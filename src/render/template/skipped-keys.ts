@@ -1,4 +1,4 @@
-import { compareBytes, goQuote, shortened } from '../../lib/text/index.js';
+import { compareBytes, goQuote, truncated } from '../../lib/text/index.js';
 import type { KeyView } from './types.js';
 
 /** Maximum number of keys that the warnings of one render name. */
@@ -43,5 +43,5 @@ export class SkippedKeys {
 
 /** The name of a template's key in the source, for a message. */
 export function quotedKey({ prefix }: KeyView, key: string): string {
-  return goQuote(shortened(prefix + key, MAX_KEY_CHARACTERS));
+  return goQuote(truncated(prefix + key, MAX_KEY_CHARACTERS));
 }

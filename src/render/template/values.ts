@@ -1,4 +1,4 @@
-import { shortened } from '../../lib/text/index.js';
+import { truncated } from '../../lib/text/index.js';
 
 /**
  * The values in templates, shared by both engines. Go's int is an {@link Int} and its float64 a {@link Float64}, so
@@ -156,13 +156,13 @@ const MAX_SHOWN = 40;
 /** Describes a value for error messages: `the text "x"`, `a list`, `the number 3`. */
 export function describe(value: Value): string {
   if (isAbsent(value)) return 'absent';
-  if (typeof value === 'string') return `the text ${JSON.stringify(shortened(value, MAX_SHOWN))}`;
+  if (typeof value === 'string') return `the text ${JSON.stringify(truncated(value, MAX_SHOWN))}`;
   if (typeof value === 'number' || typeof value === 'bigint') return `the number ${value}`;
   if (typeof value === 'boolean') return `the boolean ${value}`;
   if (value instanceof Float64 || value instanceof Uint) return `the number ${value.value}`;
   if (value instanceof Complex128) return 'a complex number';
   if (value instanceof Time) return 'a time';
-  if (value instanceof KeyValue) return `the pair of ${JSON.stringify(shortened(value.key, MAX_SHOWN))}`;
+  if (value instanceof KeyValue) return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN))}`;
   if (value instanceof ServiceRecord) return 'a service record';
   if (isList(value)) return 'a list';
   return 'a map';

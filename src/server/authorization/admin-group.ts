@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { messageOf } from '../../lib/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { Account, ConnectionOwner } from '../../lib/node/index.js';
 
 export interface AdminGroupPorts {
@@ -46,7 +46,7 @@ export class AdminGroup {
     const { uid } = owner;
     if (uid === 0 || uid === ownUid) return undefined;
     const lookup = this.#lookUp(uid)?.then((refusal) => ({ refusal }));
-    const result = lookup && (await within(clock, LOOKUP_TIMEOUT_MS, lookup));
+    const result = lookup && (await withTimeout(clock, LOOKUP_TIMEOUT_MS, lookup));
     if (result !== undefined) return result.refusal;
     return this.#message(`the name service did not respond in time for user ID ${uid}`);
   }

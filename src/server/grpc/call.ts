@@ -1,5 +1,5 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
-import type { Eventual } from '../../lib/index.js';
+import type { Thenable } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import type { ApiLimits } from '../methods/limits.js';
@@ -41,7 +41,7 @@ export interface StreamHandler<Request> {
 export type OpenStream<Request, Response> = (call: StreamCall<Response>) => StreamHandler<Request>;
 
 /** A method with one request and one response. Throws or rejects with ConfetdErrors. */
-export type UnaryHandler<Request, Response> = (request: Request, caller: Caller) => Eventual<Response>;
+export type UnaryHandler<Request, Response> = (request: Request, caller: Caller) => Thenable<Response>;
 
 /** An {@link OpenStream} for each streaming method of the definition, and a {@link UnaryHandler} for each other one. */
 export interface GrpcService {

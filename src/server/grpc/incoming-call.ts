@@ -1,6 +1,7 @@
 import { unzip } from 'node:zlib';
-import { ConfetdError, framed, MessageReader, messageOf, systemCode, tooLarge } from '../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
+import { framed, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { MethodCounts } from '../metrics/grpc-calls.js';
 import type { Definition, OpenStream, StreamCall, StreamHandler } from './call.js';
@@ -149,13 +150,14 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
       this.#abort(toGrpcStatus(error, this.#ports.log));
     }
     this.#reader.detach();
-    stream.keep(this.#reader.heldBytes);
+    stream.keep(this.#reader.bufferedBytes);
     stream.pause(this.#mustWait);
   }
 
   #readEnd(): void {
     if (!this.#stream.hasRequest || this.#knowsEnd) return;
-    if (this.#reader.heldBytes > 0) throw new ConfetdError('internal', 'the request ends within a message');
+    if (this.#reader.bufferedBytes > 0)
+      throw new ConfetdError('internal', 'the request ends within a message');
     this.#knowsEnd = true;
     this.#handler.requestsEnded();
   }

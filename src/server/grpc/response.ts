@@ -1,4 +1,4 @@
-import { percentEncoded } from '../../lib/index.js';
+import { percentEncoded } from '../../proto/index.js';
 import { HeaderEncoder } from '../http2/hpack/encoder.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { type GrpcStatus, Status } from './status.js';

@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../lib/index.js';
-import { unlessAborted, within } from '../../lib/io/index.js';
+import { unlessAborted, withTimeout } from '../../lib/io/index.js';
 import type { Messages, StreamMethod } from '../methods/method.js';
 import type { OpenStream, StreamContext } from './call.js';
 import { toGrpcStatus } from './status.js';
@@ -31,7 +31,7 @@ export function serverStream<Request, Response>(
         end,
         *reauthorize(pace) {
           judge();
-          if (pace.spent(1)) yield;
+          if (pace.consume(1)) yield;
         },
       });
       try {
@@ -50,7 +50,7 @@ export function serverStream<Request, Response>(
 
     async function allReceived(): Promise<void> {
       const all = unlessAborted(new Promise((resolve) => (received = () => resolve(true))), signal);
-      if (await (stallMs === undefined ? all : within(context.clock, stallMs, all))) return;
+      if (await (stallMs === undefined ? all : withTimeout(context.clock, stallMs, all))) return;
       // If it has been aborted already, the first reason remains.
       end(new ConfetdError('cancelled', 'confetd: the client has stopped reading'));
       signal.throwIfAborted();

@@ -191,7 +191,7 @@ export class Connection implements StreamPort {
 
   #receive(chunk: Buffer): void {
     if (this.#isClosed) return;
-    this.#keepAlive.heard();
+    this.#keepAlive.onActivity();
     try {
       this.#reader.read(this.#prefaceBytes < PREFACE.length ? this.#withoutPreface(chunk) : chunk);
     } catch (error) {

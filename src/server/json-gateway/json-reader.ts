@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../lib/index.js';
-import { jsonFault } from '../../lib/text/index.js';
+import { findJsonSyntaxError } from '../../lib/text/index.js';
 
 /** A parsed JSON value. Numbers keep their text, because IDs have more digits than a JavaScript number. */
 export type Json = null | boolean | string | JsonNumber | readonly Json[] | ReadonlyMap<string, Json>;
@@ -128,7 +128,7 @@ export class JsonReader {
   /** `before` is the shortest text after which the same error occurs. */
   #refuse(before: string): never {
     const rest = this.#text.slice(this.#at, this.#at + FAULT_WINDOW);
-    const { sentence, at } = jsonFault(before + rest);
+    const { message: sentence, at } = findJsonSyntaxError(before + rest);
     if (at !== undefined) throw invalid(sentence);
     throw invalid(rest.length < FAULT_WINDOW ? 'unexpected EOF' : 'invalid string or numeric literal');
   }

@@ -1,4 +1,4 @@
-import { goQuote, jsonFault, jsonKind } from '../../lib/text/index.js';
+import { findJsonSyntaxError, goQuote, jsonKind } from '../../lib/text/index.js';
 import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
 import { BinaryWriter, WireType } from '../../proto/index.js';
 import { invalid, type Json, JsonNumber } from './json-reader.js';
@@ -105,7 +105,7 @@ function integer(value: NonNullable<Json>, type: keyof typeof INTEGERS, goType: 
     if (number >= INTEGERS[type].min && number <= INTEGERS[type].max) return number;
   }
   if (text === '' || Number.isNaN(Number(text)) || /^0\w/.test(text))
-    throw invalid(jsonFault(text.slice(0, 100)).sentence);
+    throw invalid(findJsonSyntaxError(text.slice(0, 100)).message);
   throw invalid(`json: cannot unmarshal number ${text.slice(0, 100)} into Go value of type ${goType}`);
 }
 

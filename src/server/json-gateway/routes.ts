@@ -1,6 +1,6 @@
-import { tooLarge } from '../../lib/index.js';
 import { METHODS } from '../../proto/generated/descriptors.js';
 import { WatchService } from '../../proto/generated/etcd_rpc.js';
+import { tooLarge } from '../../proto/index.js';
 import type { StreamContext } from '../grpc/call.js';
 import {
   type Definition,

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { certificateIn, certificateWithKey, followTlsFiles, type PemFile } from '../../lib/node/index.js';
+import { certificateIn, certificateWithKey, loadReloadableTls, type PemFile } from '../../lib/node/index.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
@@ -198,7 +198,7 @@ export async function renewableTls(
   if (paths.length === 0) return void (await loadTls(files, prefix, ports));
   // Undefined only if no file is configured.
   const read = async () => (await loadTls(files, prefix, ports)) as ListenerTls;
-  const latest = await followTlsFiles(paths, { ...ports, read });
+  const latest = await loadReloadableTls(paths, { ...ports, read });
   let checkedMs = ports.clock.wallMs();
   return async () => {
     const tls = await latest();

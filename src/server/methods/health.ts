@@ -1,5 +1,5 @@
 import { ConfetdError, etcdError, messageOf } from '../../lib/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import {
   type HealthCheckRequest,
@@ -116,7 +116,7 @@ async function checked(name: CheckName, member: MemberService, clock: Clock): Pr
 async function linearizableRead(member: MemberService, clock: Clock): Promise<void> {
   if (member.leader === 0n) throw etcdError('noLeader');
   const responded = member.linearizable().then(() => true);
-  if ((await within(clock, READ_INDEX_MS, responded)) === undefined)
+  if ((await withTimeout(clock, READ_INDEX_MS, responded)) === undefined)
     throw new ConfetdError('unavailable', `no quorum responded within ${READ_INDEX_MS} ms`);
   await readAnyKey(member);
 }

@@ -1,4 +1,4 @@
-import { codeOf, inSlices, Pace, type Sliced } from '../../lib/index.js';
+import { codeOf, runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type {
   LeaseService,
@@ -60,7 +60,7 @@ export function leaseMethods({
         if (response.keys.length === 0) return response;
         // The leader listed the keys, and may know newer ones than this member knows permissions.
         await member.linearizable();
-        await inSlices(judgeAll(accesses.listed, response.keys, author.user), () => clock.yield());
+        await runInSlices(judgeAll(accesses.listed, response.keys, author.user), () => clock.yield());
         return response;
       },
     }),
@@ -69,7 +69,7 @@ export function leaseMethods({
       run: async (_request, author) => {
         const response = await member.leaseLeases();
         // As in etcd, the list is for users who may read the keys of all leases.
-        await inSlices(judgeAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
+        await runInSlices(judgeAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
         return response;
       },
     }),
@@ -77,10 +77,10 @@ export function leaseMethods({
 
   function* judgeAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
     if (!rules.isEnabled) return;
-    const pace = new Pace(JUDGED_PER_TURN);
+    const pace = new SliceBudget(JUDGED_PER_TURN);
     for (const request of requests) {
       requirePermission(rules, user, permission, request);
-      if (pace.spent(1)) yield;
+      if (pace.consume(1)) yield;
     }
   }
 }

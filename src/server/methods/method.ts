@@ -1,4 +1,4 @@
-import type { Eventual, Pace, Sliced } from '../../lib/index.js';
+import type { SliceBudget, Sliced, Thenable } from '../../lib/index.js';
 import { ConfetdError, etcdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.js';
@@ -38,7 +38,7 @@ interface ServesGuests {
 }
 
 export interface UnarySpec<Request, Response>
-  extends MethodSpec<Request, (request: Request, author: Author, caller: Caller) => Eventual<Response>> {
+  extends MethodSpec<Request, (request: Request, author: Author, caller: Caller) => Thenable<Response>> {
   /** Throws etcd's errors for requests that can be refused without any state. */
   readonly check?: (request: Request) => void;
   /**
@@ -67,7 +67,7 @@ interface LearnerServes<Which> {
  * a caller that requires a leader, it fails immediately if there is none.
  */
 export interface Method<Request, Response> {
-  (request: Request, caller?: Caller): Eventual<Response>;
+  (request: Request, caller?: Caller): Thenable<Response>;
   readonly permission: AccessPolicy<Request>;
 }
 
@@ -85,7 +85,7 @@ export interface StreamEvents {
    */
   end(reason: ConfetdError): void;
   /** Users or roles have changed: whatever {@link AuthorizedStream.refusal} refuses now must end. */
-  reauthorize?(pace: Pace): Sliced<void>;
+  reauthorize?(pace: SliceBudget): Sliced<void>;
 }
 
 export interface AuthorizedStream<Request, Ask> {
@@ -102,7 +102,7 @@ export interface AuthorizedStream<Request, Ask> {
 
 /** A method that is available in any state of the cluster. */
 export function method<Request, Response>(row: UnarySpec<Request, Response>): Method<Request, Response> {
-  const ask = (request: Request, caller = ANONYMOUS_CALLER): Eventual<Response> => {
+  const ask = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
     row.check?.(request);
     return row.run(request, ANONYMOUS, caller);
   };
@@ -136,12 +136,12 @@ export class MemberGate {
     const { permission, check = nothingToCheck, learner = never, guest = '', linearizableAuth, run } = row;
     const member = this.#member;
     const { rules } = member;
-    const runAs = (request: Request, author: Author, caller: Caller): Eventual<Response> => {
+    const runAs = (request: Request, author: Author, caller: Caller): Thenable<Response> => {
       // As late as possible: authentication may have been disabled while the request was waiting.
       if (!rules.isEnabled) denyIfRestricted(caller);
       return run(request, author, caller);
     };
-    const admitted = (request: Request, caller: Caller): Eventual<Response> => {
+    const admitted = (request: Request, caller: Caller): Thenable<Response> => {
       if (permission === 'none') return runAs(request, ANONYMOUS, caller);
       if (!rules.isEnabled) return runAs(request, this.#admission.withoutUser(caller.certificate), caller);
       const { credentials } = caller;
@@ -152,7 +152,7 @@ export class MemberGate {
         ? author.then(async (found) => await runAs(request, found, caller))
         : run(request, author, caller);
     };
-    const ask = (request: Request, caller = ANONYMOUS_CALLER): Eventual<Response> => {
+    const ask = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
       if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
       if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
       check(request);

@@ -1,4 +1,4 @@
-import { inSlices, Pace, type Sliced } from '../../lib/index.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 
 /** Judging one watcher takes about a microsecond. */
@@ -7,7 +7,7 @@ const JUDGED_PER_TURN = 1_000;
 export interface OpenStream {
   end(): void;
   /** Ends whatever isn't permitted any more. */
-  reauthorize(pace: Pace): Sliced<void>;
+  reauthorize(pace: SliceBudget): Sliced<void>;
 }
 
 /** Tracks streams that would otherwise never end, so that a shutdown or a change of permissions can end them. */
@@ -49,16 +49,16 @@ export class OpenStreams {
     this.#isJudging = true;
     while (this.#hasChanged) {
       this.#hasChanged = false;
-      await inSlices(this.#judgeAll(), () => this.#clock.yield());
+      await runInSlices(this.#judgeAll(), () => this.#clock.yield());
     }
     this.#isJudging = false;
   }
 
   *#judgeAll(): Sliced<void> {
-    const pace = new Pace(JUDGED_PER_TURN);
+    const pace = new SliceBudget(JUDGED_PER_TURN);
     for (const stream of this.#streams) {
       yield* stream.reauthorize(pace);
-      if (pace.spent(1)) yield;
+      if (pace.consume(1)) yield;
     }
   }
 }

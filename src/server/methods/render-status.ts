@@ -1,5 +1,5 @@
 import { messageOf } from '../../lib/index.js';
-import { type Clock, within } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { RenderControl } from './render-control.js';
 
@@ -40,7 +40,7 @@ export class LatestStatus {
   /** Whether the renderer responded in time. */
   async #answered(): Promise<boolean> {
     this.#asked ??= this.#ask();
-    return (await within(this.#clock, PATIENCE_MS, this.#asked)) ?? false;
+    return (await withTimeout(this.#clock, PATIENCE_MS, this.#asked)) ?? false;
   }
 
   async #ask(): Promise<true> {

@@ -1,6 +1,6 @@
 import { assert, ConfetdError } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
-import { sparingLog } from '../../lib/io/index.js';
+import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
 import type { PeerHost, PeerNetwork, Transport } from '../../store/transport/index.js';
 import {
@@ -37,7 +37,7 @@ export class GrpcNetwork implements PeerNetwork {
   #dialled = 0;
 
   constructor(options: GrpcNetworkOptions) {
-    this.#options = { ...options, log: sparingLog(options.log, options.clock) };
+    this.#options = { ...options, log: rateLimitedLog(options.log, options.clock) };
     this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
     const { clock, log, random, tls } = this.#options;
     const ports = { clock, log, limits: this.#limits, traffic: this.traffic };

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
-import { ConfetdError, MessageReader, messageOf } from '../../lib/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
+import { MessageReader } from '../../proto/index.js';
 import type { PeerHost, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
 import { respondToPing } from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';

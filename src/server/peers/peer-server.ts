@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { within } from '../../lib/io/index.js';
+import { withTimeout } from '../../lib/io/index.js';
 import {
   type Hello,
   type PeerRequest,
@@ -109,7 +109,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     if (stream === undefined) return false;
     const { clock, limits } = this.#ports;
     const responded = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
-    return (await within(clock, limits.pingAfterMs, responded)) ?? false;
+    return (await withTimeout(clock, limits.pingAfterMs, responded)) ?? false;
   }
 
   began(stream: IncomingMessages, hello: Hello): void {

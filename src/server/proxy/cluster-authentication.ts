@@ -1,8 +1,9 @@
 import { constants, type IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
-import { etcdMessage, framed } from '../../lib/index.js';
-import { type Clock, type Timer, within } from '../../lib/io/index.js';
+import { etcdMessage } from '../../lib/index.js';
+import { type Clock, type Timer, withTimeout } from '../../lib/io/index.js';
 import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { framed } from '../../proto/index.js';
 import type { Authentication } from '../authorization/admin-group-gate.js';
 import { Status } from '../grpc/status.js';
 import type { Hops } from './headers.js';
@@ -49,7 +50,7 @@ export class ClusterAuthentication implements Authentication {
   #refresh(): Promise<void> {
     const { clock } = this.#ports;
     this.#poll?.cancel();
-    this.#refreshing ??= within(clock, PROBE_TIMEOUT_MS, this.#probe())
+    this.#refreshing ??= withTimeout(clock, PROBE_TIMEOUT_MS, this.#probe())
       .catch(() => undefined)
       .then((isEnabled) => {
         this.#refreshing = undefined;

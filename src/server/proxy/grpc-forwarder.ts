@@ -4,8 +4,9 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { MessageReader, messageOf } from '../../lib/index.js';
+import { messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
+import { MessageReader } from '../../proto/index.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { ClientCall } from './client-call.js';

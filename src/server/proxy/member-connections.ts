@@ -148,7 +148,7 @@ export class MemberConnection {
   /** To be called whenever the member has sent a part of a response. */
   readonly heard = (): void => {
     this.#heardMs = this.#clock.monotonicMs();
-    this.#keepAlive?.heard();
+    this.#keepAlive?.onActivity();
   };
 
   /** Begins a call. Throws if the connection was closed in this turn. */
@@ -180,8 +180,8 @@ export class MemberConnection {
     const session = this.#session;
     const ping = (): void => {
       // A member that is shutting down completes its calls or closes the connection.
-      if (session.closed) keepAlive.heard();
-      else if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.heard()));
+      if (session.closed) keepAlive.onActivity();
+      else if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.onActivity()));
     };
     const lost = (): void => {
       this.#failure = `${this.url}: the member has stopped responding`;

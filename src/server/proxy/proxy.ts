@@ -1,6 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
-import { sparingLog } from '../../lib/io/index.js';
+import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
 import type { BrowserPolicy } from '../http/browser-policy.js';
@@ -68,7 +68,7 @@ export class ClusterProxy {
   constructor(options: ProxyOptions, ports: ProxyPorts) {
     const { clock, random, tls } = ports;
     const { peers, readOnly, failureWaitMs, refreshMs, timeouts } = options;
-    const log = sparingLog(ports.log, clock);
+    const log = rateLimitedLog(ports.log, clock);
     this.#ports = ports;
     this.#options = options;
     this.#hops = new Hops(random);

@@ -25,7 +25,7 @@ export class SavedPeers {
     this.#directory = `${directory}/proxy`;
   }
 
-  /** Undefined if nothing was saved. Fails with `data_folder` if the file is damaged. */
+  /** Undefined if nothing was saved. Fails with `data_dir` if the file is damaged. */
   async read(): Promise<SavedCluster | undefined> {
     const path = `${this.#directory}/cluster`;
     if (!(await this.#disk.exists(path))) return undefined;
@@ -41,7 +41,7 @@ export class SavedPeers {
       throw new Error('expected {"PeerURLs":["http://HOST:2380"]}');
     } catch (error) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `${path}: ${messageOf(error)}; remove the file to use --initial-cluster again`,
         { cause: error },
       );

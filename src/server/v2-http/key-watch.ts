@@ -56,7 +56,7 @@ export class KeyWatch implements V2WatchSink, Flushable {
       *reauthorize(pace) {
         // The client connects again and is told that it needs other credentials.
         if (admitted.refusal(spec) !== undefined) started.#finish('shutdown');
-        if (pace.spent(1)) yield;
+        if (pace.consume(1)) yield;
       },
     });
     try {

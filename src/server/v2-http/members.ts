@@ -1,6 +1,6 @@
 import { ConfetdError, codeOf } from '../../lib/index.js';
 import type { GoJson } from '../../lib/text/index.js';
-import { jsonFault, jsonKind, parseJson } from '../../lib/text/index.js';
+import { findJsonSyntaxError, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { HttpCaller } from '../http/caller.js';
 import { jsonLine, preset, type Reply, text } from '../http/response.js';
@@ -116,7 +116,7 @@ class UnsupportedType extends ConfetdError {
 
 function peerUrlsOf(json: string): string[] {
   const parsed = parseJson(json);
-  if (parsed === undefined) throw new ConfetdError('invalid_argument', jsonFault(json).sentence);
+  if (parsed === undefined) throw new ConfetdError('invalid_argument', findJsonSyntaxError(json).message);
   const wrong = (found: unknown, what: string) =>
     new ConfetdError('invalid_argument', `json: cannot unmarshal ${jsonKind(found)} into ${what}`);
   if (parsed === null) return [];

@@ -129,7 +129,7 @@ export class Lessor {
     for (const { lease } of deleted) {
       if (lease === 0n) continue;
       this.endTtl(txn, lease);
-      if (txn.pace.spent(1)) yield;
+      if (txn.pace.consume(1)) yield;
     }
   }
 

@@ -1,4 +1,4 @@
-import type { ByteString, Eventual } from '../../lib/index.js';
+import type { ByteString, Thenable } from '../../lib/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
 import type { StoredMember } from '../../proto/generated/store.js';
@@ -107,9 +107,9 @@ export interface MemberService {
   range(request: rpc.RangeRequest, author?: Author): Promise<rpc.RangeResponse>;
   /** The same in parts, of which only the last one has a header, `more` and the count. */
   rangeStream(request: rpc.RangeRequest): AsyncIterable<rpc.RangeResponse>;
-  put(request: rpc.PutRequest, author?: Author): Eventual<rpc.PutResponse>;
-  deleteRange(request: rpc.DeleteRangeRequest, author?: Author): Eventual<rpc.DeleteRangeResponse>;
-  txn(request: rpc.TxnRequest, author?: Author): Eventual<rpc.TxnResponse>;
+  put(request: rpc.PutRequest, author?: Author): Thenable<rpc.PutResponse>;
+  deleteRange(request: rpc.DeleteRangeRequest, author?: Author): Thenable<rpc.DeleteRangeResponse>;
+  txn(request: rpc.TxnRequest, author?: Author): Thenable<rpc.TxnResponse>;
   compact(request: rpc.CompactionRequest, author?: Author): Promise<rpc.CompactionResponse>;
 
   /** One page of the changes of a key or a range, with their authors. */

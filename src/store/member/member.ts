@@ -1,5 +1,5 @@
-import type { ByteString, Eventual } from '../../lib/index.js';
-import { etcdError, inSlices, isRestoredTerm, Pace } from '../../lib/index.js';
+import type { ByteString, Thenable } from '../../lib/index.js';
+import { etcdError, isRestoredTerm, runInSlices, SliceBudget } from '../../lib/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { AlarmRequest_AlarmAction } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
@@ -150,8 +150,8 @@ export class Member implements MemberService {
       const { store, clock, headers } = this.#parts;
       const result = await store.range(toRangeQuery(request));
       if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
-      const pace = new Pace(RESPONSE_SLICE_ROWS);
-      return headers.complete(await inSlices(toLongRangeResponse(result, pace), () => clock.yield()));
+      const pace = new SliceBudget(RESPONSE_SLICE_ROWS);
+      return headers.complete(await runInSlices(toLongRangeResponse(result, pace), () => clock.yield()));
     };
     return request.serializable ? read() : this.linearizable().then(read);
   }
@@ -174,15 +174,15 @@ export class Member implements MemberService {
     return this.#parts.store.range(query);
   }
 
-  put(request: rpc.PutRequest, author = ANONYMOUS): Eventual<rpc.PutResponse> {
+  put(request: rpc.PutRequest, author = ANONYMOUS): Thenable<rpc.PutResponse> {
     return this.#parts.proposer.propose({ $case: 'put', value: request }, author);
   }
 
-  deleteRange(request: rpc.DeleteRangeRequest, author = ANONYMOUS): Eventual<rpc.DeleteRangeResponse> {
+  deleteRange(request: rpc.DeleteRangeRequest, author = ANONYMOUS): Thenable<rpc.DeleteRangeResponse> {
     return this.#parts.proposer.propose({ $case: 'deleteRange', value: request }, author);
   }
 
-  txn(request: rpc.TxnRequest, author = ANONYMOUS): Eventual<rpc.TxnResponse> {
+  txn(request: rpc.TxnRequest, author = ANONYMOUS): Thenable<rpc.TxnResponse> {
     return isReadOnly(request)
       ? this.#readTxn(request, author)
       : this.#parts.proposer.propose({ $case: 'txn', value: request }, author);

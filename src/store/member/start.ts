@@ -1,5 +1,5 @@
 import { etcdError, messageOf } from '../../lib/index.js';
-import { sparingLog } from '../../lib/io/index.js';
+import { rateLimitedLog } from '../../lib/io/index.js';
 import { MemberAuthenticator } from '../auth/index.js';
 import { getMember } from '../cluster/index.js';
 import type { Duty, News } from './consensus/events.js';
@@ -30,7 +30,7 @@ import { Space } from './tasks/storage-monitor.js';
 /**
  * Starts a member on its data directory. In a cluster of one, this resolves when the member can serve requests. With
  * other members it may take long until there is a leader, so there it resolves as soon as the member takes part. The
- * caller must hold the directory's lock. Fails with `data_folder`, `wal_corrupt` or `disk`; the message names the file
+ * caller must hold the directory's lock. Fails with `data_dir`, `wal_corrupt` or `disk`; the message names the file
  * and what to do.
  */
 export async function startMember(options: MemberOptions, ports: MemberPorts): Promise<Member> {
@@ -52,7 +52,7 @@ async function run(opened: Opened): Promise<Member> {
 
   // What handles requests from clients and peers.
   const leases = new Leases(serving);
-  const failureLog = sparingLog(log, clock);
+  const failureLog = rateLimitedLog(log, clock);
   const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), failureLog });
   const membership = new Membership(serving);
 
@@ -93,7 +93,7 @@ async function run(opened: Opened): Promise<Member> {
       await wal.close();
     },
   });
-  const peerLog = sparingLog(log, clock);
+  const peerLog = rateLimitedLog(log, clock);
   const knownPeers = new KnownPeers({
     ...serving,
     log: peerLog,

@@ -1,4 +1,4 @@
-import type { ByteString, Pace, Sliced } from '../../lib/index.js';
+import type { ByteString, SliceBudget, Sliced } from '../../lib/index.js';
 import { readOrigin } from './authors.js';
 import { decodeEvent } from './events.js';
 import {
@@ -77,7 +77,7 @@ interface Step {
  * Reads one page of the changes since the last compaction. The state may change between slices, but compaction must not
  * delete anything meanwhile.
  */
-export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace): Sliced<ChangesPage> {
+export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: SliceBudget): Sliced<ChangesPage> {
   const limit = query.limit > 0 ? Math.min(query.limit, PAGE_CHANGES) : PAGE_CHANGES;
   const changes: Change[] = [];
   let next: ChangePosition | undefined;
@@ -89,13 +89,13 @@ export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Pace)
     next = place;
     if (change === undefined) {
       others++;
-      if (pace.spent(1)) yield;
+      if (pace.consume(1)) yield;
       continue;
     }
     const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
     bytes += size;
     changes.push({ ...change, ...circumstances(host, change) });
-    if (pace.spent(CHANGE_ROWS, size)) yield;
+    if (pace.consume(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };
 }

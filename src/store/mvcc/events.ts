@@ -1,12 +1,6 @@
-import {
-  type ByteString,
-  toByteString,
-  toBytes,
-  varintBytes,
-  writeByteString,
-  writeVarint,
-} from '../../lib/index.js';
+import { type ByteString, toByteString, toBytes, writeByteString } from '../../lib/index.js';
 import { StoredEvent, StoredEvent_Kind, type V2Record } from '../../proto/generated/store.js';
+import { varintBytes, writeVarint } from '../../proto/index.js';
 import { EMPTY_VALUE } from './record.js';
 import type { KeyValue, Origin, StoreEvent } from './types.js';
 

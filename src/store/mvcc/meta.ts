@@ -17,14 +17,14 @@ export interface Applied {
 
 const NOTHING_APPLIED: Applied = { index: 0, term: 0, revision: 1 };
 
-/** Reads row `applied` of table `meta`. Throws `data_folder` if a newer version wrote the format. */
+/** Reads row `applied` of table `meta`. Throws `data_dir` if a newer version wrote the format. */
 export function readApplied(state: Pick<Backend, 'get'>): Applied {
   const row = state.get('meta', 'applied');
   if (row === undefined) return NOTHING_APPLIED;
   const { format, index, term, revision } = JSON.parse(row.toString()) as Applied & { format: number };
   if (format > FORMAT) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `the data directory was written by a newer confetd (format ${format}, this one reads up to ${FORMAT}); start that version`,
     );
   }

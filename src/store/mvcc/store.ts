@@ -1,5 +1,5 @@
 import type { ByteString } from '../../lib/index.js';
-import { assert, ConfetdError, etcdError, messageOf, Pace, type Sliced } from '../../lib/index.js';
+import { assert, ConfetdError, etcdError, messageOf, SliceBudget, type Sliced } from '../../lib/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { Authors } from './authors.js';
 import type { Backend, BackendCopy, StateSize } from './backend/backend.js';
@@ -139,7 +139,7 @@ export class Store implements TxnHost {
   /** Begins an entry; {@link WriteTxn.end} must follow in the same turn. Throws `disk` after a failed write. */
   begin(origin?: Origin): WriteTxn {
     this.#tables.beginEntry();
-    const pace = new Pace(this.#sliceRows);
+    const pace = new SliceBudget(this.#sliceRows);
     return new WriteTxn(this, { rows: this.#tables, layer: undefined, pace, origin });
   }
 
@@ -150,7 +150,7 @@ export class Store implements TxnHost {
   beginSliced(origin?: Origin): WriteTxn {
     this.#tables.beginBufferedEntry();
     const layer = new TxnBuffer(this.#tables);
-    return new WriteTxn(this, { rows: layer, layer, pace: new Pace(this.#sliceRows), origin });
+    return new WriteTxn(this, { rows: layer, layer, pace: new SliceBudget(this.#sliceRows), origin });
   }
 
   /** Marks an entry without effects on any table as applied. */
@@ -181,7 +181,7 @@ export class Store implements TxnHost {
    * `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
    */
   async withReadView<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
-    const slices = work(new RevisionView(this, new Pace(this.#sliceRows)));
+    const slices = work(new RevisionView(this, new SliceBudget(this.#sliceRows)));
     let step = slices.next();
     if (step.done !== true) {
       await this.#reads.run(this.#compacted, () => this.#clock.yield(), {

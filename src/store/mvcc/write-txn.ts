@@ -1,4 +1,4 @@
-import type { ByteString, Pace, Sliced } from '../../lib/index.js';
+import type { ByteString, SliceBudget, Sliced } from '../../lib/index.js';
 import { assert } from '../../lib/index.js';
 import type { V2Record } from '../../proto/generated/store.js';
 import type { Authors } from './authors.js';
@@ -58,7 +58,7 @@ export interface TxnRows {
   readonly rows: TableAccess;
   /** The transaction's own layer if it may take several turns; undefined if it ends in the turn in which it began. */
   readonly layer: TxnBuffer | undefined;
-  readonly pace: Pace;
+  readonly pace: SliceBudget;
   /** Who proposed the entry; undefined if that isn't known. */
   readonly origin: Origin | undefined;
 }
@@ -70,7 +70,7 @@ export interface TxnRows {
  */
 export class WriteTxn {
   /** Signals when a slice of this entry is full. */
-  readonly pace: Pace;
+  readonly pace: SliceBudget;
   readonly #host: TxnHost;
   readonly #rows: TableAccess;
   readonly #layer: TxnBuffer | undefined;
@@ -188,7 +188,7 @@ export class WriteTxn {
         bytes += row.value.length;
         deleted.push(this.#delete(row.key, row.value, false));
       }
-      if (this.pace.spent(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
+      if (this.pace.consume(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
       if (rows.length > 0)
         limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), most);
       start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
@@ -205,7 +205,7 @@ export class WriteTxn {
       for (const row of rows) {
         const gone = this.delete(keyOfLeaseKey(row.key), true);
         if (gone !== undefined) deleted.push(gone);
-        if (this.pace.spent(1, gone?.value.length)) yield;
+        if (this.pace.consume(1, gone?.value.length)) yield;
       }
     }
     return deleted;
@@ -248,7 +248,7 @@ export class WriteTxn {
     while (this.#written < this.#events.length) {
       const rows = Math.min(this.#events.length - this.#written, CHUNK_ROWS, this.pace.rows);
       this.#writeEvents(this.#written + rows);
-      if (this.pace.spent(rows)) yield;
+      if (this.pace.consume(rows)) yield;
     }
   }
 

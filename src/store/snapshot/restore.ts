@@ -36,7 +36,7 @@ export interface RestorePorts extends Omit<NewMemberPorts, 'walOptions'> {
 
 /**
  * Creates one member of a new cluster that starts with the keys of a snapshot; the other members are created from the
- * same file. Returns the revision. Fails with `data_folder` if the directory already contains a member, and like
+ * same file. Returns the revision. Fails with `data_dir` if the directory already contains a member, and like
  * `importState`. After a failure no member is left behind.
  */
 export async function restoreMember(
@@ -48,7 +48,7 @@ export async function restoreMember(
   const { disk, clock, random } = ports;
   if (await disk.exists(`${directory}/member`)) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `${directory}/member exists: move it away, or set --data-dir to another directory`,
     );
   }

@@ -1,6 +1,6 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Disk, Log } from '../../lib/io/index.js';
-import { type Clock, type Timer, within } from '../../lib/io/index.js';
+import { type Clock, type Timer, withTimeout } from '../../lib/io/index.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
 import { formatId } from '../cluster/index.js';
 import type { MemberService } from '../member/index.js';
@@ -60,7 +60,7 @@ export class ScheduledSnapshots {
     const { directory } = this.#schedule;
     this.#closing.abort();
     this.#timer?.cancel();
-    if ((await within(clock, CLOSE_MS, Promise.allSettled([this.#running]))) !== undefined) return;
+    if ((await withTimeout(clock, CLOSE_MS, Promise.allSettled([this.#running]))) !== undefined) return;
     log.warn(
       { directory },
       'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not answer; stopping without waiting for it',

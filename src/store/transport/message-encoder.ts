@@ -1,6 +1,11 @@
-import { MESSAGE_HEAD_BYTES, varintBytes, writeMessageHead, writeVarint } from '../../lib/index.js';
 import { type Entry, Message } from '../../proto/generated/raft.js';
-import { EMPTY } from '../../proto/index.js';
+import {
+  EMPTY,
+  MESSAGE_PREFIX_BYTES,
+  varintBytes,
+  writeMessagePrefix,
+  writeVarint,
+} from '../../proto/index.js';
 
 /** A message that can be added to a batch. */
 export interface PreparedMessage {
@@ -48,8 +53,8 @@ export class MessageEncoder {
   encode(messages: readonly PreparedMessage[]): Buffer {
     let total = 0;
     for (const { bytes } of messages) total += 1 + varintBytes(bytes) + bytes;
-    const frame = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES + total);
-    let at = writeMessageHead(frame, total);
+    const frame = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + total);
+    let at = writeMessagePrefix(frame, total);
     for (const { head, entries, bytes } of messages) {
       frame[at] = MESSAGES_TAG;
       at = writeVarint(frame, at + 1, bytes);

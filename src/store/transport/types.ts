@@ -1,4 +1,4 @@
-import type { Rest } from '../../lib/io/index.js';
+import type { Delay } from '../../lib/io/index.js';
 import type { Hello, PeerRequest, PeerResponse, Refusal } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
 
@@ -80,7 +80,7 @@ export interface OutgoingSnapshot {
    * Frees the copy's resources; must be called however reading ended. Removing the copy delays other users of the disk,
    * so callers that aren't in a hurry pass `rest`, which pauses between steps.
    */
-  close(rest?: Rest): Promise<void>;
+  close(rest?: Delay): Promise<void>;
 }
 
 /** The member behind a transport, which handles everything that arrives. Methods don't throw unless documented. */

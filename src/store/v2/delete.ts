@@ -55,7 +55,7 @@ function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<v
   const range = { start: subtreePrefix(path), end: subtreeEnd(path), limit, keysOnly: true };
   for (const { rows, resumeAfter } of scanChunks(txn.table('directories'), range)) {
     for (const { key } of rows) deleteDirectory(context, key);
-    if (txn.pace.spent(resumeAfter === undefined ? rows.length : limit)) yield;
+    if (txn.pace.consume(resumeAfter === undefined ? rows.length : limit)) yield;
   }
 }
 

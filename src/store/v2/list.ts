@@ -66,7 +66,7 @@ function* readDirectories(
     const row = StoredDirectory.decode(value);
     if (row.created <= view.revision) directories.push({ key, ...row });
   }
-  if (view.pace.spent(resumeAfter === undefined ? rows.length : limit)) yield;
+  if (view.pace.consume(resumeAfter === undefined ? rows.length : limit)) yield;
   return { rows: directories, next: resumeAfter === undefined ? undefined : `${resumeAfter}\0` };
 }
 
@@ -180,7 +180,7 @@ function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boo
       kv = files[++at]
     ) {
       nodes.push(toNode(view, { path: kv.key, isDirectory: false, kv }));
-      if (view.pace.spent(NODE_ROWS)) yield;
+      if (view.pace.consume(NODE_ROWS)) yield;
     }
   }
   // Almost sorted already: `/a-b/c` precedes `/a/b`, but `/a` precedes `/a-b`.
@@ -190,7 +190,7 @@ function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boo
     if (files[at]?.key === branch.path) at++;
     const node = toNode(view, branch);
     nodes.push(recursive ? { ...node, nodes: yield* toNodes(view, branch, true) } : node);
-    if (view.pace.spent(NODE_ROWS)) yield;
+    if (view.pace.consume(NODE_ROWS)) yield;
   }
   yield* addFiles(undefined);
   return nodes;

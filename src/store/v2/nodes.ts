@@ -81,7 +81,7 @@ export function* isEmpty(view: ReadView, directory: ByteString): Sliced<boolean>
   };
   for (const { rows, resumeAfter } of scanChunks(view.table('directories'), range)) {
     if (rows.length > 0) return false;
-    if (resumeAfter !== undefined && view.pace.spent(view.pace.rows)) yield;
+    if (resumeAfter !== undefined && view.pace.consume(view.pace.rows)) yield;
   }
   return (yield* firstBelow(view, directory)) === undefined;
 }

@@ -1,6 +1,6 @@
-import { crc32c, varintBytes, writeVarint, writeVarint64 } from '../../lib/index.js';
+import { crc32c } from '../../lib/index.js';
 import { ConfState, type Entry, type HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import { BinaryWriter, WireType } from '../../proto/index.js';
+import { BinaryWriter, varintBytes, WireType, writeVarint, writeVarint64 } from '../../proto/index.js';
 import { frameBytes, LENGTH_BYTES, padBytes, writeLength } from './frame.js';
 import { RecordType } from './record.js';
 

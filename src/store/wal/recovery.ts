@@ -34,7 +34,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
   segments.sort((a, b) => a.sequence - b.sequence);
   if (segments.length === 0) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `${directory} holds no log (*.wal): restore the data directory from a backup, or remove the remaining files to ` +
         'start a new member',
     );
@@ -58,7 +58,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
  * that was killed may have left data and names that hadn't reached the disk.
  *
  * Fails with `wal_corrupt` (naming file and byte) for damage that an interrupted write can't explain, and with
- * `data_folder` for a log in a newer format.
+ * `data_dir` for a log in a newer format.
  */
 export async function recover(disk: Disk, directory: string, afterIndex: number): Promise<Recovered> {
   const segments = await listSegments(disk, directory);
@@ -167,7 +167,7 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
   if (format === undefined) return 'its data is not metadata';
   if (format > WAL_FORMAT) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `${path} has log format ${format}, but this version supports only ${WAL_FORMAT}: it was written by a newer version; ` +
         'start that version or a later one',
     );

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { assert, ConfetdError } from '../../lib/index.js';
 import type { Clock, Disk } from '../../lib/io/index.js';
-import { DirectWrites } from '../../lib/io/index.js';
+import { BlockingWritePolicy } from '../../lib/io/index.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
 import { Metadata } from '../../proto/generated/wal.js';
 import { Encoder, FRAME_OVERHEAD } from './encoder.js';
@@ -47,7 +47,7 @@ export class Wal {
   #tail: Tail;
   readonly #index: EntryIndex;
   #hardState: HardState | undefined;
-  readonly #direct = new DirectWrites();
+  readonly #direct = new BlockingWritePolicy();
   #writing: Promise<void> | undefined;
   #releasing: Promise<void> | undefined;
   #releaseIndex = 0;
@@ -72,7 +72,7 @@ export class Wal {
 
   /**
    * Creates an empty log in `directory`, which is created with its parents if missing. When this resolves, the directory's
-   * contents and its own name are durable. Fails with `data_folder` if there already is a log, and with `disk` if the
+   * contents and its own name are durable. Fails with `data_dir` if there already is a log, and with `disk` if the
    * disk is full or broken.
    */
   static async create(
@@ -84,7 +84,7 @@ export class Wal {
     await disk.makeDirectory(directory);
     if ((await disk.list(directory)).some((name) => parseSegmentName(name) !== undefined)) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `${directory} already holds a log: set --data-dir to another directory`,
       );
     }
@@ -111,7 +111,7 @@ export class Wal {
   /**
    * Opens and reads the log in `directory`: checks every retained record, returns the entries after `afterIndex` and
    * removes a torn tail. Fails with `wal_corrupt` (naming file and byte) for damage that an interrupted write can't
-   * explain, or if the log begins after `afterIndex` + 1, and with `data_folder` for a directory without a log or a log
+   * explain, or if the log begins after `afterIndex` + 1, and with `data_dir` for a directory without a log or a log
    * in a newer format. The caller must check that the log reaches as far as the state.
    */
   static async open(
@@ -314,9 +314,9 @@ export class Wal {
     const { batch } = this.#encoder;
     assert(used + batch.length <= bytes, 'a batch does not fit into its segment');
     const beganMs = this.#clock.monotonicMs();
-    if (file.writeBlocking === undefined || !this.#direct.allow(batch.length)) {
+    if (file.writeBlocking === undefined || !this.#direct.allows(batch.length)) {
       return file.write(used, batch).then(
-        () => this.#written(beganMs, 'waited'),
+        () => this.#written(beganMs, 'recordPooled'),
         (error) => {
           throw this.#fail(writeError(path, error));
         },
@@ -327,12 +327,12 @@ export class Wal {
     } catch (error) {
       return Promise.reject(this.#fail(writeError(path, error)));
     }
-    this.#written(beganMs, 'blocked');
+    this.#written(beganMs, 'recordBlocking');
     return undefined;
   }
 
   /** The batch is durable. */
-  #written(beganMs: number, how: 'waited' | 'blocked'): void {
+  #written(beganMs: number, how: 'recordPooled' | 'recordBlocking'): void {
     const nowMs = this.#clock.monotonicMs();
     this.#direct[how](nowMs - beganMs, nowMs);
     this.#onSync?.(nowMs - beganMs);

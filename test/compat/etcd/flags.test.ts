@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { FlagSet, FlagSpec } from '../../../src/lib/flags/flag.js';
-import { convert } from '../../../src/lib/flags/flags.js';
+import { parseFlagValue } from '../../../src/lib/flags/parse.js';
+import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.js';
 import { ETCD_WITHOUT_EFFECT } from '../../../src/main/flags/etcd-idle-flags.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { run } from '../../support/child.js';
@@ -42,7 +42,7 @@ test.skipIf(peer('etcd') === undefined)('every flag of etcd is known, and has it
     if (name === undefined || spec === undefined || value === undefined) return [];
     if (Object.hasOwn(ETCD_WITHOUT_EFFECT, name) || OTHER_DEFAULTS.includes(name)) return [];
     const isEmpty = value === '' && spec.kind !== 'string';
-    const theirs = isEmpty ? [] : convert(spec, value, `for ${flag}`);
+    const theirs = isEmpty ? [] : parseFlagValue(spec, value, `for ${flag}`);
     return JSON.stringify(theirs) === JSON.stringify(spec.default)
       ? []
       : [`${flag}: ${value}, here ${JSON.stringify(spec.default)}`];

@@ -201,7 +201,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       const { code, stderr } = await onetime('app/app.conf', 'owner = "nobody"\nmode = "0644"');
       expect(code).toBe(1);
       expect(stderr).toContain(
-        `the symbolic link ${top}/app/app.conf isn't followed, because user nobody could have put it there and doesn't own ${top}/private/app.conf: remove the link, use the real path instead, or make it again as root and let no other account write to ${top}/app`,
+        `the symbolic link ${top}/app/app.conf isn't followed, because user nobody could have put it there and doesn't own ${top}/private/app.conf: remove the link, use the real path instead, or recreate it as root and let no other account write to ${top}/app`,
       );
       expectPrivateUntouched();
     });

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RESERVED_DIRECTORY } from '../../../src/lib/reserved-keys.js';
+import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { CHROMIUM, PATIENCE, useBrowser } from './browser.js';
 import { ask, put, report } from './fleet.js';

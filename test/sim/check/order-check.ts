@@ -1,4 +1,4 @@
-import { RESERVED_DIRECTORY } from '../../../src/lib/reserved-keys.js';
+import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
 import type { Findings } from '../findings.js';
 import type { Model } from './model.js';
 import { describeOperation, hasWritten, isLinearizable, type Operation, revisionOf } from './operation.js';

@@ -1,6 +1,6 @@
 import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
-import type { Eventual } from '../../../src/lib/eventual.js';
 import type { Prng } from '../../../src/lib/prng.js';
+import type { Thenable } from '../../../src/lib/thenable.js';
 import type { Member } from '../../../src/store/member/member.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
@@ -29,7 +29,7 @@ export class Caller {
   call<T>(
     machine: Machine,
     timeoutMs: number,
-    run: (member: Member) => Eventual<T>,
+    run: (member: Member) => Thenable<T>,
     late?: (reply: Reply<T>) => void,
   ): Promise<Reply<T>> {
     return new Promise((resolve) => {

@@ -1,7 +1,7 @@
 import type { ConfetdError } from '../../../src/lib/errors.js';
-import type { Eventual } from '../../../src/lib/eventual.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
+import type { Thenable } from '../../../src/lib/thenable.js';
 import type { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import type { Member } from '../../../src/store/member/member.js';
 import {
@@ -123,7 +123,7 @@ export class Session {
   }
 }
 
-function run(member: Member, request: Request): Eventual<Response> {
+function run(member: Member, request: Request): Thenable<Response> {
   switch (request.kind) {
     case 'range':
       return member.range(request.range);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { atOnce, inSlices, Pace, type Sliced } from '../../../src/lib/sliced.js';
+import { runInSlices, runToCompletion, SliceBudget, type Sliced } from '../../../src/lib/sliced.js';
 
-function* count(to: number, pace: Pace): Sliced<number> {
+function* count(to: number, pace: SliceBudget): Sliced<number> {
   let sum = 0;
   for (let at = 1; at <= to; at++) {
     sum += at;
-    if (pace.spent(1)) yield;
+    if (pace.consume(1)) yield;
   }
   return sum;
 }
@@ -16,10 +16,10 @@ describe('work in slices', () => {
     const breathe = async (): Promise<void> => {
       turns++;
     };
-    expect(atOnce(count(100, new Pace(7)))).toBe(5_050);
-    expect(inSlices(count(6, new Pace(7)), breathe)).toBe(21);
+    expect(runToCompletion(count(100, new SliceBudget(7)))).toBe(5_050);
+    expect(runInSlices(count(6, new SliceBudget(7)), breathe)).toBe(21);
     expect(turns).toBe(0);
-    expect(await inSlices(count(100, new Pace(7)), breathe)).toBe(5_050);
+    expect(await runInSlices(count(100, new SliceBudget(7)), breathe)).toBe(5_050);
     expect(turns).toBe(14);
   });
 
@@ -28,14 +28,14 @@ describe('work in slices', () => {
       yield;
       throw new Error('later');
     };
-    await expect(inSlices(work(), () => Promise.resolve())).rejects.toThrow('later');
+    await expect(runInSlices(work(), () => Promise.resolve())).rejects.toThrow('later');
   });
 
   it('cuts by rows and by bytes', () => {
-    const pace = new Pace(10);
-    expect([pace.spent(9), pace.spent(1), pace.spent(9)]).toEqual([false, true, false]);
-    expect(pace.spent(0, 4_096)).toBe(true);
-    expect(pace.spent(0, 40 * 4_096)).toBe(true);
-    expect(pace.spent(9.5)).toBe(false);
+    const pace = new SliceBudget(10);
+    expect([pace.consume(9), pace.consume(1), pace.consume(9)]).toEqual([false, true, false]);
+    expect(pace.consume(0, 4_096)).toBe(true);
+    expect(pace.consume(0, 40 * 4_096)).toBe(true);
+    expect(pace.consume(9.5)).toBe(false);
   });
 });

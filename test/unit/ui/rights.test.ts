@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ALL_KEYS } from '../../../src/lib/bytes.js';
-import { withoutReserved } from '../../../src/lib/reserved-keys.js';
+import { withoutReserved } from '../../../src/lib/keyspace.js';
 import { rightsFrom } from '../../../src/ui/model/rights.js';
 
 const permission = (key: string, end: string, access = 'read write') => ({

@@ -1,4 +1,4 @@
-import { wholeNumber } from '../../../lib/flags/index.js';
+import { parseInteger } from '../../../lib/flags/index.js';
 import {
   Compare,
   Compare_CompareResult as Result,
@@ -26,7 +26,7 @@ export function compareOf(line: string): Compare {
   const result = Object.hasOwn(RESULTS, operator) ? RESULTS[operator] : undefined;
   if (result === undefined) throw malformed(`unknown operator ${operator}: expected =, !=, < or >`);
   const number = (): number => {
-    const parsed = wholeNumber(value.toString('utf8'));
+    const parsed = parseInteger(value.toString('utf8'));
     if (parsed === undefined) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
     return parsed;
   };

@@ -1,6 +1,6 @@
 import type { Host } from '../../../fleet/index.js';
 import { NewestChanges } from '../../../fleet/index.js';
-import { within } from '../../../lib/io/index.js';
+import { withTimeout } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/go-json.js';
@@ -46,7 +46,7 @@ async function withWanted(hosts: readonly Host[], invocation: Invocation): Promi
       if (report === undefined) return host;
       // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
       const search = changes.in(report.subtrees).catch(() => undefined);
-      const wanted = await within(invocation.ports.clock, SEARCH_MS, search);
+      const wanted = await withTimeout(invocation.ports.clock, SEARCH_MS, search);
       if (wanted === undefined) return host;
       if (wanted > report.revision) return { ...host, wanted };
       // A host doesn't report revisions that change none of its keys, so it is as far as any other.

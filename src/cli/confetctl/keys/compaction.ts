@@ -1,4 +1,4 @@
-import { flag, wholeNumber } from '../../../lib/flags/index.js';
+import { flag, parseInteger } from '../../../lib/flags/index.js';
 import { etcdError, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
@@ -15,7 +15,7 @@ export const compaction = command({
       throw badArguments('--latest and a revision cannot be given together, choose one');
     if (!flags.latest && (text === undefined || others.length > 0))
       throw badArguments('compaction command needs 1 argument');
-    const given = text === undefined ? undefined : wholeNumber(text);
+    const given = text === undefined ? undefined : parseInteger(text);
     if (text !== undefined && given === undefined) {
       throw failure(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
     }

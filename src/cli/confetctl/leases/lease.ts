@@ -1,4 +1,4 @@
-import { flag, wholeNumber } from '../../../lib/flags/index.js';
+import { flag, parseInteger } from '../../../lib/flags/index.js';
 import { etcdMessage, messageOf } from '../../../lib/index.js';
 import { LeaseService } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
@@ -11,7 +11,7 @@ export const leaseGrant = command({
   synopsis: '<ttl>   (seconds)',
   async run(invocation) {
     const text = onlyArgument(invocation, 'lease grant command needs TTL argument');
-    const ttl = wholeNumber(text);
+    const ttl = parseInteger(text);
     if (ttl === undefined) {
       throw badArguments(`bad TTL (strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax)`);
     }

@@ -88,7 +88,7 @@ export const register = command({
     requests.passOnAll();
     if (signal !== undefined) child.signal(signal);
     const end = await ended;
-    await child.endGroup(LEFT_BEHIND_MS);
+    await child.killProcessGroup(LEFT_BEHIND_MS);
     // A command that ends by the signal that it was sent has done what was asked.
     const exitCode = signal !== undefined && end.signal === signal ? 0 : exitCodeOf(end);
     if (exitCode !== 0) throw new ExitError(exitCode, '');

@@ -1,11 +1,11 @@
 import { messageOf } from '../../../lib/index.js';
-import { jsonFaultPlace, type TextPlace } from '../../../lib/text/index.js';
+import { locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
 import { numberText } from '../flatten.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
 export type ParsedText =
   | { readonly value: unknown; readonly fault?: never }
-  | { readonly value?: never; readonly fault: TextPlace & { readonly message: string } };
+  | { readonly value?: never; readonly fault: TextPosition & { readonly message: string } };
 
 /** Parses JSON or YAML, as far as confd's file backend does. Never throws. */
 export async function parseText(text: string, isJson: boolean): Promise<ParsedText> {
@@ -15,7 +15,7 @@ export async function parseText(text: string, isJson: boolean): Promise<ParsedTe
       if (!/\d{16}/.test(text)) return { value };
       // Numbers this long may have lost digits. The YAML parser accepts all JSON and keeps them.
     } catch {
-      const { message, ...place } = jsonFaultPlace(text);
+      const { message, ...place } = locateJsonSyntaxError(text);
       return { fault: { ...place, message: `not valid JSON: ${message}` } };
     }
   }

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
-import { type CommandSpec, namesAFile } from '../../../lib/subprocess/index.js';
-import { nearest } from '../../../lib/text/index.js';
+import { type CommandSpec, hasPlaceholder } from '../../../lib/subprocess/index.js';
+import { closestMatch } from '../../../lib/text/index.js';
 import type { Proof, Question } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
@@ -199,7 +199,7 @@ export class RecipeTexts {
   /** A command that is run for the service as a whole, so it can't depend on one file. */
   serviceCommand(fields: Fields, key: string): CommandSpec | undefined {
     const spec = this.command(fields, key);
-    if (spec === undefined || !namesAFile(spec)) return spec;
+    if (spec === undefined || !hasPlaceholder(spec)) return spec;
     return fields.error(
       key,
       `${key} applies to the whole service, not to one file: use a setting such as {{config}}`,
@@ -237,7 +237,7 @@ export class RecipeTexts {
   ): T | undefined {
     for (const name of settingsIn([value ?? ''].flat().join('\n'))) {
       if (this.#settings.includes(name)) continue;
-      const near = nearest(name, [...this.#settings, 'src', 'dest']);
+      const near = closestMatch(name, [...this.#settings, 'src', 'dest']);
       const hint = near === undefined ? `write ${name} = "…" under [settings]` : `did you mean {{${near}}}?`;
       return fields.error(key, `${key}: {{${name}}} is not a setting of this recipe: ${hint}`);
     }

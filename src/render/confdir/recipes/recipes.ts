@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
-import { nearest } from '../../../lib/text/index.js';
+import { closestMatch } from '../../../lib/text/index.js';
 import { contents, findFiles } from '../directory.js';
 import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';
 import { type ReadRecipe, readRecipe } from './read-recipe.js';
@@ -29,7 +29,7 @@ export class Recipes {
     if (this.#own.has(name))
       return { error: `the recipe services/${name}.toml has an error: correct it first` };
     if (shippedRecipes.names.includes(name)) return shippedRecipes.read(name);
-    const near = nearest(name, this.names);
+    const near = closestMatch(name, this.names);
     const hint =
       near === undefined
         ? `name a systemd unit such as "${name}.service", or write the recipe services/${name}.toml next to conf.d`

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { nearest, placeOfBadByte, type TextPlace } from '../../../lib/text/index.js';
+import { closestMatch, invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
 import type { Problem } from '../types.js';
 import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
@@ -37,7 +37,7 @@ export class Fields {
   }
 
   /** Position of the table's header. */
-  get place(): TextPlace {
+  get place(): TextPosition {
     return this.#positions.key(this.#path) ?? UNKNOWN;
   }
 
@@ -207,7 +207,7 @@ export class Fields {
   rejectUnknown(elsewhere?: (key: string) => string | undefined): void {
     for (const key of Object.keys(this.#table)) {
       if (this.#known.has(key) || this.#problems.length >= MAX_PROBLEMS) continue;
-      const near = nearest(key, this.#known);
+      const near = closestMatch(key, this.#known);
       const hint =
         elsewhere?.(key) ??
         (near === undefined ? `known keys are ${[...this.#known].join(', ')}` : `did you mean ${near}?`);
@@ -246,7 +246,7 @@ export class Fields {
     return new Fields(table, path, this.#file, this.#positions, this.#problems);
   }
 
-  #valuePlace(key: string): TextPlace {
+  #valuePlace(key: string): TextPosition {
     return this.#positions.value(this.#pathOf(key)) ?? this.place;
   }
 
@@ -262,13 +262,13 @@ export class Fields {
     return undefined;
   }
 
-  #tell(severity: 'error' | 'warning', place: TextPlace, message: string): void {
+  #tell(severity: 'error' | 'warning', place: TextPosition, message: string): void {
     if (this.#problems.length >= MAX_PROBLEMS) return;
     this.#problems.push({ severity, file: this.#file, line: place.line, column: place.column, message });
   }
 }
 
-const UNKNOWN: TextPlace = { line: 0, column: 0 };
+const UNKNOWN: TextPosition = { line: 0, column: 0 };
 /** Limit per file. */
 const MAX_PROBLEMS = 50;
 /** Node.js timers overflow after 24.8 days, and no command needs that long. */
@@ -302,7 +302,7 @@ export interface TomlDocument {
 
 /** Parses a TOML file. Returns undefined if it can't be parsed; the reason is then added to `problems`. */
 export function openDocument(bytes: Buffer, file: string, problems: Problem[]): TomlDocument | undefined {
-  const fault = ({ line, column }: TextPlace, message: string): undefined => {
+  const fault = ({ line, column }: TextPosition, message: string): undefined => {
     problems.push({ severity: 'error', file, line, column, message });
     return undefined;
   };
@@ -310,7 +310,7 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
   try {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
-    return fault(placeOfBadByte(bytes), 'not UTF-8 text: save the file in that encoding');
+    return fault(invalidUtf8Position(bytes), 'not UTF-8 text: save the file in that encoding');
   }
   // Not only a warning: the files that it defined would no longer be updated, and everything would look healthy.
   if (text.trim() === '') {

@@ -2,13 +2,13 @@
 // run.
 import parse from '@iarna/toml/parse-string.js';
 import { messageOf } from '../../../lib/index.js';
-import { placeAt, type TextPlace } from '../../../lib/text/index.js';
+import { positionAt, type TextPosition } from '../../../lib/text/index.js';
 
 export type TomlTable = Readonly<Record<string, unknown>>;
 
 export type Parsed =
   | { readonly table: TomlTable; readonly error?: never }
-  | { readonly table?: never; readonly error: TextPlace & { readonly message: string } };
+  | { readonly table?: never; readonly error: TextPosition & { readonly message: string } };
 
 /** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
 export function parseToml(text: string): Parsed {
@@ -16,7 +16,7 @@ export function parseToml(text: string): Parsed {
     return { table: parse(text) };
   } catch (error) {
     const offset = faultAt(error) ?? faultyLine(text);
-    return { error: { ...placeAt(text, offset), message: explain(text, offset, messageOf(error)) } };
+    return { error: { ...positionAt(text, offset), message: explain(text, offset, messageOf(error)) } };
   }
 }
 

@@ -1,4 +1,4 @@
-import type { TextPlace } from '../../../lib/text/index.js';
+import type { TextPosition } from '../../../lib/text/index.js';
 
 export type KeyPath = readonly (string | number)[];
 
@@ -22,11 +22,11 @@ export class Positions {
   }
 
   /** Returns the position of a key, a table's header or an array element. */
-  key(path: KeyPath): TextPlace | undefined {
+  key(path: KeyPath): TextPosition | undefined {
     return this.#place(this.#keys.get(id(path)));
   }
 
-  value(path: KeyPath): TextPlace | undefined {
+  value(path: KeyPath): TextPosition | undefined {
     return this.#place(this.#values.get(id(path)) ?? this.#keys.get(id(path)));
   }
 
@@ -41,7 +41,7 @@ export class Positions {
       : (/^[^\s,\]}#]*/.exec(this.#text.slice(offset, offset + 64))?.[0] ?? '');
   }
 
-  #place(offset: number | undefined): TextPlace | undefined {
+  #place(offset: number | undefined): TextPosition | undefined {
     if (offset === undefined) return undefined;
     let [low, high] = [0, this.#lineStarts.length];
     while (high - low > 1) {

@@ -1,5 +1,5 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
-import { goQuote, shortened, sortAsBytes } from '../../../lib/text/index.js';
+import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { itemNameError } from '../../confdir/index.js';
@@ -61,7 +61,7 @@ export function skipWarnings(resource: Resource, skipped: readonly string[]): re
     subtrees: [subtree],
   });
   const named = skipped.slice(0, MAX_NAMED).map((key) => {
-    const shown = goQuote(shortened(prefix + key, MAX_SHOWN_CHARACTERS));
+    const shown = goQuote(truncated(prefix + key, MAX_SHOWN_CHARACTERS));
     return warning(`the key ${shown}: ${itemNameError(resource, key)}`, prefix + key);
   });
   const more = skipped.length - named.length;

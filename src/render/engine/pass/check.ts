@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../lib/index.js';
-import { namesSrc } from '../../../lib/subprocess/index.js';
+import { hasSrcPlaceholder } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Target } from '../target/target.js';
@@ -22,7 +22,7 @@ export async function check(
 ): Promise<void> {
   const { checkCmd, checkTimeoutMs, dest, partHint } = target.resource;
   if (checkCmd === undefined || context.pass.syncOnly) return;
-  if (namesSrc(checkCmd)) assertNoForeignSyntax(path, target.resource);
+  if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, target.resource);
   const subject = { kind: 'check', src: path, targets: [target], revision } as const;
   const { result, record, unredacted } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
   const missing = context.pass.skipsUnavailable ? missingProgram(result) : undefined;

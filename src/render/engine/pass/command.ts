@@ -1,5 +1,5 @@
 import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.js';
-import { commandTitle, fitsVariable, substitute } from '../../../lib/subprocess/index.js';
+import { commandTitle, fitsEnvironmentVariable, substitute } from '../../../lib/subprocess/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { CommandRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
@@ -37,7 +37,7 @@ export async function runCommand(
   const env = {
     CONFETD_SRC: src,
     // Omitted if it is too long: a script would mistake the first few for all.
-    ...(fitsVariable(list) ? { CONFETD_DEST: list } : {}),
+    ...(fitsEnvironmentVariable(list) ? { CONFETD_DEST: list } : {}),
     CONFETD_COUNT: String(dests.length),
     CONFETD_REVISION: String(revision),
   };

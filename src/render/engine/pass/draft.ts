@@ -30,7 +30,7 @@ export interface Draft {
  */
 export async function renderDraft(target: Target, touched: boolean, context: PassContext): Promise<Draft> {
   const { template, resource, stateError } = target;
-  if (stateError !== undefined) throw new ConfetdError('data_folder', stateError);
+  if (stateError !== undefined) throw new ConfetdError('data_dir', stateError);
   if (template === undefined) {
     throw new ConfetdError('template', target.templateError ?? `Missing template: ${resource.srcPath}`);
   }
@@ -84,7 +84,7 @@ export const NOTHING = '';
 
 /** The draft for a destination whose item is gone: no file. Fails like a render. */
 export function absentDraft(target: Target, context: PassContext): Draft {
-  if (target.stateError !== undefined) throw new ConfetdError('data_folder', target.stateError);
+  if (target.stateError !== undefined) throw new ConfetdError('data_dir', target.stateError);
   refuseBackwards(target, context);
   const { origin, revision } = context.mirror;
   const stamp: Stamp = { revision, nowMs: context.ports.clock.wallMs(), sha256: NOTHING };

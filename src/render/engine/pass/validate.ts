@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { ConfetdError } from '../../../lib/index.js';
-import { jsonFaultPlace, placeOfBadByte, type TextPlace } from '../../../lib/text/index.js';
+import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
 import type { OutputFormat, Resource } from '../../confdir/index.js';
 import { parseToml } from '../../confdir/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { Hold } from './hold.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
-interface Fault extends TextPlace {
+interface Fault extends TextPosition {
   readonly message: string;
 }
 
@@ -32,7 +32,7 @@ export async function validate(resource: Resource, content: Buffer, sensitivity:
 
 /** The fault of a text that isn't UTF-8, which every format requires. */
 function foreign(content: Buffer): Fault {
-  return { ...placeOfBadByte(content), message: 'not UTF-8' };
+  return { ...invalidUtf8Position(content), message: 'not UTF-8' };
 }
 
 const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | undefined>>> = {
@@ -41,7 +41,7 @@ const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | un
       JSON.parse(text);
       return undefined;
     } catch {
-      return jsonFaultPlace(text);
+      return locateJsonSyntaxError(text);
     }
   },
   yaml: async (text) => {

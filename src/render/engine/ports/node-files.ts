@@ -23,7 +23,7 @@ import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { ConfetdError, messageOf, systemCode, systemError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import { DirectWrites } from '../../../lib/io/index.js';
+import { BlockingWritePolicy } from '../../../lib/io/index.js';
 import {
   describeUser,
   type Entry,
@@ -52,7 +52,7 @@ export class NodeRenderFiles implements RenderFiles {
   readonly isRoot = process.geteuid?.() === 0;
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #direct = new DirectWrites();
+  readonly #direct = new BlockingWritePolicy();
   /** Number of files whose content is being made durable. */
   #syncing = 0;
 
@@ -188,12 +188,12 @@ export class NodeRenderFiles implements RenderFiles {
     try {
       // Files that are written in the same turn are synced together, which takes hardly longer than one of them.
       await Promise.resolve();
-      const isDirect = this.#syncing === 1 && this.#direct.allow(bytes);
+      const isDirect = this.#syncing === 1 && this.#direct.allows(bytes);
       const beganMs = this.#clock.monotonicMs();
       if (isDirect) fdatasyncSync(file);
       else await promisify(fdatasync)(file);
       const nowMs = this.#clock.monotonicMs();
-      this.#direct[isDirect ? 'blocked' : 'waited'](nowMs - beganMs, nowMs);
+      this.#direct[isDirect ? 'recordBlocking' : 'recordPooled'](nowMs - beganMs, nowMs);
     } finally {
       this.#syncing--;
     }

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import pc from 'picocolors';
-import { printableData, someOf } from '../../../lib/text/index.js';
+import { printableData, truncatedList } from '../../../lib/text/index.js';
 import type { Taken } from '../pass/facts.js';
 import { colored } from './diff-colors.js';
 import type { RenderEvent } from './events.js';
@@ -46,7 +46,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         );
         if (event.diff === undefined || event.diff === '') return;
         if (event.causeCount > 0)
-          line(c.bold(`  ${someOf(event.causes, event.causes.length, event.causeCount)}`));
+          line(c.bold(`  ${truncatedList(event.causes, event.causes.length, event.causeCount)}`));
         write(indented(colored(withoutHeader(event.diff), c)));
         return;
       }

@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../lib/index.js';
-import { someOf } from '../../../lib/text/index.js';
+import { truncatedList } from '../../../lib/text/index.js';
 import type { Resource, Wait } from '../../confdir/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { RenderPorts } from '../ports/ports.js';
@@ -123,7 +123,7 @@ export class Targets {
 }
 
 function list(targets: readonly Target[]): string {
-  return someOf(
+  return truncatedList(
     targets.map(({ resource }) => resource.dest),
     MAX_NAMED,
   );

@@ -34,7 +34,7 @@ export class StateDirectory {
       await this.#files.makeDirectory(directory, 0o700);
     } catch (error) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `the state directory ${directory} can't be used: ${messageOf(error)}: check its owner, mode and free space`,
         { cause: error },
       );
@@ -47,7 +47,7 @@ export class StateDirectory {
 
   /**
    * Returns the state of a destination, or a new one. If the saved state is damaged, a reload counts as pending; if
-   * it was written by a newer version, this fails with a `data_folder` error. Removes the previous file if it is no
+   * it was written by a newer version, this fails with a `data_dir` error. Removes the previous file if it is no
    * longer needed.
    */
   async load(dest: string): Promise<DestinationState> {
@@ -71,7 +71,7 @@ export class StateDirectory {
     if (!isRecord(parsed)) return { ...newState(dest), reload: 'pending' };
     if (parsed.version !== 1) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `${path} has version ${String(parsed.version)}, but this confetd supports version 1: run a newer confetd, or remove the file`,
       );
     }

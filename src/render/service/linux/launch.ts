@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Clock, within } from '../../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../../lib/io/index.js';
 import { withChildStartLock } from '../../../lib/node/index.js';
-import { commandEnvironment, endGroup } from '../../../lib/subprocess/index.js';
+import { commandEnvironment, killProcessGroup } from '../../../lib/subprocess/index.js';
 import type { Launch } from '../host.js';
 
 const KILL_GRACE_MS = 1_000;
@@ -47,11 +47,11 @@ export function launcher(clock: Clock): Launch {
         if (failure !== undefined) return { exitCode: 127, output: failure };
         const code = await textOf(status);
         if (code === '') return { exitCode: undefined, output: await textOf(output) };
-        await within(clock, DRAIN_MS, drained);
+        await withTimeout(clock, DRAIN_MS, drained);
         return { exitCode: Number(code), output: await textOf(output) };
       },
       async end() {
-        if (child.pid !== undefined) await endGroup(child.pid, KILL_GRACE_MS, clock);
+        if (child.pid !== undefined) await killProcessGroup(child.pid, KILL_GRACE_MS, clock);
       },
       async close() {
         await Promise.all([output.close(), status.close()]);

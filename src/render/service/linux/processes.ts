@@ -94,7 +94,7 @@ export async function socketsOf(pid: number): Promise<ReadonlySet<number>> {
 async function openFilesOf(pid: number): Promise<readonly string[]> {
   const directory = `/proc/${pid}/fd`;
   try {
-    return await inSlices(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
+    return await runInSlices(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return [];
     throw error;
@@ -103,7 +103,7 @@ async function openFilesOf(pid: number): Promise<readonly string[]> {
 
 async function all(): Promise<readonly ProcessInfo[]> {
   const names = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  return inSlices(names, (name) => find(Number(name)));
+  return runInSlices(names, (name) => find(Number(name)));
 }
 
 /** Parses `pid (name) state parent group …`, where the name may contain any character. */
@@ -123,7 +123,7 @@ function find(pid: number): ProcessInfo | undefined {
 }
 
 /** Collects the results of many short actions, and lets the event loop have its turn in between. */
-async function inSlices<Item, Result>(
+async function runInSlices<Item, Result>(
   items: readonly Item[],
   action: (item: Item) => Result | undefined,
 ): Promise<readonly Result[]> {

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import { commandTitle } from '../../../lib/subprocess/index.js';
-import { shortened } from '../../../lib/text/index.js';
+import { truncated } from '../../../lib/text/index.js';
 import type { Host } from '../host.js';
 import type { Proof, Question } from '../types.js';
 import type { Evidence } from './evidence.js';
@@ -50,7 +50,7 @@ function found(pattern: RegExp | undefined, text: string): string {
 }
 
 function quote(text: string): string {
-  return `"${shortened(text, MAX_QUOTE)}"`;
+  return `"${truncated(text, MAX_QUOTE)}"`;
 }
 
 async function ask(question: Question, host: Host, timeoutMs: number, signal: AbortSignal): Promise<string> {

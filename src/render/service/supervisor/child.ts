@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { systemCode } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { withChildStartLock } from '../../../lib/node/index.js';
-import { endGroup } from '../../../lib/subprocess/index.js';
+import { killProcessGroup } from '../../../lib/subprocess/index.js';
 import type { ExecChild, ExecEnd, StartChild } from './types.js';
 
 /**
@@ -27,8 +27,8 @@ export function childStarter(clock: Clock): StartChild {
       pid: child.pid,
       ended,
       signal: (signal) => void child.kill(signal),
-      endGroup: async (graceMs) => {
-        if (child.pid !== undefined) await endGroup(child.pid, graceMs, clock);
+      killProcessGroup: async (graceMs) => {
+        if (child.pid !== undefined) await killProcessGroup(child.pid, graceMs, clock);
       },
     };
   };

@@ -74,7 +74,7 @@ export class Supervisor {
 
   /** Kills the child and its process group immediately. */
   async kill(): Promise<void> {
-    await this.#child?.endGroup(0);
+    await this.#child?.killProcessGroup(0);
   }
 
   async #stop(): Promise<ExecEnd | undefined> {
@@ -94,7 +94,7 @@ export class Supervisor {
       log.error({ command, ...end }, end.failure ?? 'the supervised command has exited');
       this.#waiting?.cancel();
       // Processes that the child started must not outlive it.
-      void child.endGroup(LEFT_BEHIND_MS).then(() => this.#endedByItself(end));
+      void child.killProcessGroup(LEFT_BEHIND_MS).then(() => this.#endedByItself(end));
     });
   }
 
@@ -131,11 +131,11 @@ export class Supervisor {
         { killTimeoutMs, signal: killSignal },
         'the supervised command did not end in time: killing it',
       );
-      void child.endGroup(0);
+      void child.killProcessGroup(0);
     });
     const end = await child.ended;
     timer.cancel();
-    await child.endGroup(LEFT_BEHIND_MS);
+    await child.killProcessGroup(LEFT_BEHIND_MS);
     return end;
   }
 }

@@ -42,7 +42,7 @@ export interface ExecChild {
   /** Sends a signal to the child only; does nothing if it has exited. */
   signal(signal: NodeJS.Signals): void;
   /** Ends the remaining processes of its group. */
-  endGroup(graceMs: number): Promise<void>;
+  killProcessGroup(graceMs: number): Promise<void>;
 }
 
 export type StartChild = (command: CommandSpec) => ExecChild;

@@ -1,4 +1,11 @@
-import { bytesOf, byteText, goJsonString, jsonFault, jsonKind, wellFormed } from '../../../lib/text/index.js';
+import {
+  bytesOf,
+  byteText,
+  findJsonSyntaxError,
+  goJsonString,
+  jsonKind,
+  wellFormed,
+} from '../../../lib/text/index.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
   Complex128,
@@ -26,9 +33,9 @@ export function parseJson(text: string, context: Parsing, kind?: 'object' | 'arr
     // As in Go, invalid characters are replaced with U+FFFD.
     parsed = JSON.parse(wellFormed(text));
   } catch (error) {
-    const { sentence, at } = jsonFault(text);
+    const { message, at } = findJsonSyntaxError(text);
     // The message contains only the position, because the text may be a secret.
-    throw new FunctionError(language === 'go' ? sentence : `not valid JSON${place(text, at)}`, {
+    throw new FunctionError(language === 'go' ? message : `not valid JSON${place(text, at)}`, {
       cause: error,
     });
   }

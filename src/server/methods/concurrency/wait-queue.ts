@@ -1,4 +1,4 @@
-import type { Eventual } from '../../../lib/index.js';
+import type { Thenable } from '../../../lib/index.js';
 import { type ByteString, ConfetdError, toByteString, toBytes } from '../../../lib/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import {
@@ -179,7 +179,7 @@ export function placesOf(name: Buffer): KeyRange {
  * In etcd, these services are clients of the server, and the errors that they pass on have lost their codes. Here
  * `unavailable` keeps its code, because it tells clients to try again.
  */
-export async function passedOn<T>(call: () => Eventual<T>): Promise<T> {
+export async function passedOn<T>(call: () => Thenable<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {

@@ -1,4 +1,4 @@
-import { AssertionError, atOnce, etcdError, type Sliced, unreachable } from '../../../lib/index.js';
+import { AssertionError, etcdError, runToCompletion, type Sliced, unreachable } from '../../../lib/index.js';
 import {
   AlarmType,
   type CompactionRequest,
@@ -87,7 +87,7 @@ export function* applyInSlices(context: ApplyContext, kind: LongKind): Sliced<un
  * allow the request; then nothing has changed. After any other exception the state can't be trusted any more.
  */
 export function applyRequest(context: ApplyContext, kind: RequestKind): unknown {
-  if (isSliced(kind)) return atOnce(applyInSlices(context, kind));
+  if (isSliced(kind)) return runToCompletion(applyInSlices(context, kind));
   refuseWhileAlarmed(context, kind);
   switch (kind.$case) {
     case 'put':

@@ -1,4 +1,4 @@
-import type { Pace, Sliced } from '../../../lib/index.js';
+import type { SliceBudget, Sliced } from '../../../lib/index.js';
 import { toByteString, toBytes } from '../../../lib/index.js';
 import type { KeyValue as RpcKeyValue } from '../../../proto/generated/etcd_kv.js';
 import * as rpc from '../../../proto/generated/etcd_rpc.js';
@@ -60,11 +60,11 @@ export function revisionHeader(revision: number): rpc.ResponseHeader {
 }
 
 /** Converts stored pairs to the form that clients see. */
-export function* toRpcKeyValues(kvs: readonly KeyValue[], pace: Pace): Sliced<RpcKeyValue[]> {
+export function* toRpcKeyValues(kvs: readonly KeyValue[], pace: SliceBudget): Sliced<RpcKeyValue[]> {
   const converted: RpcKeyValue[] = [];
   for (const kv of kvs) {
     converted.push(toRpcKeyValue(kv));
-    if (pace.spent(CONVERTED_ROWS)) yield;
+    if (pace.consume(CONVERTED_ROWS)) yield;
   }
   return converted;
 }
@@ -75,7 +75,7 @@ export function toRangeResponse(result: RangeResult): rpc.RangeResponse {
 }
 
 /** Like {@link toRangeResponse}, for results that may be long. */
-export function* toLongRangeResponse(result: RangeResult, pace: Pace): Sliced<rpc.RangeResponse> {
+export function* toLongRangeResponse(result: RangeResult, pace: SliceBudget): Sliced<rpc.RangeResponse> {
   return rangeResponse(result, yield* toRpcKeyValues(result.kvs, pace));
 }
 

@@ -74,7 +74,7 @@ export class EntryApplier {
     if (kind === undefined) {
       // Skipping it would let this member's state diverge from the others'.
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `entry ${entry.index} of the log was written by a newer confetd, and this version can't apply it: start a newer one with the same data directory`,
       );
     }

@@ -1,4 +1,4 @@
-import type { ConfetdError, Eventual } from '../../../lib/index.js';
+import type { ConfetdError, Thenable } from '../../../lib/index.js';
 import { assert } from '../../../lib/index.js';
 
 /** An outcome that nobody has asked for yet. */
@@ -8,7 +8,7 @@ type Settled = { readonly response: unknown } | { readonly error: ConfetdError }
  * A request on its way through the log, and its outcome at the same time: every put creates this object and nothing
  * else to wait for. The type of the response depends on the request.
  */
-export class Proposal implements Eventual<unknown> {
+export class Proposal implements Thenable<unknown> {
   readonly sequence: number;
   /** The encoded request. */
   readonly data: Buffer;

@@ -1,4 +1,4 @@
-import type { Eventual } from '../../../lib/index.js';
+import type { Thenable } from '../../../lib/index.js';
 import { etcdError, messageOf } from '../../../lib/index.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import type { MemberChange } from '../../../proto/generated/member.js';
@@ -48,7 +48,7 @@ export class Proposer {
   }
 
   /** Proposes a request. The result is what apply returned here, with a complete header. */
-  propose<T>(kind: RequestKind, author = BY_MEMBER): Eventual<T> {
+  propose<T>(kind: RequestKind, author = BY_MEMBER): Thenable<T> {
     return this.#submit(kind, author, 0);
   }
 
@@ -56,7 +56,7 @@ export class Proposer {
    * Like {@link propose}, for decisions that this member makes as the leader of its term: they are void once another
    * leads.
    */
-  proposeAsLeader<T>(kind: RequestKind): Eventual<T> {
+  proposeAsLeader<T>(kind: RequestKind): Thenable<T> {
     return this.#submit(kind, BY_MEMBER, this.#parts.raft.term);
   }
 
@@ -70,7 +70,7 @@ export class Proposer {
   }
 
   /** Proposes a membership change; only a leader can do that. The result has the members after it. */
-  changeMembers(change: MemberChange): Eventual<MembersChanged> {
+  changeMembers(change: MemberChange): Thenable<MembersChanged> {
     const { proposals, loop, clock, raft } = this.#parts;
     const proposal = proposals.registerSent(raft.term, clock.monotonicMs());
     const refused = loop.proposeConfChange(toConfChange({ ...change, id: proposals.idOf(proposal) }));
@@ -78,7 +78,7 @@ export class Proposer {
     return proposal;
   }
 
-  #submit<T>(kind: RequestKind, author: Author, boundTo: number): Eventual<T> {
+  #submit<T>(kind: RequestKind, author: Author, boundTo: number): Thenable<T> {
     const { proposals, loop, quota, clock, options } = this.#parts;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
     if (

@@ -34,7 +34,7 @@ export interface DataDirectory {
 
 /**
  * Opens a member's data directory. Creates it if it doesn't exist, which may involve asking the other members. The
- * identity in the directory takes precedence over the flags. Fails with `data_folder` if a newer version wrote it.
+ * identity in the directory takes precedence over the flags. Fails with `data_dir` if a newer version wrote it.
  */
 export async function openDataDirectory(
   options: MemberOptions,

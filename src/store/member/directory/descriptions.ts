@@ -95,13 +95,13 @@ export function refuseSecondLife({ from, description }: Answer, id: bigint): voi
   const who = formatId(id);
   if (removed) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `this member (${who}) was removed from the cluster, says ${from.name}: to bring the host back, \`confetctl member add\` it anew and start it with --initial-cluster-state existing`,
     );
   }
   if (otherInstance) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `member ${who} has already been bootstrapped: ${from.name} has met it with another data directory, and with an empty one it could vote twice. Restore the previous data directory; or ${howToReplace(id)}`,
     );
   }

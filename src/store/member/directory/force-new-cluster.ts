@@ -24,7 +24,7 @@ export interface ForceNewClusterParts {
  * Makes this member the only one, after the others were lost for good. Entries appended to the log, which count as
  * committed, promote it if it is a learner, set its new peer URLs and remove all other members. The whole log counts as
  * committed: any entry may have been acknowledged, and no other member is left to contradict it. Returns the resulting
- * log, which is durable. Fails with `data_folder` if the directory can't be used for this.
+ * log, which is durable. Fails with `data_dir` if the directory can't be used for this.
  */
 export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalContents> {
   const { identity, wal, contents, store, peerUrls } = parts;
@@ -40,7 +40,7 @@ export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalC
   const self = members.find(({ id }) => id === memberId);
   if (self === undefined) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster’s data, so there is nothing to go on with; use the data directory of another member`,
     );
   }

@@ -43,12 +43,12 @@ export function writeIdentity(identity: DirectoryIdentity): Write {
   return { table: 'meta', key: IDENTITY_ROW, value: Buffer.from(JSON.stringify(stored)) };
 }
 
-/** Reads the identity from the state. Fails with `data_folder` if there is none, or if it has another format. */
+/** Reads the identity from the state. Fails with `data_dir` if there is none, or if it has another format. */
 export function readIdentity(directory: string, backend: Backend): DirectoryIdentity {
   const row = backend.get('meta', IDENTITY_ROW);
   if (row === undefined) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `${directory}/member/snap contains no member identity: it is damaged or was not made by confetd; restore it, or give --data-dir another directory`,
     );
   }
@@ -56,7 +56,7 @@ export function readIdentity(directory: string, backend: Backend): DirectoryIden
   if (stored.format !== FORMAT) {
     const writer = stored.format > FORMAT ? 'a newer' : 'an older';
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `the data directory ${directory} was written by ${writer} confetd (format ${stored.format}, this one reads ${FORMAT}); start that version`,
     );
   }

@@ -99,7 +99,7 @@ function commonCluster([first, ...answers]: readonly Answer[]): bigint {
   const other = answers.find(({ description }) => description.clusterId !== clusterId);
   if (other === undefined) return clusterId;
   throw new ConfetdError(
-    'data_folder',
+    'data_dir',
     `--initial-cluster names members of different clusters: ${first.from.name} belongs to ${formatId(clusterId)}, ${other.from.name} to ${formatId(other.description.clusterId)}; name the members of one`,
   );
 }
@@ -107,7 +107,7 @@ function commonCluster([first, ...answers]: readonly Answer[]): bigint {
 function refuseOtherName({ name, peerUrls }: InitialMember, row: Member): void {
   if (row.name === '' || row.name === name) return;
   throw new ConfetdError(
-    'data_folder',
+    'data_dir',
     `${peerUrls.join(', ')} belongs to member ${row.name} (${formatId(row.id)}) of the cluster, but this one is --name ${name}: give it a URL of its own in --initial-advertise-peer-urls and --initial-cluster`,
   );
 }

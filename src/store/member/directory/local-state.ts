@@ -65,7 +65,7 @@ export class LocalState {
     );
   }
 
-  /** Reads the file in `directory`, which may not exist yet. Fails with `data_folder` if it isn't valid JSON. */
+  /** Reads the file in `directory`, which may not exist yet. Fails with `data_dir` if it isn't valid JSON. */
   static async open(disk: Disk, directory: string): Promise<LocalState> {
     const path = `${directory}/local.json`;
     // A process that was killed may have renamed the file into place without syncing the name. From here on it is
@@ -77,7 +77,7 @@ export class LocalState {
       return new LocalState(disk, directory, JSON.parse((await readFile(disk, path)).toString()) as Stored);
     } catch (error) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `${path} is damaged (${messageOf(error)}): restore the whole data directory, or remove this member from the cluster and add it anew with an empty one`,
         { cause: error },
       );

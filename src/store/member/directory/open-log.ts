@@ -37,7 +37,7 @@ export async function openLog(
     const { index } = readApplied(backend);
     if (wal.lastIndex < index) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing; restore the whole data directory from one backup, or give --data-dir another directory`,
       );
     }
@@ -55,7 +55,7 @@ function checkOwner({ identity, walDirectory }: DataDirectory, { metadata }: Wal
   const { nodeId, clusterId } = metadata;
   if (nodeId === identity.memberId && clusterId === identity.clusterId) return;
   throw new ConfetdError(
-    'data_folder',
+    'data_dir',
     `${walDirectory} belongs to member ${formatId(nodeId)} of cluster ${formatId(clusterId)}, but the state beside it to member ${formatId(identity.memberId)} of cluster ${formatId(identity.clusterId)}: restore the whole data directory from one backup, or give --data-dir another directory`,
   );
 }

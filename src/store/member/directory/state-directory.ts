@@ -70,14 +70,14 @@ export class StateDirectory {
     this.#backend = backend;
   }
 
-  /** Opens the live state. Fails with `data_folder` if there is none. {@link settle} must follow. */
+  /** Opens the live state. Fails with `data_dir` if there is none. {@link settle} must follow. */
   static async open(directory: string, ports: StateDirectoryPorts): Promise<StateDirectory> {
     // A process that was killed may have renamed `CURRENT` without syncing the name. From here on it is relied on.
     await ports.disk.syncDirectory(directory);
     const live = await currentName(directory, ports.disk);
     if (!(await ports.disk.exists(`${directory}/${live}`))) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `the state ${directory}/${live} is missing: restore the whole data directory from one backup, or give --data-dir another directory`,
       );
     }
@@ -210,7 +210,7 @@ export class StateDirectory {
 
   /**
    * Brings the directory in line with the log, given the index of the log's newest snapshot record (undefined if there
-   * is none). Must be called before anything uses {@link backend}, which it may replace. Fails with `data_folder` if
+   * is none). Must be called before anything uses {@link backend}, which it may replace. Fails with `data_dir` if
    * the log continues a state that isn't here.
    */
   async settle(snapshotIndex: number | undefined): Promise<Backend> {
@@ -220,7 +220,7 @@ export class StateDirectory {
       const name = nameOf(snapshotIndex);
       if (!(await disk.exists(this.#path(name)))) {
         throw new ConfetdError(
-          'data_folder',
+          'data_dir',
           `the log goes on from a snapshot at entry ${snapshotIndex}, but ${this.#path(this.#live)} holds entry ${index} and there is no ${name} beside it: restore the whole data directory from one backup, or give --data-dir another directory`,
         );
       }
@@ -335,7 +335,7 @@ async function currentName(directory: string, disk: Disk): Promise<string> {
   const name = (await readFile(disk, path)).toString('latin1').replace(/\n$/, '');
   if (NAME.test(name)) return name;
   throw new ConfetdError(
-    'data_folder',
+    'data_dir',
     `${path} should name the live state (db, or db- and 16 hexadecimal digits) and doesn't: restore the whole data directory from one backup, or give --data-dir another directory`,
   );
 }

@@ -9,7 +9,7 @@ const IS_SEGMENT = /\.wal$/;
 /**
  * The directory of a member's WAL: `member/wal`, or the one that the file `member/wal-dir` names, so that a start without
  * --wal-dir finds it too. If `wanted` is another directory, the WAL is moved there first; a move that was interrupted
- * starts again. Fails with `data_folder` if `wanted` contains another WAL or if the current directory is missing or empty.
+ * starts again. Fails with `data_dir` if `wanted` contains another WAL or if the current directory is missing or empty.
  */
 export async function walDirectoryOf(
   directory: string,
@@ -22,7 +22,7 @@ export async function walDirectoryOf(
     : `${directory}/member/wal`;
   if (!(await disk.exists(current)) || !(await disk.list(current)).some((name) => IS_SEGMENT.test(name))) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `the WAL of ${directory} is in ${current}, which doesn't exist or is empty: mount its disk, or restore it from the same backup as the data directory`,
     );
   }
@@ -46,7 +46,7 @@ async function copyWal(from: string, to: string, disk: Disk): Promise<void> {
   const segments = names.filter((name) => IS_SEGMENT.test(name));
   if (segments.length > 0 && !names.includes(INCOMPLETE)) {
     throw new ConfetdError(
-      'data_folder',
+      'data_dir',
       `--wal-dir ${to} contains the WAL of another member or of an earlier data directory: choose an empty directory, or move these files away`,
     );
   }

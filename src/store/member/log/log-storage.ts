@@ -51,13 +51,13 @@ export class MemberLog implements LogStorage {
   /** First indexes of the reads in progress. */
   readonly #fetching = new Set<number>();
 
-  /** Fails with `data_folder` if log and state can't belong together. */
+  /** Fails with `data_dir` if log and state can't belong together. */
   constructor(options: MemberLogOptions) {
     const { wal, base, entries } = options;
     const logged = wal.term(base.index);
     if (logged !== undefined && logged !== base.term) {
       throw new ConfetdError(
-        'data_folder',
+        'data_dir',
         `the state has applied entry ${base.index} of term ${base.term}, and in the log that entry is of term ${logged}: log and state are not of one data directory; restore the whole data directory from one backup`,
       );
     }

@@ -16,7 +16,7 @@ import { peerListenerRequiredError } from './peer-listener.js';
 
 /**
  * Determines the identity of the member of a new data directory. `instance` is the random ID of that directory. Fails
- * with `data_folder` if the other members report that it must not join, or not with these settings.
+ * with `data_dir` if the other members report that it must not join, or not with these settings.
  */
 export async function bootstrap(
   options: MemberOptions,
@@ -68,14 +68,14 @@ async function begin(
 function refuseOtherCluster({ from, description }: Answer, clusterId: bigint): void {
   if (description.clusterId === clusterId) return;
   throw new ConfetdError(
-    'data_folder',
+    'data_dir',
     `the flags make cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join a cluster that runs, \`confetctl member add\` this member first and start it with --initial-cluster-state existing`,
   );
 }
 
 function loneMemberError({ name, peerUrls }: Informant): ConfetdError {
   return new ConfetdError(
-    'data_folder',
+    'data_dir',
     `the flags make a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, \`confetctl member add\` this member there and start it with --initial-cluster-state existing; if its keys aren't needed, start ${name} with an empty --data-dir`,
   );
 }

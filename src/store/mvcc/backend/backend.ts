@@ -1,6 +1,6 @@
 import type { ByteString } from '../../../lib/index.js';
 import { ConfetdError } from '../../../lib/index.js';
-import type { Rest } from '../../../lib/io/index.js';
+import type { Delay } from '../../../lib/io/index.js';
 
 /**
  * Tables of the state. `latest`: key → its newest version. `past`: (key, revision) → a version that was replaced or
@@ -63,7 +63,7 @@ export interface BackendCopy {
    * Frees the copy's resources; must be called however reading ended. Removing the copy delays other users of the disk,
    * so callers that aren't in a hurry pass `rest`, which pauses between steps.
    */
-  close(rest?: Rest): Promise<void>;
+  close(rest?: Delay): Promise<void>;
 }
 
 /** Sizes of a state in bytes. */

@@ -3,7 +3,7 @@ import { damagedDatabase } from './lmdb-errors.js';
 import { META_BYTES, minFileLength } from './lmdb-file.js';
 
 /**
- * Fails with `data_folder` if a database file is clearly truncated: LMDB maps the file, and reading past its end would
+ * Fails with `data_dir` if a database file is clearly truncated: LMDB maps the file, and reading past its end would
  * kill the process without a message. A missing or empty file is a new database.
  */
 export async function checkLength(disk: Disk, directory: string, name: string): Promise<void> {

@@ -47,13 +47,13 @@ export function openFailure(directory: string, error: unknown): ConfetdError {
   }
   if (systemCode(error) === 'EEXIST') {
     return new ConfetdError(
-      'data_folder',
+      'data_dir',
       `${directory} is a file, so this is an etcd data directory: stop etcd and create a member from the file with \`confetctl snapshot restore ${directory} --skip-hash-check --data-dir NEW-DIRECTORY\``,
       { cause: error },
     );
   }
   return new ConfetdError(
-    'data_folder',
+    'data_dir',
     `can't open the database in ${directory}: ${messageOf(error)}; check its owner, mode and free space`,
     { cause: error },
   );
@@ -62,7 +62,7 @@ export function openFailure(directory: string, error: unknown): ConfetdError {
 /** The usual cause is a directory that was copied while its daemon was writing. */
 export function damagedDatabase(directory: string, reason: string, cause?: unknown): ConfetdError {
   return new ConfetdError(
-    'data_folder',
+    'data_dir',
     `the database in ${directory} is damaged (${reason}): it was probably copied while confetd was running. To back up a running member, use \`confetctl snapshot save\`, or copy its data directory while it is stopped. If other members are running, remove this one from the cluster and add it again with an empty directory`,
     { cause },
   );

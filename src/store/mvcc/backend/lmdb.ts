@@ -70,16 +70,16 @@ export class LmdbBackend implements Backend {
     ) as Record<TableName, Table>;
   }
 
-  /** Throws `data_folder` if LMDB can't open or create the database, and `config` for an untested lmdb. */
+  /** Throws `data_dir` if LMDB can't open or create the database, and `config` for an untested lmdb. */
   static async open(options: LmdbOptions): Promise<LmdbBackend> {
     const lmdb = await loadLmdb();
     // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    const { openPrivately } = await import('../../../lib/node/private-open.js');
+    const { openCloseOnExec } = await import('../../../lib/node/close-on-exec.js');
     try {
       await makeLockFile(options.disk, options.directory);
       await checkLength(options.disk, options.directory, DATA_FILE);
       // LMDB opens its data file without O_CLOEXEC.
-      const root = openPrivately(() => lmdb.open<Buffer, Buffer>(openOptions(options)));
+      const root = openCloseOnExec(() => lmdb.open<Buffer, Buffer>(openOptions(options)));
       return new LmdbBackend(root, options);
     } catch (error) {
       throw error instanceof ConfetdError ? error : openFailure(options.directory, error);

@@ -1,4 +1,4 @@
-import type { ByteString, Pace, Sliced } from '../../../lib/index.js';
+import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
 import { type Bounds, latestBounds } from '../keys.js';
 import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf, visibleAt } from '../record.js';
 import type { TableAccess } from '../table-access.js';
@@ -192,10 +192,10 @@ function comparator({ order, target }: RangeQuery): ((a: KeyValue, b: KeyValue) 
 /** Reads a range to its end. `newest` is the store or the open transaction; the store may move on between slices. */
 export function* scanInSlices(
   scan: RangeScan,
-  pace: Pace,
+  pace: SliceBudget,
   newest: { readonly revision: number },
 ): Sliced<RangeResult> {
   const most = Math.min(SLICE_ROWS, pace.rows);
-  while (!scan.done) if (pace.spent(scan.slice(most, newest.revision))) yield;
+  while (!scan.done) if (pace.consume(scan.slice(most, newest.revision))) yield;
   return scan.result();
 }

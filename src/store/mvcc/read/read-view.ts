@@ -1,4 +1,4 @@
-import type { ByteString, Pace, Sliced } from '../../../lib/index.js';
+import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
 import { etcdError } from '../../../lib/index.js';
 import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
@@ -25,11 +25,11 @@ export interface ViewHost {
  */
 export class RevisionView implements ReadView {
   readonly revision: number;
-  readonly pace: Pace;
+  readonly pace: SliceBudget;
   readonly #host: ViewHost;
   readonly #compacted: number;
 
-  constructor(host: ViewHost, pace: Pace) {
+  constructor(host: ViewHost, pace: SliceBudget) {
     this.#host = host;
     this.pace = pace;
     this.revision = host.revision;

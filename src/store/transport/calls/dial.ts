@@ -75,7 +75,7 @@ export class PeerSession {
   }
 
   /** To be called when data arrives from the peer. */
-  readonly markAlive = (): void => this.#keepAlive.heard();
+  readonly markAlive = (): void => this.#keepAlive.onActivity();
 
   /** Aborts all calls. */
   destroy(reason?: Error): void {

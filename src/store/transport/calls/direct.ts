@@ -1,9 +1,9 @@
 import http, { type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { framed } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { KeepAlive } from '../../../lib/io/index.js';
+import { framed } from '../../../proto/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type ConnectPorts, connectSocket } from './dial.js';
@@ -34,7 +34,7 @@ export class DirectConnection {
       () => socket.write(PING),
       () => this.destroy(),
     );
-    socket.on('data', () => this.#keepAlive.heard());
+    socket.on('data', () => this.#keepAlive.onActivity());
     socket.on('close', () => this.#keepAlive.stop());
   }
 
@@ -49,7 +49,7 @@ export class DirectConnection {
 
   onceDrained(then: () => void): void {
     this.#socket.once('drain', () => {
-      this.#keepAlive.heard();
+      this.#keepAlive.onActivity();
       then();
     });
   }

@@ -4,7 +4,8 @@ import {
   constants,
   type IncomingHttpHeaders,
 } from 'node:http2';
-import { ConfetdError, type ErrorCode, framed, MessageReader, messageOf } from '../../../lib/index.js';
+import { ConfetdError, type ErrorCode, messageOf } from '../../../lib/index.js';
+import { framed, MessageReader } from '../../../proto/index.js';
 import { connectError } from './connect-error.js';
 
 /** A method of the generated service. */

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, MESSAGE_HEAD_BYTES, writeMessageHead } from '../../../lib/index.js';
+import { ConfetdError } from '../../../lib/index.js';
 import { type Hello, SnapshotPart } from '../../../proto/generated/peer.js';
 import type { Message } from '../../../proto/generated/raft.js';
-import { EMPTY, WireType } from '../../../proto/index.js';
+import { EMPTY, MESSAGE_PREFIX_BYTES, WireType, writeMessagePrefix } from '../../../proto/index.js';
 
 /** The field of a part that has its data. */
 const DATA = 4;
@@ -45,8 +45,8 @@ export function framePart(part: SnapshotPart): readonly Buffer[] {
   const writer = SnapshotPart.encode({ ...part, data: EMPTY });
   if (data.length > 0) writer.tag(DATA, WireType.LengthDelimited).uint32(data.length);
   const fields = writer.finish();
-  const head = Buffer.alloc(MESSAGE_HEAD_BYTES);
-  writeMessageHead(head, fields.length + data.length);
+  const head = Buffer.alloc(MESSAGE_PREFIX_BYTES);
+  writeMessagePrefix(head, fields.length + data.length);
   return data.length === 0 ? [head, fields] : [head, fields, data];
 }
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatDuration, parseDuration } from '../../../../src/lib/duration.js';
-import type { FlagSet } from '../../../../src/lib/flags/flag.js';
-import { parseFlags } from '../../../../src/lib/flags/flags.js';
-import { settle } from '../../../../src/lib/flags/settings.js';
+import { parseFlags } from '../../../../src/lib/flags/parse.js';
+import { resolveSettings } from '../../../../src/lib/flags/settings.js';
+import type { FlagSet } from '../../../../src/lib/flags/spec.js';
 import { flagLines } from '../../../../src/lib/flags/usage.js';
 
 const FLAGS = {
@@ -24,7 +24,7 @@ const FLAGS = {
   },
 } as const satisfies FlagSet;
 
-const valuesOf = (...argv: string[]) => settle(FLAGS, parseFlags(FLAGS, argv)).values;
+const valuesOf = (...argv: string[]) => resolveSettings(FLAGS, parseFlags(FLAGS, argv)).values;
 const restOf = (...argv: string[]) => parseFlags(FLAGS, argv, { interspersed: true });
 
 describe('Go-style flags', () => {
@@ -135,7 +135,7 @@ describe('precedence', () => {
     entries: { name: 'file', 'snapshot-count': 7, node: ['x', 'y'], onetime: true },
   };
   const settled = (argv: string[], env: Record<string, string>) =>
-    settle(FLAGS, parseFlags(FLAGS, argv), { env, envPrefixes: prefixes, file });
+    resolveSettings(FLAGS, parseFlags(FLAGS, argv), { env, envPrefixes: prefixes, file });
 
   test('flag, then CONFETD_, ETCD_, CONFD_, then the file, then the default', () => {
     const env: Record<string, string> = { CONFETD_NAME: 'confetd', ETCD_NAME: 'etcd', CONFD_NAME: 'confd' };
@@ -179,7 +179,9 @@ describe('precedence', () => {
 
   test("a file's bad value names the key and the file", () => {
     const bad = { path: 'etcd.yml', entries: { name: { a: 1 } } };
-    expect(() => settle(FLAGS, parseFlags(FLAGS, []), { file: bad })).toThrow('for name in etcd.yml');
+    expect(() => resolveSettings(FLAGS, parseFlags(FLAGS, []), { file: bad })).toThrow(
+      'for name in etcd.yml',
+    );
   });
 });
 

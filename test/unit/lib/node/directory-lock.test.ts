@@ -6,13 +6,13 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { build } from 'rolldown';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { acquire } from '../../../../src/lib/node/directory-lock.js';
+import { lockDirectory } from '../../../../src/lib/node/directory-lock.js';
 
 /** What a contender says once it knows: `locked`, or the error. It ends, releasing, when its input does. */
 const CONTENDER = `
-import { acquire } from './directory-lock.js';
+import { lockDirectory } from './directory-lock.js';
 try {
-  const lock = await acquire(process.argv[2]);
+  const lock = await lockDirectory(process.argv[2]);
   console.log('locked');
   process.stdin.resume().once('end', async () => { await lock.release(); process.exit(0); });
 } catch (error) {
@@ -71,10 +71,10 @@ describe('the lock of a data directory', () => {
     expect(holder.said).toBe('locked');
     const other = await contend();
     expect(other.said).toBe(
-      `folder_in_use data directory ${directory} is in use by another confetd (pid ${holder.child.pid}): stop it, or set ` +
+      `data_dir_in_use data directory ${directory} is in use by another confetd (pid ${holder.child.pid}): stop it, or set ` +
         '--data-dir to another directory',
     );
-    await expect(acquire(directory)).rejects.toMatchObject({ code: 'folder_in_use' });
+    await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'data_dir_in_use' });
   });
 
   it('ends with its process: after kill -9 the next one takes over, again and again', async () => {
@@ -89,8 +89,8 @@ describe('the lock of a data directory', () => {
 
   it('ends with release, in the same process too', async () => {
     for (let round = 0; round < 3; round++) {
-      const lock = await acquire(directory);
-      await expect(acquire(directory)).rejects.toMatchObject({ code: 'folder_in_use' });
+      const lock = await lockDirectory(directory);
+      await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'data_dir_in_use' });
       await lock.release();
     }
   });
@@ -102,13 +102,13 @@ describe('the lock of a data directory', () => {
       const winners = all.filter(({ said }) => said === 'locked');
       expect(winners).toHaveLength(1);
       for (const { said } of all)
-        expect(said).toMatch(/^(locked$|folder_in_use .* is in use by another confetd)/);
+        expect(said).toMatch(/^(locked$|data_dir_in_use .* is in use by another confetd)/);
     });
   }
 
   it('of 20 that race in one process over a dead lock, exactly one wins', async () => {
     for (let round = 0; round < 20; round++) {
-      const all = await Promise.allSettled(Array.from({ length: 20 }, () => acquire(directory)));
+      const all = await Promise.allSettled(Array.from({ length: 20 }, () => lockDirectory(directory)));
       const winners = all.filter((each) => each.status === 'fulfilled');
       expect(winners).toHaveLength(1);
       await winners[0]?.value.release();
@@ -116,8 +116,8 @@ describe('the lock of a data directory', () => {
   });
 
   it('a directory that is missing is a sentence', async () => {
-    await expect(acquire(join(directory, 'none'))).rejects.toMatchObject({
-      code: 'data_folder',
+    await expect(lockDirectory(join(directory, 'none'))).rejects.toMatchObject({
+      code: 'data_dir',
       message: expect.stringContaining('ENOENT'),
     });
   });

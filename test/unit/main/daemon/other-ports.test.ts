@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { parseFlags } from '../../../../src/lib/flags/flags.js';
-import { settle } from '../../../../src/lib/flags/settings.js';
+import { parseFlags } from '../../../../src/lib/flags/parse.js';
+import { resolveSettings } from '../../../../src/lib/flags/settings.js';
 import { commandWithOtherPorts } from '../../../../src/main/daemon/other-ports.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';
 
 function suggest(argv: string[]): string {
-  return commandWithOtherPorts(argv, settle(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv)).values);
+  return commandWithOtherPorts(argv, resolveSettings(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv)).values);
 }
 
 test('all ports move together, and everything else that was typed stays', () => {

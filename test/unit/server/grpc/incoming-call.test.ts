@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { framed } from '../../../../src/lib/grpc-framing.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
+import { framed } from '../../../../src/proto/grpc-framing.js';
 import type { GrpcService, OpenStream, UnaryHandler } from '../../../../src/server/grpc/call.js';
 import { grpcServer } from '../../../../src/server/grpc/server.js';
 import { CODE } from '../../../../src/server/http2/errors.js';

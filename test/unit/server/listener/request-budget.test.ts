@@ -3,8 +3,8 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { framed } from '../../../../src/lib/grpc-framing.js';
 import { KVService } from '../../../../src/proto/generated/etcd_rpc.js';
+import { framed } from '../../../../src/proto/grpc-framing.js';
 import { RequestBudget } from '../../../../src/server/listener/request-budget.js';
 import { Harness } from '../harness.js';
 

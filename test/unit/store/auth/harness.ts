@@ -1,6 +1,6 @@
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { atOnce } from '../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
 import type { AuthChange } from '../../../../src/proto/generated/member.js';
 import { AuthState } from '../../../../src/store/auth/state.js';
@@ -28,7 +28,7 @@ export class Cluster {
     let refused: unknown;
     entry(this.store, (txn) => {
       try {
-        atOnce(this.state.apply(txn, { change }, index));
+        runToCompletion(this.state.apply(txn, { change }, index));
       } catch (error) {
         refused = error;
       }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { atOnce } from '../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { Lessor, MAX_TTL_SECONDS } from '../../../../src/store/lease/lessor.js';
 import { Store } from '../../../../src/store/mvcc/store.js';
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
@@ -34,7 +34,7 @@ function setUp(backend = new MemoryBackend(), sliceRows?: number) {
     entry,
     grant: (id: bigint, ttl: number): void => entry((txn) => lessor.grant(txn, id, ttl)),
     put: (key: string, lease: bigint) => entry((txn) => txn.put(key, Buffer.from('v'), lease)),
-    revoke: (id: bigint) => entry((txn) => atOnce(lessor.revoke(txn, id))),
+    revoke: (id: bigint) => entry((txn) => runToCompletion(lessor.revoke(txn, id))),
   };
 }
 
@@ -60,12 +60,12 @@ describe('lessor', () => {
     const first = revoke(1n);
     first.slices.next();
     expect([lessor.has(1n), lessor.list(), lessor.renew(1n)]).toEqual([true, [1n, 2n], 10]);
-    atOnce(first.slices);
+    runToCompletion(first.slices);
     expect(lessor.has(1n)).toBe(true);
     first.txn.end(store.applied.index + 1, 1);
     expect([lessor.has(1n), lessor.list(), store.leaseKeys(1n)]).toEqual([false, [2n], []]);
     const second = revoke(2n);
-    atOnce(second.slices);
+    runToCompletion(second.slices);
     await store.halt();
     expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Eventual } from '../../../../src/lib/eventual.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
+import type { Thenable } from '../../../../src/lib/thenable.js';
 import {
   DeleteRangeRequest,
   LeaseGrantRequest,
@@ -46,7 +46,7 @@ async function fill(member: Member, round = 0): Promise<void> {
 }
 
 /** Three long entries, one after the other. */
-const LONG: readonly ((member: Member) => Eventual<unknown>)[] = [
+const LONG: readonly ((member: Member) => Thenable<unknown>)[] = [
   (member) => member.deleteRange(remove('/a/', '/a0')),
   (member) => member.leaseRevoke({ ID: LEASE }),
   (member) =>

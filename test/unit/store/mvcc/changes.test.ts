@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { assert } from '../../../../src/lib/assert.js';
-import { atOnce, Pace } from '../../../../src/lib/sliced.js';
+import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import {
   type Change,
   type ChangePosition,
@@ -24,7 +24,7 @@ const ORIGIN: Origin = {
 function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: ChangePosition }) {
   const before = { revision: store.revision + 1, sub: 0 };
   const host = { rows: store.tables, compacted: store.compactedRevision };
-  return atOnce(readChanges(host, { before, ...query }, new Pace(10)));
+  return runToCompletion(readChanges(host, { before, ...query }, new SliceBudget(10)));
 }
 
 /** All pages, of this many changes each. */
@@ -101,7 +101,7 @@ it('names the author of each change in a revision, and tells the end of a lease 
   txn.put('a', Buffer.from('1'), 5n);
   txn.put('b', Buffer.from('1'), 5n);
   txn.end(1, 1);
-  entry(store, (own) => atOnce(own.deleteLeaseKeys(5n)));
+  entry(store, (own) => runToCompletion(own.deleteLeaseKeys(5n)));
   for (const key of ['a', 'b']) {
     expect(changes(store, key)).toMatchObject([
       { expired: true, origin: undefined },

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { atOnce } from '../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../src/lib/sliced.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { RangeResult } from '../../../../src/store/mvcc/types.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
@@ -82,14 +82,14 @@ describe('bugs that etcd had', () => {
     put(store, 'a', '3');
     await compact(store, 3);
     const txn = store.begin();
-    expect(() => atOnce(txn.range(query('a', '', { revision: 2 })))).toThrow(
+    expect(() => runToCompletion(txn.range(query('a', '', { revision: 2 })))).toThrow(
       'etcdserver: mvcc: required revision has been compacted',
     );
-    expect(() => atOnce(txn.range(query('a', '', { revision: 5 })))).toThrow(
+    expect(() => runToCompletion(txn.range(query('a', '', { revision: 5 })))).toThrow(
       'etcdserver: mvcc: required revision is a future revision',
     );
     txn.put('a', Buffer.from('4'), 0n);
-    expect(atOnce(txn.range(query('a', '', { revision: 4 }))).kvs.map(show)).toEqual(['a=3 2/4/3']);
+    expect(runToCompletion(txn.range(query('a', '', { revision: 4 }))).kvs.map(show)).toEqual(['a=3 2/4/3']);
     txn.end(store.applied.index + 1, 1);
     expect(await pairs(store, 0)).toEqual(['a=4 2/5/4']);
   });

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { atOnce, type Sliced } from '../../../../src/lib/sliced.js';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import { rangeQuery } from '../../../../src/store/mvcc/read/range-query.js';
 import { Store } from '../../../../src/store/mvcc/store.js';
@@ -65,7 +65,7 @@ export function put(store: Store, key: string, value = key, lease = 0n): void {
 }
 
 export function remove(store: Store, key: string, end = ''): void {
-  entry(store, (txn) => atOnce(txn.deleteRange(key, end)));
+  entry(store, (txn) => runToCompletion(txn.deleteRange(key, end)));
 }
 
 /** A pair in one line: `key=value create/mod/version`. */

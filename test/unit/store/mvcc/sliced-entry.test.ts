@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { atOnce, type Sliced } from '../../../../src/lib/sliced.js';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import type { Row, RowRange, TableName } from '../../../../src/store/mvcc/backend/backend.js';
 import { TABLES } from '../../../../src/store/mvcc/backend/backend.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
@@ -53,7 +53,7 @@ function halfWay(sliceRows = 2) {
   slices.next();
   slices.next();
   const finish = (): void => {
-    atOnce(slices);
+    runToCompletion(slices);
     txn.end(store.applied.index + 1, 1);
   };
   return { backend, store, txn, finish };
@@ -88,9 +88,14 @@ describe('an entry in slices', () => {
   it('sees its own writes', async () => {
     const { txn, finish } = halfWay(100);
     expect(txn.get('a')?.value.toString()).toBe('new');
-    expect(atOnce(txn.range(all)).kvs.map(({ key }) => key)).toEqual(['a', name(0), name(1), name(9)]);
-    expect(atOnce(txn.range(query('', '\0', { countOnly: true }))).count).toBe(4);
-    expect(atOnce(txn.range(query('', '\0', { revision: 2 }))).kvs).toHaveLength(10);
+    expect(runToCompletion(txn.range(all)).kvs.map(({ key }) => key)).toEqual([
+      'a',
+      name(0),
+      name(1),
+      name(9),
+    ]);
+    expect(runToCompletion(txn.range(query('', '\0', { countOnly: true }))).count).toBe(4);
+    expect(runToCompletion(txn.range(query('', '\0', { revision: 2 }))).kvs).toHaveLength(10);
     expect(txn.rangeSingleKey(query(name(3))).kvs).toEqual([]);
     expect(txn.revision).toBe(3);
     expect(() => finish()).not.toThrow();
@@ -173,7 +178,7 @@ describe('an entry in slices', () => {
         if (each.applied.index === 0) fill(each, 10, 5n);
         entry(each, (next) => {
           next.put('a', Buffer.from('new'), 7n);
-          atOnce(next.deleteRange(name(2), name(9)));
+          runToCompletion(next.deleteRange(name(2), name(9)));
         });
         await each.flush();
       }
@@ -276,7 +281,7 @@ describe('an entry in slices', () => {
                   else into.push(yield* txn.range(query(each.read, '\0')));
                 }
               };
-            entry(whole, (txn) => atOnce(run(answers[0] ?? [])(txn)));
+            entry(whole, (txn) => runToCompletion(run(answers[0] ?? [])(txn)));
             await slicedEntry(sliced, run(answers[1] ?? []));
             expect(answers[1]).toEqual(answers[0]);
           }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messageOf } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { atOnce, type Sliced } from '../../../../src/lib/sliced.js';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { RangeQuery, RangeResult, StoreEvent, Watcher } from '../../../../src/store/mvcc/types.js';
@@ -188,7 +188,7 @@ async function run(pair: Pair, step: Step, reopen: () => Promise<Store>): Promis
   const { model } = pair;
   switch (step.do) {
     case 'txn': {
-      const atOnceAgain = (store: Store) => entry(store, (txn) => atOnce(runOps(txn, step.ops)));
+      const atOnceAgain = (store: Store) => entry(store, (txn) => runToCompletion(runOps(txn, step.ops)));
       if (step.sliced) {
         await runInSlices(pair, step.ops);
         pair.applied(atOnceAgain);

@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { atOnce } from '../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { V2Record } from '../../../../src/proto/generated/store.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import { MAX_KEY_COST } from '../../../../src/store/mvcc/keys.js';
@@ -57,7 +57,7 @@ describe('store', () => {
     // The last keys first: what is compacted first is what the reads come to last.
     entry(store, (txn) => {
       for (let at = 4_999; at >= 0; at--) {
-        if (at % 3 === 0) atOnce(txn.deleteRange(name(at), ''));
+        if (at % 3 === 0) runToCompletion(txn.deleteRange(name(at), ''));
         else txn.put(name(at), Buffer.from('changed'), 0n);
       }
     });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { atOnce, Pace } from '../../../../src/lib/sliced.js';
+import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import { KeyValue } from '../../../../src/proto/generated/etcd_kv.js';
 import { Lessor } from '../../../../src/store/lease/lessor.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
@@ -83,7 +83,7 @@ test('a state survives the way through etcd’s format: every readable revision,
           }
           for (const one of each) {
             if ('put' in one) txn.put(one.put, Buffer.from(one.value), one.lease);
-            else atOnce(txn.deleteRange(one.remove, ''));
+            else runToCompletion(txn.deleteRange(one.remove, ''));
           }
         });
       }
@@ -128,12 +128,14 @@ test('so do the author and the time of each change, and the reason of a deletion
   txn.put('b', Buffer.from('1'), 5n);
   txn.end(1, 1);
   const expiry = store.begin({ ...origin, user: '', byMember: true });
-  atOnce(expiry.deleteLeaseKeys(5n));
+  runToCompletion(expiry.deleteLeaseKeys(5n));
   expiry.end(2, 1);
   await store.flush();
   const restored = openStore(await imported(await exported(backend)));
   const query = { key: '', end: '\0', before: { revision: 9, sub: 0 }, limit: 0 };
-  const { changes } = atOnce(readChanges({ rows: restored.tables, compacted: 0 }, query, new Pace(10)));
+  const { changes } = runToCompletion(
+    readChanges({ rows: restored.tables, compacted: 0 }, query, new SliceBudget(10)),
+  );
   expect(
     changes.map(({ key: of, revision, expired, origin: by }) => [of, revision, expired, by?.user]),
   ).toEqual([

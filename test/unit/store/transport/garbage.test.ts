@@ -5,7 +5,6 @@ import net from 'node:net';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import { framed } from '../../../../src/lib/grpc-framing.js';
 import {
   MessageBatch,
   type PeerRequest,
@@ -16,6 +15,7 @@ import {
   type Welcome,
 } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
+import { framed } from '../../../../src/proto/grpc-framing.js';
 import { append, entry, eventually, helloOf, message, type NodeOptions, PeerNode } from './harness.js';
 
 const closing: (() => Promise<void>)[] = [];

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MessageReader } from '../../../../src/lib/grpc-framing.js';
 import { MessageBatch } from '../../../../src/proto/generated/peer.js';
 import type { Message } from '../../../../src/proto/generated/raft.js';
+import { MessageReader } from '../../../../src/proto/grpc-framing.js';
 import { MessageEncoder } from '../../../../src/store/transport/message-encoder.js';
 
 const count = fc.oneof(

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import net from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Rest } from '../../../../src/lib/io/clock.js';
+import type { Delay } from '../../../../src/lib/io/clock.js';
 import { Refusal } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import type { OutgoingSnapshot } from '../../../../src/store/transport/types.js';
@@ -38,7 +38,7 @@ class Copy implements OutgoingSnapshot {
     return hash.digest('hex');
   }
 
-  close(_rest?: Rest): Promise<void> {
+  close(_rest?: Delay): Promise<void> {
     this.closed++;
     return Promise.resolve();
   }

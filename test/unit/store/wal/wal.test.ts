@@ -178,13 +178,13 @@ describe('Wal', () => {
   it('refuses to make a log where there is one', async () => {
     const disk = await machine();
     await (await createLog(disk)).close();
-    await expect(createLog(disk)).rejects.toMatchObject({ code: 'data_folder' });
+    await expect(createLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
   });
 
   it('refuses a directory without a log, and a newer format', async () => {
     const disk = await machine();
     await disk.makeDirectory(DIRECTORY);
-    await expect(openLog(disk)).rejects.toMatchObject({ code: 'data_folder' });
+    await expect(openLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
     const encoder = new Encoder(0);
     encoder.addCrc();
     encoder.addMetadata(Metadata.encode({ ...METADATA, format: WAL_FORMAT + 1 }).finish());
@@ -192,7 +192,7 @@ describe('Wal', () => {
     await file.write(0, encoder.batch);
     await file.close();
     await expect(openLog(disk)).rejects.toMatchObject({
-      code: 'data_folder',
+      code: 'data_dir',
       message: expect.stringContaining('newer version'),
     });
   });

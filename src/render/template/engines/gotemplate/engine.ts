@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
 import { ConfetdError, isWithin, messageOf } from '../../../../lib/index.js';
-import { placeOfBadByte } from '../../../../lib/text/index.js';
+import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { type Inclusion, inclusions } from './inclusions.js';
@@ -104,7 +104,7 @@ export class GoTemplateEngine implements TemplateEngine {
     const refused = (why: string, cause?: unknown): ConfetdError =>
       asked === undefined ? unprocessable(path, why, cause) : refusal(asked, `${path} ${why}`, cause);
     const bytes = await readTemplateFile(this.#disk, path, refused);
-    if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${placeOfBadByte(bytes).line}`);
+    if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${invalidUtf8Position(bytes).line}`);
     return bytes.toString('utf8');
   }
 }

@@ -1,4 +1,4 @@
-import { bytesOf, byteText, goQuote, hasLoneBytes, shortened } from '../../../../lib/text/index.js';
+import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../../lib/text/index.js';
 import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
@@ -81,13 +81,13 @@ export class Run extends RenderRun {
   error(message: string, cause?: unknown): ExecError {
     const { node } = this;
     const { name, source } = this.running;
-    const shown = shortened(message, MAX_SHOWN);
+    const shown = truncated(message, MAX_SHOWN);
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
     const { at } = node;
     // The column counts bytes, starting at 0.
     const column = Buffer.byteLength(source.text.slice(source.text.lastIndexOf('\n', at - 1) + 1, at));
     const place = `${source.name}:${lineAt(source.text, at)}:${at === 0 ? 0 : column}`;
-    const code = shortened(showNode(node), MAX_SHOWN);
+    const code = truncated(showNode(node), MAX_SHOWN);
     return new ExecError(`template: ${place}: executing ${goQuote(name)} at <${code}>`, shown, cause);
   }
 

@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../../lib/index.js';
-import { shortened, wellFormed } from '../../../../lib/text/index.js';
+import { truncated, wellFormed } from '../../../../lib/text/index.js';
 import { FunctionError } from '../../function.js';
 import type { RenderContext, RenderResult, Template } from '../../types.js';
 import type { Value } from '../../values.js';
@@ -70,7 +70,7 @@ export function goTemplate(
 
 /** Quotes a name, because it may come from a key. */
 function quoted(name: string): string {
-  return JSON.stringify(shortened(name, MAX_SHOWN));
+  return JSON.stringify(truncated(name, MAX_SHOWN));
 }
 
 /** Converts an error for the render pipeline. */

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { placeOfBadByte } from '../../../../lib/text/index.js';
+import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { parseHandlebars } from './parse.js';
@@ -44,7 +44,7 @@ export class HandlebarsEngine implements TemplateEngine {
       failure(place, `${path} ${why}`, cause),
     );
     if (isUtf8(bytes)) return bytes.toString('utf8');
-    const bad = { file: path, ...placeOfBadByte(bytes), text: '' };
+    const bad = { file: path, ...invalidUtf8Position(bytes), text: '' };
     throw failure(bad, 'not UTF-8 text: save the template in that encoding');
   }
 }

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { type ConfetdError, messageOf } from '../../../../lib/index.js';
-import { placeAt } from '../../../../lib/text/index.js';
+import { positionAt } from '../../../../lib/text/index.js';
 import { failure } from './sites.js';
 
 /**
@@ -10,7 +10,7 @@ import { failure } from './sites.js';
 export function parseHandlebars(source: string, file: string): hbs.AST.Program {
   const deep = tooDeep(source);
   if (deep !== undefined)
-    throw failure({ file, ...placeAt(source, deep), text: '' }, 'the template is too deeply nested');
+    throw failure({ file, ...positionAt(source, deep), text: '' }, 'the template is too deeply nested');
   try {
     return Handlebars.parseWithoutProcessing(source);
   } catch (error) {

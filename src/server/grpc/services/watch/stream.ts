@@ -1,5 +1,5 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import type { Pace, Sliced } from '../../../../lib/index.js';
+import type { SliceBudget, Sliced } from '../../../../lib/index.js';
 import { ConfetdError, FROM_KEY_END, toByteString } from '../../../../lib/index.js';
 import {
   WatchCreateRequest_FilterType as Filter,
@@ -133,7 +133,7 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
   }
 
   /** Cancels the watchers that the client isn't permitted to have any more. */
-  *#reauthorize(pace: Pace): Sliced<void> {
+  *#reauthorize(pace: SliceBudget): Sliced<void> {
     for (const channel of this.#channels.values()) {
       const refusal = this.#admitted?.refusal(channel.spec.watch);
       if (refusal !== undefined) {
@@ -141,7 +141,7 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
         this.#remove(channel);
         this.#answer({ watchId: channel.spec.id, canceled: true, cancelReason: watchRefusal(refusal) });
       }
-      if (pace.spent(1)) yield;
+      if (pace.consume(1)) yield;
     }
   }
 

@@ -155,7 +155,7 @@ function fakeChild(): { child: ExecChild; signals: string[] } {
       signals.push(signal);
       if (signal === 'SIGTERM') end({ exitCode: 0 });
     },
-    endGroup: () => Promise.resolve(),
+    killProcessGroup: () => Promise.resolve(),
   };
   return { child, signals };
 }

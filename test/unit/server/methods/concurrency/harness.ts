@@ -1,4 +1,4 @@
-import type { Eventual } from '../../../../../src/lib/eventual.js';
+import type { Thenable } from '../../../../../src/lib/thenable.js';
 import { RangeRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { createMethodTable } from '../../../../../src/server/methods/table.js';
 import type { Caller } from '../../../../../src/store/auth/types.js';
@@ -16,7 +16,7 @@ export async function started() {
   await clock.advance(100);
   const versions = { server: '3.4.23', cluster: '3.4.0' };
   const methods = createMethodTable({ member, clock, versions, electionTimeoutMs: 1_000 });
-  const until = <T>(result: Eventual<T>) => clock.until(result);
+  const until = <T>(result: Thenable<T>) => clock.until(result);
   return {
     ...{ clock, member, methods, until },
     grant: (ID: bigint, TTL = 100) => until(methods.Lease.leaseGrant({ ID, TTL })),
@@ -47,7 +47,7 @@ export function client(requiresLeader = false): Caller & { leave(): void } {
 }
 
 /** What a result has come to by now. */
-export function outcomeOf<T>(result: Eventual<T>): { value?: T; error?: unknown } {
+export function outcomeOf<T>(result: Thenable<T>): { value?: T; error?: unknown } {
   const outcome: { value?: T; error?: unknown } = {};
   result.then(
     (value) => {

@@ -9,7 +9,7 @@ test('an entry of a newer version stops the member, with advice', () => {
   const unknown = { index: 9, term: 1, type: 0, data } as Entry;
   expect(() => applier.apply(unknown)).toThrow(
     expect.objectContaining({
-      code: 'data_folder',
+      code: 'data_dir',
       message: expect.stringContaining('start a newer one with the same data directory'),
     }),
   );

@@ -71,7 +71,7 @@ describe('state directory', () => {
       await file.truncate(0);
       await file.write(0, Buffer.from(text));
       await expect(machine.open()).rejects.toMatchObject({
-        code: 'data_folder',
+        code: 'data_dir',
         message: expect.stringMatching(sentence) as string,
       });
     }
@@ -81,7 +81,7 @@ describe('state directory', () => {
     const machine = await new Machine(4).setUp();
     await machine.record(machine.disk, 77);
     await expect(machine.open()).rejects.toMatchObject({
-      code: 'data_folder',
+      code: 'data_dir',
       message: expect.stringMatching(
         /snapshot at entry 77, but .*holds entry 5.*db-000000000000004d/,
       ) as string,

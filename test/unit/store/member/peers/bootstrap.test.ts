@@ -186,7 +186,7 @@ describe('a first member of a new cluster', () => {
     const { clusterId, self } = options.cluster;
     const others = new Others().at(C, { clusterId, otherInstance: true });
     const { code, message } = await others.refusal(options);
-    expect(code).toBe('data_folder');
+    expect(code).toBe('data_dir');
     expect(message).toContain(`member ${formatId(self.id)} has already been bootstrapped: c has met it`);
     expect(message).toContain(`confetctl member remove ${formatId(self.id)}`);
   });

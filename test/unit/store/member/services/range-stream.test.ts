@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Eventual } from '../../../../../src/lib/eventual.js';
+import type { Thenable } from '../../../../../src/lib/thenable.js';
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -22,7 +22,7 @@ async function started(keys: number, valueBytes: number) {
   );
   await clock.until(Promise.all(puts));
   const all = { key: bytes('k'), rangeEnd: bytes('l') };
-  const read = async (fields: Partial<RangeRequest>, between?: (part: number) => Eventual<unknown>) => {
+  const read = async (fields: Partial<RangeRequest>, between?: (part: number) => Thenable<unknown>) => {
     const parts: RangeResponse[] = [];
     for await (const part of member.rangeStream(RangeRequest.fromPartial({ ...all, ...fields }))) {
       parts.push(part);

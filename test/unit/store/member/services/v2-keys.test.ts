@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Eventual } from '../../../../../src/lib/eventual.js';
+import type { Thenable } from '../../../../../src/lib/thenable.js';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -130,7 +130,7 @@ test('a TTL ends when v3 overwrites or deletes its key', async () => {
   const range = DeleteRangeRequest.fromPartial({ key, rangeEnd: end });
   const inTxn = (request: RequestOp['request']) =>
     member.txn(TxnRequest.fromPartial({ success: [{ request }] }));
-  const changes: readonly (() => Eventual<unknown>)[] = [
+  const changes: readonly (() => Thenable<unknown>)[] = [
     () => member.put(PutRequest.fromPartial({ key, value: bytes('2') })),
     () => member.deleteRange(one),
     () => member.deleteRange(range),

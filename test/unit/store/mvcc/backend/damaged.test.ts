@@ -24,7 +24,7 @@ test.each([0.5, 0.001])('a database of which a part was copied says so: %f of it
   const { size } = await stat(file);
   await truncate(file, Math.floor(size * part));
   await expect(open()).rejects.toMatchObject({
-    code: 'data_folder',
+    code: 'data_dir',
     message: expect.stringMatching(
       /was probably copied while confetd was running.*`confetctl snapshot save`/,
     ),
@@ -34,7 +34,7 @@ test.each([0.5, 0.001])('a database of which a part was copied says so: %f of it
 test('etcd’s data directory says what it is', async () => {
   await writeFile(join(directory, 'db'), 'etcd keeps a file here');
   await expect(open()).rejects.toMatchObject({
-    code: 'data_folder',
+    code: 'data_dir',
     message: expect.stringMatching(/this is an etcd data directory.*`confetctl snapshot restore/),
   });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { atOnce } from '../../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../../src/lib/sliced.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { Store } from '../../../../../src/store/mvcc/store.js';
 import { currentPair } from '../../../../support/current-pair.js';
@@ -128,7 +128,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     const { flushedIndex } = store;
     fill();
     const full = next();
-    entry(store, (txn) => atOnce(txn.deleteRange('long/', 'long0')));
+    entry(store, (txn) => runToCompletion(txn.deleteRange('long/', 'long0')));
     expect(await full).toBe(true);
     expect(store.flushedIndex).toBe(flushedIndex);
     expect(currentPair(store, 'long/00000')).toBeUndefined();
@@ -161,7 +161,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     fill();
     for (const name of ['state', 'new']) {
       await expect(open(name)).rejects.toMatchObject({
-        code: 'data_folder',
+        code: 'data_dir',
         message: expect.stringMatching(/no space left.*free space/i) as string,
       });
     }

@@ -1,4 +1,4 @@
-import { shortened } from '../../../../../lib/text/index.js';
+import { truncated } from '../../../../../lib/text/index.js';
 import { tokensOf } from './lexer.js';
 import { showToken, type Token, type TokenType } from './tokens.js';
 
@@ -102,7 +102,7 @@ export class TokenStream {
   fail(message: string): never {
     const { name, text } = this.source;
     throw new ParseError(
-      `template: ${name}:${lineAt(text, this.#newest.at)}: ${shortened(message, MAX_SHOWN)}`,
+      `template: ${name}:${lineAt(text, this.#newest.at)}: ${truncated(message, MAX_SHOWN)}`,
     );
   }
 }

@@ -12,22 +12,22 @@ export function varintBytes(value: number): number {
   return 8;
 }
 
-/** Divides a bigint into two numbers, because BigInt arithmetic is several times slower. */
+/** Splits a bigint into two numbers, because BigInt arithmetic is several times slower. */
 const LONG = new DataView(new ArrayBuffer(8));
 
 /** Writes `value`, a safe non-negative integer, at `at`; returns the offset after it. */
 export function writeVarint(buffer: Buffer, at: number, value: number): number {
   let end = at;
-  let rest = value;
-  while (rest >= 0x8000_0000) {
-    buffer[end++] = (rest % 0x80) | 0x80;
-    rest = Math.floor(rest / 0x80);
+  let remaining = value;
+  while (remaining >= 0x8000_0000) {
+    buffer[end++] = (remaining % 0x80) | 0x80;
+    remaining = Math.floor(remaining / 0x80);
   }
-  while (rest >= 0x80) {
-    buffer[end++] = (rest & 0x7f) | 0x80;
-    rest >>>= 7;
+  while (remaining >= 0x80) {
+    buffer[end++] = (remaining & 0x7f) | 0x80;
+    remaining >>>= 7;
   }
-  buffer[end++] = rest;
+  buffer[end++] = remaining;
   return end;
 }
 

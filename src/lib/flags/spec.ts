@@ -1,16 +1,16 @@
-interface Common {
+interface BaseFlag {
   readonly usage: string;
   /** One-letter form, such as `-w` for `--write-out`. */
   readonly short?: string;
   /** Alternative names of the flag. */
   readonly aliases?: readonly string[];
-  /** Values that the shell offers. */
+  /** Values for shell completion. */
   readonly suggestions?: readonly string[];
   /** Whether the usage text omits the flag. */
   readonly hidden?: boolean;
 }
 
-interface StringFlag extends Common {
+interface StringFlag extends BaseFlag {
   readonly kind: 'string';
   readonly default: string;
   readonly oneOf?: readonly string[];
@@ -18,19 +18,19 @@ interface StringFlag extends Common {
   readonly bare?: string;
 }
 
-interface BooleanFlag extends Common {
+interface BooleanFlag extends BaseFlag {
   readonly kind: 'boolean';
   readonly default: boolean;
 }
 
-interface IntegerFlag extends Common {
+interface IntegerFlag extends BaseFlag {
   readonly kind: 'integer';
   readonly default: number;
   readonly min?: number;
   readonly max?: number;
 }
 
-interface DurationFlag extends Common {
+interface DurationFlag extends BaseFlag {
   readonly kind: 'duration';
   /** Milliseconds. */
   readonly default: number;
@@ -39,7 +39,7 @@ interface DurationFlag extends Common {
 }
 
 /** May be given several times, and each time with several separated values. */
-interface ListFlag extends Common {
+interface ListFlag extends BaseFlag {
   readonly kind: 'list';
   readonly default: readonly string[];
   readonly separator?: string;
@@ -54,29 +54,29 @@ export type FlagSpec = StringFlag | BooleanFlag | IntegerFlag | DurationFlag | L
 
 export type FlagSet = Readonly<Record<string, FlagSpec>>;
 
-type More<Flag extends FlagSpec> = Partial<Omit<Flag, 'kind' | 'usage'>>;
+type Options<Flag extends FlagSpec> = Partial<Omit<Flag, 'kind' | 'usage'>>;
 
 function ofKind<Flag extends FlagSpec>(kind: Flag['kind'], empty: Flag['default']) {
-  return (usage: string, more?: More<Flag>) => ({ kind, default: empty, usage, ...more }) as Flag;
+  return (usage: string, options?: Options<Flag>) => ({ kind, default: empty, usage, ...options }) as Flag;
 }
 
 const duration = ofKind<DurationFlag>('duration', 0);
 const list = ofKind<ListFlag>('list', []);
 
-/** Declare a flag by its usage text. Unless `more` says otherwise, the default is empty, false or 0. */
+/** Functions that declare a flag by its usage text. Unless `options` say otherwise, the default is empty, false or 0. */
 export const flag = {
   string: ofKind<StringFlag>('string', ''),
   boolean: ofKind<BooleanFlag>('boolean', false),
   integer: ofKind<IntegerFlag>('integer', 0),
   duration,
   /** A duration; a number without a unit is in seconds, and so is `value`, the default. */
-  seconds: (usage: string, value = 0, more?: More<DurationFlag>): DurationFlag =>
-    duration(usage, { bareUnit: 's', default: value * 1_000, ...more }),
+  seconds: (usage: string, value = 0, options?: Options<DurationFlag>): DurationFlag =>
+    duration(usage, { bareUnit: 's', default: value * 1_000, ...options }),
   /** A duration; a number without a unit is in milliseconds. */
-  milliseconds: (usage: string, value = 0, more?: More<DurationFlag>): DurationFlag =>
-    duration(usage, { bareUnit: 'ms', default: value, ...more }),
+  milliseconds: (usage: string, value = 0, options?: Options<DurationFlag>): DurationFlag =>
+    duration(usage, { bareUnit: 'ms', default: value, ...options }),
   list,
   /** Comma-separated values. When the flag is repeated, only the last occurrence counts, as with etcd's URL flags. */
-  values: (usage: string, more?: More<ListFlag>): ListFlag =>
-    list(usage, { separator: ',', lastWins: true, ...more }),
+  values: (usage: string, options?: Options<ListFlag>): ListFlag =>
+    list(usage, { separator: ',', lastWins: true, ...options }),
 };

@@ -1,8 +1,8 @@
 import { parseDuration } from '../duration.js';
 import { ConfetdError } from '../errors.js';
-import { parseBool } from '../text/go-bool.js';
-import { nearest } from '../text/nearest.js';
-import type { FlagSet, FlagSpec } from './flag.js';
+import { closestMatch } from '../text/did-you-mean.js';
+import { parseBool } from '../text/go-strconv.js';
+import type { FlagSet, FlagSpec } from './spec.js';
 
 /** A duration is in milliseconds. */
 export type FlagValue = FlagSpec['default'];
@@ -34,7 +34,7 @@ export interface ParseOptions {
  * `-wjson`, and `--` ends the flags. Names can't be abbreviated. Throws a `usage` error that names the flag.
  */
 export function parseFlags(flags: FlagSet, argv: readonly string[], options: ParseOptions = {}): GivenFlags {
-  const names = namesOf(flags);
+  const names = flagNames(flags);
   const given = new Map<string, FlagValue>();
   const rest: string[] = [];
   let restBeforeDashes: number | undefined;
@@ -61,8 +61,8 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
         help = true;
         continue;
       }
-      const near = nearest(shown.replace(/^-+/, ''), visibleNames(flags));
-      const hint = near === undefined ? '' : `: did you mean --${near}?`;
+      const match = closestMatch(shown.replace(/^-+/, ''), visibleNames(flags));
+      const hint = match === undefined ? '' : `: did you mean --${match}?`;
       throw new ConfetdError('usage', `unknown flag: ${shown}${hint}`);
     }
     let text = attached;
@@ -76,37 +76,37 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
         if (text === undefined) throw new ConfetdError('usage', `flag needs an argument: ${shown}`);
       }
     }
-    const value = convert(spec, text, `for flag ${shown}`);
-    const adds = spec.kind === 'list' && spec.lastWins !== true;
-    given.set(name, adds ? [...asList(given.get(name)), ...asList(value)] : value);
+    const value = parseFlagValue(spec, text, `for flag ${shown}`);
+    const accumulates = spec.kind === 'list' && spec.lastWins !== true;
+    given.set(name, accumulates ? [...asList(given.get(name)), ...asList(value)] : value);
   }
   return { given, rest, restBeforeDashes, help };
 }
 
 /** Converts text to a flag's value. Throws a `usage` error; `where` names the origin of the text (`for flag --x`). */
-export function convert(spec: FlagSpec, text: string, where: string): FlagValue {
-  const bad = (expected: string): ConfetdError =>
+export function parseFlagValue(spec: FlagSpec, text: string, where: string): FlagValue {
+  const invalid = (expected: string): ConfetdError =>
     new ConfetdError('usage', `invalid value ${JSON.stringify(text)} ${where}: expected ${expected}`);
   switch (spec.kind) {
     case 'string':
       if (spec.oneOf !== undefined && !spec.oneOf.includes(text))
-        throw bad(`one of ${spec.oneOf.join(', ')}`);
+        throw invalid(`one of ${spec.oneOf.join(', ')}`);
       return text;
     case 'boolean': {
       const value = parseBool(text);
-      if (value === undefined) throw bad('true or false');
+      if (value === undefined) throw invalid('true or false');
       return value;
     }
     case 'integer': {
-      const value = wholeNumber(text);
-      if (value === undefined) throw bad('a whole number');
-      if (spec.min !== undefined && value < spec.min) throw bad(`at least ${spec.min}`);
-      if (spec.max !== undefined && value > spec.max) throw bad(`at most ${spec.max}`);
+      const value = parseInteger(text);
+      if (value === undefined) throw invalid('a whole number');
+      if (spec.min !== undefined && value < spec.min) throw invalid(`at least ${spec.min}`);
+      if (spec.max !== undefined && value > spec.max) throw invalid(`at most ${spec.max}`);
       return value;
     }
     case 'duration': {
       const value = parseDuration(text, spec.bareUnit);
-      if (value === undefined) throw bad('a duration such as 500ms, 10s or 1m30s');
+      if (value === undefined) throw invalid('a duration such as 500ms, 10s or 1m30s');
       return value;
     }
     case 'list':
@@ -116,18 +116,18 @@ export function convert(spec: FlagSpec, text: string, where: string): FlagValue 
 }
 
 /** Parses a decimal integer; returns undefined if the text isn't one. */
-export function wholeNumber(text: string): number | undefined {
+export function parseInteger(text: string): number | undefined {
   const value = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-/** The flag that a word such as `--name`, `-alias` or `-w` stands for. */
-export function flagOf(flags: FlagSet, word: string): FlagSpec | undefined {
-  return flags[namesOf(flags).get(word.replace(/^--?/, '')) ?? ''];
+/** Finds the flag for an argument such as `--name`, `-alias` or `-w`. */
+export function findFlag(flags: FlagSet, word: string): FlagSpec | undefined {
+  return flags[flagNames(flags).get(word.replace(/^--?/, '')) ?? ''];
 }
 
 /** Maps every name of a flag (its main name, aliases and letter) to the main name. */
-export function namesOf(flags: FlagSet): Map<string, string> {
+export function flagNames(flags: FlagSet): Map<string, string> {
   const names = new Map<string, string>();
   for (const [name, spec] of Object.entries(flags)) {
     for (const known of [name, ...(spec.aliases ?? []), ...(spec.short === undefined ? [] : [spec.short])]) {

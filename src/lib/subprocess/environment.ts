@@ -8,11 +8,21 @@ const DEFAULT_PATH = '/usr/local/bin:/usr/bin:/bin';
  */
 export function searchPath(inherited: string | undefined): string {
   const directories = (inherited || DEFAULT_PATH).split(':');
-  return [...directories, ...DAEMON_DIRECTORIES.filter((one) => !directories.includes(one))].join(':');
+  return [...directories, ...DAEMON_DIRECTORIES.filter((directory) => !directories.includes(directory))].join(
+    ':',
+  );
 }
 
 /** This process's environment with `added`, and with the {@link searchPath}. */
 export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const env = { ...process.env, ...added };
   return { ...env, PATH: searchPath(env.PATH) };
+}
+
+/** Maximum size of a variable in bytes. Linux allows 128 KiB including its name. */
+const MAX_VARIABLE_BYTES = 64 * 1024;
+
+/** Whether a text can be the value of an environment variable of a command. */
+export function fitsEnvironmentVariable(text: string): boolean {
+  return !text.includes('\0') && Buffer.byteLength(text) <= MAX_VARIABLE_BYTES;
 }

@@ -1,5 +1,5 @@
 /** Returns the known name that is most similar to a misspelled one, or undefined if none is similar. */
-export function nearest(name: string, known: Iterable<string>): string | undefined {
+export function closestMatch(name: string, known: Iterable<string>): string | undefined {
   let best: string | undefined;
   let bestDistance = Math.min(3, Math.ceil(name.length / 2));
   for (const candidate of known) {
@@ -13,9 +13,9 @@ export function nearest(name: string, known: Iterable<string>): string | undefin
 }
 
 /** The end of a message about an unknown name: `: did you mean x?`, or nothing if no known name is similar. */
-export function hintAt(name: string, known: Iterable<string>): string {
-  const near = nearest(name, known);
-  return near === undefined ? '' : `: did you mean ${near}?`;
+export function didYouMeanClause(name: string, known: Iterable<string>): string {
+  const match = closestMatch(name, known);
+  return match === undefined ? '' : `: did you mean ${match}?`;
 }
 
 /** Number of characters to insert, delete, replace or swap with the next one (optimal string alignment). */
@@ -39,6 +39,6 @@ function editDistance(a: string, b: string): number {
 
 /** Returns ` (did you mean x?)`, or an empty string if no known name is similar. */
 export function didYouMean(name: string, known: Iterable<string>): string {
-  const best = nearest(name, known);
+  const best = closestMatch(name, known);
   return best === undefined ? '' : ` (did you mean ${best}?)`;
 }

@@ -13,7 +13,7 @@ const fcntl = koffi.load(null).func('int fcntl(int fd, int command, ...)');
  * Runs `open`, which opens files without O_CLOEXEC, and keeps child processes from inheriting them. Node opens its own
  * files with that flag, so it is simply set for every descriptor but the standard streams.
  */
-export function openPrivately<T>(open: () => T): T {
+export function openCloseOnExec<T>(open: () => T): T {
   return withChildStartLock(() => {
     const opened = open();
     for (const name of readdirSync('/dev/fd')) {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { framed, MessageReader } from '../../../src/lib/grpc-framing.js';
+import { framed, MessageReader } from '../../../src/proto/grpc-framing.js';
 
 test('messages are found however their bytes are split, and stay as they are', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 });
@@ -17,7 +17,7 @@ test('messages are found however their bytes are split, and stay as they are', (
         reader.detach();
       }
       expect(found).toEqual(sent.map((message) => Buffer.from(message)));
-      expect(reader.heldBytes).toBe(0);
+      expect(reader.bufferedBytes).toBe(0);
     }),
   );
 });

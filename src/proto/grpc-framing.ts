@@ -1,18 +1,18 @@
-import { ConfetdError } from './errors.js';
+import { ConfetdError } from '../lib/index.js';
 
-/** Before each gRPC message: one byte that tells whether it is compressed, and four with its length. */
-export const MESSAGE_HEAD_BYTES = 5;
+/** The prefix of a gRPC message: a compressed flag and a 32-bit length (Length-Prefixed-Message in PROTOCOL-HTTP2.md). */
+export const MESSAGE_PREFIX_BYTES = 5;
 
-/** Writes what precedes an uncompressed message of this length; returns the offset after it. */
-export function writeMessageHead(target: Buffer, length: number): number {
+/** Writes the prefix of an uncompressed message of this length; returns the offset after it. */
+export function writeMessagePrefix(target: Buffer, length: number): number {
   target[0] = 0;
   return target.writeUInt32BE(length, 1);
 }
 
-/** A message as it is sent. */
+/** Returns a message with its prefix. */
 export function framed(message: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES + message.length);
-  bytes.set(message, writeMessageHead(bytes, message.length));
+  const bytes = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + message.length);
+  bytes.set(message, writeMessagePrefix(bytes, message.length));
   return bytes;
 }
 
@@ -23,19 +23,19 @@ export function percentEncoded(text: string): string {
     .replace(/[^ -$&-~]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`);
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /**
- * Finds the messages in the data of a call. A message that arrives in one piece isn't copied, and all remain valid: what is
- * decoded from them refers to their bytes.
+ * Splits the data of a call into messages. A message that arrives in one chunk isn't copied. No returned buffer is reused,
+ * because decoded messages refer to its bytes.
  */
 export class MessageReader {
   readonly #maxBytes: number;
-  #bytes: Buffer = NOTHING;
+  #bytes: Buffer = EMPTY;
   /** The part that hasn't been read. Earlier bytes may belong to messages that are in use, and never change. */
   #from = 0;
   #to = 0;
-  /** Whether the bytes are part of what the connection has received. */
+  /** Whether the buffer belongs to the connection, and so must not be written to. */
   #isShared = false;
   /** Whether the message that {@link next} returned last is compressed (1) or not (0). */
   format = 0;
@@ -44,35 +44,36 @@ export class MessageReader {
     this.#maxBytes = maxBytes;
   }
 
-  /** What has arrived and isn't a complete message yet, or wasn't asked for. */
-  get heldBytes(): number {
+  /** The number of bytes that have arrived and haven't been returned as a message. */
+  get bufferedBytes(): number {
     return this.#to - this.#from;
   }
 
   add(chunk: Buffer): void {
-    const held = this.heldBytes;
-    if (held === 0) {
+    const buffered = this.bufferedBytes;
+    if (buffered === 0) {
       this.#bytes = chunk;
       this.#from = 0;
       this.#to = chunk.length;
       this.#isShared = true;
       return;
     }
-    // Grows with what has arrived, not with the length that the client has announced.
-    if (this.#isShared || this.#to + chunk.length > this.#bytes.length) this.#move(2 * (held + chunk.length));
+    // Grows with the received bytes, not with the length that the client has announced.
+    if (this.#isShared || this.#to + chunk.length > this.#bytes.length)
+      this.#move(2 * (buffered + chunk.length));
     this.#to += chunk.copy(this.#bytes, this.#to);
   }
 
-  /** To be called when no more can be read for now: otherwise, a few bytes could keep a large packet in memory. */
+  /** Copies the unread bytes, which could otherwise keep a large chunk in memory. Call it when reading pauses. */
   detach(): void {
-    if (this.heldBytes === 0) this.#bytes = NOTHING;
-    else if (this.#isShared) this.#move(this.heldBytes);
+    if (this.bufferedBytes === 0) this.#bytes = EMPTY;
+    else if (this.#isShared) this.#move(this.bufferedBytes);
   }
 
-  /** The next message, if it is complete. Throws if it is too long. */
+  /** The next message, if it is complete. Throws `resource_exhausted` if it is too long. */
   next(): Buffer | undefined {
-    if (this.heldBytes < MESSAGE_HEAD_BYTES) return undefined;
-    const from = this.#from + MESSAGE_HEAD_BYTES;
+    if (this.bufferedBytes < MESSAGE_PREFIX_BYTES) return undefined;
+    const from = this.#from + MESSAGE_PREFIX_BYTES;
     const bytes = this.#bytes.readUInt32BE(from - 4);
     if (bytes > this.#maxBytes) throw tooLarge(bytes, this.#maxBytes);
     if (from + bytes > this.#to) return undefined;
@@ -90,7 +91,7 @@ export class MessageReader {
     }
   }
 
-  /** Copies what hasn't been read to a buffer of this size. */
+  /** Copies the unread bytes to a buffer of this size. */
   #move(size: number): void {
     const bytes = Buffer.allocUnsafeSlow(size);
     this.#to = this.#bytes.copy(bytes, 0, this.#from, this.#to);
@@ -100,7 +101,7 @@ export class MessageReader {
   }
 }
 
-/** With the text of Go's server, which etcd's clients know. */
+/** The error for an oversized message, with the text of grpc-go, which etcd's clients recognize. */
 export function tooLarge(bytes: number, maxBytes: number): ConfetdError {
   return new ConfetdError(
     'resource_exhausted',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Log, silentLog } from '../../../../src/lib/io/log.js';
-import { sparingLog } from '../../../../src/lib/io/sparing-log.js';
+import { rateLimitedLog } from '../../../../src/lib/io/rate-limited-log.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 test('equal lines keep their level five times a minute, and others aren’t touched by that', async () => {
@@ -11,7 +11,7 @@ test('equal lines keep their level five times a minute, and others aren’t touc
     debug: () => lines.push('debug'),
     warn: (fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`),
   };
-  const log = sparingLog(inner, clock);
+  const log = rateLimitedLog(inner, clock);
   for (let times = 0; times < 100; times++) log.warn({ peer: 'a' }, 'lost');
   log.warn({ peer: 'b' }, 'lost');
   expect(lines.slice(0, 4)).toEqual(Array.from({ length: 4 }, () => 'lost {"peer":"a"}'));
@@ -24,7 +24,7 @@ test('equal lines keep their level five times a minute, and others aren’t touc
 
 test('the number of different lines is bounded too', () => {
   const lines: string[] = [];
-  const log = sparingLog({ ...silentLog, info: (_, message) => lines.push(message) }, new VirtualClock());
+  const log = rateLimitedLog({ ...silentLog, info: (_, message) => lines.push(message) }, new VirtualClock());
   for (let line = 0; line < 5_000; line++) log.info({}, `line ${line}`);
   expect(lines).toHaveLength(1_000);
 });

@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { messageOf, systemCode } from '../errors.js';
-import { type Clock, within } from '../io/clock.js';
+import { type Clock, withTimeout } from '../io/clock.js';
 import type { Log } from '../io/log.js';
 
 /** How long a handshake waits for the files to be checked: a stalled file system must not block connections. */
-const PATIENCE_MS = 1_000;
+const CHECK_TIMEOUT_MS = 1_000;
 
-export interface RenewableTlsPorts<Tls> {
+export interface ReloadableTlsPorts<Tls> {
   readonly clock: Clock;
   readonly log: Log;
   /** Reads and checks the files. Rejects if they can't be used. */
@@ -21,9 +21,9 @@ export interface RenewableTlsPorts<Tls> {
  *
  * Rejects like `read`. Resolves with a function that never rejects and returns the same object until the files change.
  */
-export async function followTlsFiles<Tls extends { readonly cert?: Buffer }>(
+export async function loadReloadableTls<Tls extends { readonly cert?: Buffer }>(
   paths: readonly string[],
-  { clock, log, read }: RenewableTlsPorts<Tls>,
+  { clock, log, read }: ReloadableTlsPorts<Tls>,
 ): Promise<() => Promise<Tls>> {
   // Determine the version first, so that a change while the files are read is detected at the next handshake.
   let known = await versionOf(paths);
@@ -31,7 +31,7 @@ export async function followTlsFiles<Tls extends { readonly cert?: Buffer }>(
   /** At most one check runs at a time, whatever the number of handshakes. */
   let check: { readonly untilMs: number; readonly done: Promise<void> } | undefined;
 
-  async function renew(): Promise<void> {
+  async function reloadIfChanged(): Promise<void> {
     const version = await versionOf(paths);
     if (version !== known) {
       // Recorded even if the files can't be used, so that each version is read, and its error logged, only once.
@@ -50,9 +50,9 @@ export async function followTlsFiles<Tls extends { readonly cert?: Buffer }>(
   }
 
   return async () => {
-    check ??= { untilMs: clock.monotonicMs() + PATIENCE_MS, done: renew() };
-    const leftMs = check.untilMs - clock.monotonicMs();
-    if (leftMs > 0) await within(clock, leftMs, check.done);
+    check ??= { untilMs: clock.monotonicMs() + CHECK_TIMEOUT_MS, done: reloadIfChanged() };
+    const remainingMs = check.untilMs - clock.monotonicMs();
+    if (remainingMs > 0) await withTimeout(clock, remainingMs, check.done);
     return current;
   };
 }

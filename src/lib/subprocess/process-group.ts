@@ -1,20 +1,20 @@
 import { readdir, readFile } from 'node:fs/promises';
+import { type Backoff, backoffMs } from '../backoff.js';
 import { systemCode } from '../errors.js';
 import { type Clock, sleep } from '../io/clock.js';
 
-/** Delay before the first check whether a process group has ended; it doubles with each further check. */
-const FIRST_LOOK_MS = 10;
-const MAX_LOOK_MS = 160;
+/** Delays between the checks of whether a process group has exited. */
+const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 160 };
 
 /**
- * Ends a process group with SIGTERM, and with SIGKILL after `graceMs` if processes remain. Resolves when none of them
+ * Terminates a process group with SIGTERM, and with SIGKILL after `graceMs` if processes remain. Resolves when none of them
  * is running any more, or SIGKILL was sent.
  */
-export async function endGroup(leader: number, graceMs: number, clock: Clock): Promise<void> {
+export async function killProcessGroup(leader: number, graceMs: number, clock: Clock): Promise<void> {
   const deadline = clock.monotonicMs() + graceMs;
   signalGroup(leader, 'SIGTERM');
-  for (let wait = FIRST_LOOK_MS; clock.monotonicMs() < deadline; wait = Math.min(wait * 2, MAX_LOOK_MS)) {
-    await sleep(clock, Math.min(wait, deadline - clock.monotonicMs()));
+  for (let polls = 0; clock.monotonicMs() < deadline; polls++) {
+    await sleep(clock, Math.min(backoffMs(polls, POLL_BACKOFF), deadline - clock.monotonicMs()));
     if (!(await isRunning(leader))) return;
   }
   signalGroup(leader, 'SIGKILL');
@@ -28,7 +28,7 @@ async function isRunning(leader: number): Promise<boolean> {
   if (!signalGroup(leader, 0)) return false;
   try {
     const processes = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-    const states = await Promise.all(processes.map(statOf));
+    const states = await Promise.all(processes.map(readStat));
     // The format is `pid (name) state parent group …`, and the name may contain any character.
     return states.some((stat) => {
       const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -40,8 +40,8 @@ async function isRunning(leader: number): Promise<boolean> {
   }
 }
 
-/** Resolves with '' if the process has ended or is hidden from this user. Rejects if descriptors have run out. */
-function statOf(id: string): Promise<string> {
+/** Resolves with '' if the process has exited or is hidden from this user. Rejects if descriptors have run out. */
+function readStat(id: string): Promise<string> {
   return readFile(`/proc/${id}/stat`, 'latin1').catch((error: unknown) => {
     if (systemCode(error) === 'EMFILE' || systemCode(error) === 'ENFILE') throw error;
     return '';

@@ -3,15 +3,15 @@ import { type Log, logTo } from './log.js';
 
 const WINDOW_MS = 60_000;
 /** Number of identical lines per minute; the last one says that further ones are suppressed. */
-const MOST = 5;
+const MAX_REPEATS = 5;
 /** Number of different lines per minute; further ones aren't logged either. */
-const MOST_DIFFERENT = 1_000;
+const MAX_DISTINCT_LINES = 1_000;
 
 /**
  * Wraps a log for events that others can trigger repeatedly, such as a peer that connects and fails many times a
  * second: only the first few identical lines in a minute keep their level, and the rest are logged at debug level.
  */
-export function sparingLog(log: Log, clock: Clock): Log {
+export function rateLimitedLog(log: Log, clock: Clock): Log {
   const counts = new Map<string, number>();
   let endMs = 0;
   return logTo((level, fields, message) => {
@@ -23,8 +23,12 @@ export function sparingLog(log: Log, clock: Clock): Log {
     }
     const line = [message, ...Object.values(fields)].join(' ');
     const count = (counts.get(line) ?? 0) + 1;
-    if (count > MOST || (count === 1 && counts.size >= MOST_DIFFERENT)) return log.debug(fields, message);
+    if (count > MAX_REPEATS || (count === 1 && counts.size >= MAX_DISTINCT_LINES))
+      return log.debug(fields, message);
     counts.set(line, count);
-    log[level](fields, count < MOST ? message : `${message} (repeated; suppressed for up to a minute)`);
+    log[level](
+      fields,
+      count < MAX_REPEATS ? message : `${message} (repeated; suppressed for up to a minute)`,
+    );
   });
 }
