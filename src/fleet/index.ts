@@ -1,32 +1,39 @@
 /** TODO: what it is, what it guarantees, where to start reading. */
 
-export { type Host, hostsIn, type Progress, progressOf, type Trouble, troublesOf } from './hosts.js';
-export { ALIVE, FILES, HOSTS } from './keys.js';
-export { NewestChanges } from './newest-change.js';
-export { type ProcessIdentity, ProcessLeases, thisProcess } from './registration/process-leases.js';
-export { RegisterSet } from './registration/register-set.js';
-export { Registration } from './registration/registration.js';
-export { remainsText, stateText } from './registration/state-text.js';
-export { type KeysAndLeases, registerStore, remoteKeys } from './registration/store.js';
-export type { Check } from './registration/types.js';
 export {
+  type FleetHost,
+  type FleetProblem,
+  groupProblems,
+  hostProgress,
+  type Progress,
+  parseHosts,
+} from './hosts.js';
+export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
+export { NewestChanges } from './newest-change.js';
+export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
+export { Registration } from './registration/registration.js';
+export { RegistrationSet } from './registration/registration-set.js';
+export { describeFailedRemoval, describeRegistration } from './registration/state.js';
+export { type KeysAndLeases, registrationStore, remoteKeys } from './registration/store.js';
+export type { HealthCheck } from './registration/types.js';
+export {
+  buildReport,
   type ChangeSummary,
-  filesOf,
   type HostReport,
+  listFiles,
+  type PendingFile,
+  type ProblemFile,
   type ReportedStatus,
-  reportOf,
-  type TroubledFile,
-  type WaitingFile,
 } from './report.js';
 export { FleetReporter } from './reporter.js';
 export {
-  orderRollout,
-  ROLLOUTS,
+  controlRollout,
+  parseRollouts,
+  ROLLOUTS_PREFIX,
   type Rollout,
-  type RolloutOrder,
+  type RolloutAction,
   type RolloutRecord,
   type RolloutStore,
-  rolloutsIn,
-} from './rollout-record.js';
-export { type TurnStore, turnStore } from './turn-store.js';
-export { type TurnPorts, Turns } from './turns.js';
+} from './rollout/record.js';
+export { SlotCoordinator, type SlotPorts } from './rollout/slot-coordinator.js';
+export { type SlotStore, slotStore } from './rollout/slot-store.js';

@@ -21,16 +21,16 @@ export interface HostReport {
   /** The keys that its sensitive files and hooks may read, whose values the web page masks; absent if there are none. */
   readonly sensitive?: readonly string[];
   /** Files that don't match the keys; the first few of `troubled`. */
-  readonly files: readonly TroubledFile[];
+  readonly files: readonly ProblemFile[];
   readonly troubled: number;
   /** Files whose change is still to be done; the first of `pending`. */
-  readonly waiting: readonly WaitingFile[];
+  readonly waiting: readonly PendingFile[];
   readonly pending: number;
   /** Errors of conf.d, templates and the source of the keys; the first few. */
   readonly errors: readonly string[];
 }
 
-export interface WaitingFile {
+export interface PendingFile {
   readonly dest: string;
   /** The revision that the file in place was made from; 0 if there is none. */
   readonly revision: number;
@@ -38,7 +38,7 @@ export interface WaitingFile {
   readonly reason: string;
 }
 
-export interface TroubledFile extends WaitingFile {
+export interface ProblemFile extends PendingFile {
   /** `held` files are left as they are on purpose. */
   readonly state: 'failed' | 'held';
   /** The newest change of a key that the file failed to take, if the host knows it. */
@@ -67,7 +67,7 @@ const MAX_WAITING = 30_000;
 const MAX_LIST = 100_000;
 
 /** Summarizes a host's status. It has no times and no countdowns, so it only changes when something has happened. */
-export function reportOf(status: ReportedStatus, revision: number): HostReport {
+export function buildReport(status: ReportedStatus, revision: number): HostReport {
   const troubled = status.resources.filter(isTroubled);
   const waiting = status.resources
     .filter((resource) => resource.state === 'pending' && !isTroubled(resource))
@@ -95,7 +95,7 @@ export function reportOf(status: ReportedStatus, revision: number): HostReport {
 }
 
 /** What two reports have in common that say the same: a failure that repeats has other times in its output. */
-export function gistOf({ files, waiting, errors, ...rest }: HostReport): string {
+export function fingerprint({ files, waiting, errors, ...rest }: HostReport): string {
   return JSON.stringify({
     ...rest,
     files: files.map((file) => ({ ...file, reason: withoutVolatile(file.reason) })),
@@ -110,7 +110,7 @@ function atMost(count: number, subtrees: readonly string[]): readonly string[] {
   return subtrees.length > count ? [''] : subtrees;
 }
 
-function summaryOf(cause: ResourceStatus['cause']): Pick<TroubledFile, 'cause'> {
+function summaryOf(cause: ResourceStatus['cause']): Pick<ProblemFile, 'cause'> {
   const [newest] = cause?.keys ?? [];
   if (newest === undefined) return {};
   const { key, revision, author, changedAt } = newest;
@@ -118,7 +118,7 @@ function summaryOf(cause: ResourceStatus['cause']): Pick<TroubledFile, 'cause'> 
 }
 
 /** The paths of a host's files, sorted; the first of them if there are very many. */
-export function filesOf({ resources }: ReportedStatus): readonly string[] {
+export function listFiles({ resources }: ReportedStatus): readonly string[] {
   return fitting(MAX_LIST, resources.map(({ dest }) => dest).sort());
 }
 

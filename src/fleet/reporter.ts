@@ -1,14 +1,14 @@
 import { backoffMs, ConfetdError } from '../lib/index.js';
 import type { Clock, Log, Random, Timer } from '../lib/io/index.js';
 import type { RenderStatusResponse } from '../proto/generated/render.js';
-import { ALIVE, FILES, HOSTS, NEEDED_PERMISSION } from './keys.js';
+import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX, NEEDED_PERMISSION } from './keys.js';
 import type { ProcessLeases } from './registration/process-leases.js';
 import { Registration } from './registration/registration.js';
-import type { RegisterStore, RegistrationState } from './registration/types.js';
-import { filesOf, gistOf, reportOf } from './report.js';
+import type { RegistrationState, RegistrationStore } from './registration/types.js';
+import { buildReport, fingerprint, listFiles } from './report.js';
 
 export interface ReporterPorts {
-  readonly store: RegisterStore;
+  readonly store: RegistrationStore;
   /** What the host's renderer has done. */
   readonly status: () => Promise<RenderStatusResponse>;
   /** Whether there is no other host that could ask for reports. */
@@ -129,16 +129,22 @@ export class FleetReporter {
     const { isAlone, status, store, clock, random, leases } = this.#ports;
     if (await isAlone()) return ALONE_MS;
     this.#presence ??= new Registration(
-      { key: ALIVE + this.#name, value: this.#instanceId, ttl: TTL, check: undefined, checkIntervalMs: 0 },
+      {
+        key: ALIVE_PREFIX + this.#name,
+        value: this.#instanceId,
+        ttl: TTL,
+        check: undefined,
+        checkIntervalMs: 0,
+      },
       { store, leases, clock, random, onChange: (state) => this.#presenceChanged(state) },
     );
     if (this.#presence.state.status !== 'registered') return INTERVAL_MS;
     this.#isDue = false;
     const current = await status();
-    const files = JSON.stringify(filesOf(current));
-    await this.#write(FILES + this.#name, files, files);
-    const report = reportOf(current, this.#revision);
-    await this.#write(HOSTS + this.#name, JSON.stringify(report), gistOf(report));
+    const files = JSON.stringify(listFiles(current));
+    await this.#write(FILES_PREFIX + this.#name, files, files);
+    const report = buildReport(current, this.#revision);
+    await this.#write(HOSTS_PREFIX + this.#name, JSON.stringify(report), fingerprint(report));
     // No event tells when a file waits for something else, or no longer.
     this.#isDue ||= report.pending > 0;
     this.#failures = 0;
@@ -165,18 +171,18 @@ export class FleetReporter {
       this.changed();
     }
     // Until its lease has expired, the key may be that of this host before a crash.
-    else if (status === 'taken') {
+    else if (status === 'conflict') {
       this.#warning?.cancel();
       this.#warning = clock.schedule(TAKEN_MS, () => this.#rename());
     }
     // A store that can't be reached is reported by whatever else needs it.
-    else if (status === 'refused')
+    else if (status === 'rejected')
       log.warn({ host }, `\`confetctl fleet\` can't show this host: ${reason}; ${NEEDED_PERMISSION}`);
   }
 
   /** Reports under a name of its own, so that the host isn't missing from the list. */
   #rename(): void {
-    if (this.#presence?.state.status !== 'taken') return;
+    if (this.#presence?.state.status !== 'conflict') return;
     const host = this.#name;
     void this.#presence.remove(0);
     this.#presence = undefined;

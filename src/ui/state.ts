@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { hostsIn, rolloutsIn } from '../fleet/index.js';
+import { parseHosts, parseRollouts } from '../fleet/index.js';
 import { hostTime } from './api/gateway.js';
 import type { Change, LocalStatus } from './api/messages.js';
 import type { Session } from './api/session.js';
@@ -33,7 +33,7 @@ export const changes = signal<readonly Change[] | undefined>(undefined);
 /** The time by the clock of the serving host. Texts that depend on it follow every few seconds. */
 export const now = signal(hostTime());
 
-const reported = computed(() => hostsIn(reports.value).map(viewOf));
+const reported = computed(() => parseHosts(reports.value).map(viewOf));
 export const hosts = computed((): readonly HostView[] => {
   if (reported.value.length > 0) return reported.value;
   const { value: status } = local;
@@ -43,7 +43,7 @@ export const hosts = computed((): readonly HostView[] => {
 export function isServingHost(name: string): boolean {
   return reported.value.length === 0 || (name !== '' && name === local.value?.reportedAs);
 }
-export const rollouts = computed(() => rolloutsIn(reports.value));
+export const rollouts = computed(() => parseRollouts(reports.value));
 export const problems = computed(() => problemsOf(hosts.value));
 const isRolling = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));
 export const heading = computed(() => headingOf(hosts.value, problems.value, isRolling.value));

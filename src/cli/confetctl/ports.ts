@@ -1,4 +1,4 @@
-import type { Check, ProcessIdentity } from '../../fleet/index.js';
+import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
 import type { Host, Probe, StartChild } from '../../render/service/index.js';
 import type { Output } from '../output/format.js';
@@ -76,7 +76,7 @@ export interface CertificateFiles {
 export interface ServicePorts {
   /** Starts a command that ends with this process. */
   readonly start: StartChild;
-  readonly check: (probe: Probe) => Check;
+  readonly check: (probe: Probe) => HealthCheck;
   readonly process: ProcessIdentity;
   /** Calls the listener for each signal that this process gets. The signals no longer end it by default. */
   onSignal(listener: (signal: NodeJS.Signals) => void): void;

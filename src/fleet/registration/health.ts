@@ -1,5 +1,5 @@
 import { type Clock, sleep } from '../../lib/io/index.js';
-import type { Check } from './types.js';
+import type { HealthCheck } from './types.js';
 
 /** Number of failed checks in a row after which a service is considered unhealthy. */
 const FAILED_CHECKS = 3;
@@ -7,7 +7,7 @@ const FAILED_CHECKS = 3;
 const FAILED_INTERVAL_MS = 1_000;
 
 export interface HealthOptions {
-  readonly check: Check;
+  readonly check: HealthCheck;
   readonly intervalMs: number;
   readonly clock: Clock;
   /** Called with undefined when the service is well, and otherwise with what is wrong; only when that has changed. */

@@ -50,7 +50,7 @@ export class ProcessLeases {
 }
 
 /** This process. */
-export function thisProcess(): ProcessIdentity {
+export function currentProcess(): ProcessIdentity {
   const digest = createHash('sha256').update(processSpace()).digest();
   return {
     pid: process.pid,

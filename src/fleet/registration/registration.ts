@@ -4,7 +4,7 @@ import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
 import { watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
-import type { Check, RegisterStore, RegistrationState, StoredKey } from './types.js';
+import type { HealthCheck, RegistrationState, RegistrationStore, StoredKey } from './types.js';
 
 /** What is registered: a key that exists as long as its service is well. */
 export interface RegistrationOptions {
@@ -13,12 +13,12 @@ export interface RegistrationOptions {
   /** Seconds after which the key disappears if this process or its host does. */
   readonly ttl: number;
   /** Without a check, the service counts as well. */
-  readonly check: Check | undefined;
+  readonly check: HealthCheck | undefined;
   readonly checkIntervalMs: number;
 }
 
 export interface RegistrationPorts {
-  readonly store: RegisterStore;
+  readonly store: RegistrationStore;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
   readonly random: Random;
@@ -123,8 +123,8 @@ export class Registration {
         if (this.#end === 'leave') return;
         const reason = messageOf(error);
         if (this.#fault !== '' && this.#lease !== undefined && this.#end === undefined)
-          this.#tell({ status: 'remaining', reason: `${this.#fault}; ${reason}` });
-        else this.#tell({ status: isSilence(error) ? 'unreachable' : 'refused', reason });
+          this.#tell({ status: 'removing', reason: `${this.#fault}; ${reason}` });
+        else this.#tell({ status: isSilence(error) ? 'unreachable' : 'rejected', reason });
         restMs = backoffMs(failures++, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, random);
       }
       if (this.#end !== undefined && this.#lease === undefined) return;
@@ -142,7 +142,7 @@ export class Registration {
     if (stored === undefined || stored.lease !== this.#lease) {
       const obstacle = stored && this.#obstacle(stored);
       if (obstacle !== undefined) {
-        this.#tell({ status: 'taken', reason: obstacle });
+        this.#tell({ status: 'conflict', reason: obstacle });
         return TAKEN_MS;
       }
       // The lease comes first, so that the key never exists without one.
@@ -208,7 +208,7 @@ export class Registration {
     const { status, reason } = this.#state;
     this.#state = state;
     // A fault may be worded differently each time, but another answer of the store is news.
-    const isNews = reason === '' || state.status === 'taken' || state.status === 'refused';
+    const isNews = reason === '' || state.status === 'conflict' || state.status === 'rejected';
     if (state.status !== status || (isNews && state.reason !== reason)) this.#ports.onChange?.(state);
   }
 

@@ -10,7 +10,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { RegisterStore } from './types.js';
+import type { RegistrationStore } from './types.js';
 
 /** The calls of etcd's API that a registration needs. Both a client and this process's own member have them. */
 export interface KeysAndLeases {
@@ -23,7 +23,7 @@ export interface KeysAndLeases {
 }
 
 /** A store with etcd's API. */
-export function registerStore(api: KeysAndLeases): RegisterStore {
+export function registrationStore(api: KeysAndLeases): RegistrationStore {
   return {
     async read(key) {
       const { kvs } = await api.range(RangeRequest.fromPartial({ key: bytesOf(key) }));

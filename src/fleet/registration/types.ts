@@ -7,7 +7,7 @@ export interface StoredKey {
 }
 
 /** The store's part in a registration. Each call rejects if the store can't be reached in time. */
-export interface RegisterStore {
+export interface RegistrationStore {
   read(key: string): Promise<StoredKey | undefined>;
   /** Creates a lease. Fails with `failed_precondition` if it exists already. */
   grant(lease: bigint, ttl: number): Promise<void>;
@@ -25,7 +25,7 @@ export interface RegisterStore {
 }
 
 /** Checks the service once. Returns undefined if it is well, otherwise what is wrong. */
-export type Check = () => Promise<string | undefined>;
+export type HealthCheck = () => Promise<string | undefined>;
 
 export type RegistrationStatus =
   /** The service hasn't passed its check yet. */
@@ -34,12 +34,12 @@ export type RegistrationStatus =
   /** The check has failed, so the key is removed. */
   | 'unhealthy'
   /** The check has failed, but the store hasn't removed the key yet. */
-  | 'remaining'
+  | 'removing'
   /** The key belongs to somebody else. */
-  | 'taken'
+  | 'conflict'
   /** The store doesn't answer, or refuses the request; it is asked again. */
   | 'unreachable'
-  | 'refused';
+  | 'rejected';
 
 export interface RegistrationState {
   readonly status: RegistrationStatus;

@@ -2,7 +2,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
-import { childStarter, exitCodeOf, FORWARDED_SIGNALS, Supervisor } from '../../render/service/index.js';
+import { childStarter, FORWARDED_SIGNALS, Supervisor, shellExitCode } from '../../render/service/index.js';
 
 export interface SupervisionPorts {
   readonly clock: Clock;
@@ -26,7 +26,7 @@ export class Supervision {
       random: new NodeRandom(),
       start: childStarter(clock),
     });
-    void this.#supervisor.ended.then((end) => ended(exitCodeOf(end)));
+    void this.#supervisor.exited.then((end) => ended(shellExitCode(end)));
     for (const signal of FORWARDED_SIGNALS) process.on(signal, this.#forward);
     // The command runs in its own process group, so it must be ended here. Only SIGKILL leaves no time for that.
     process.on('exit', this.#kill);

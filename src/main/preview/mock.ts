@@ -1,7 +1,12 @@
 import { resolve } from 'node:path';
 import type { Snapshot, SourceSpec } from '../../render/backends/index.js';
 import type { Resource } from '../../render/confdir/index.js';
-import { type Moment, Previewer, type PreviewFile, type PreviewOptions } from '../../render/preview/index.js';
+import {
+  Previewer,
+  type PreviewFile,
+  type PreviewOptions,
+  type RevisionPreview,
+} from '../../render/preview/index.js';
 import { openForCommand } from '../wiring/open-source.js';
 
 /** The source for `--mock FILE`. */
@@ -11,7 +16,7 @@ export function mockSpec(path: string): SourceSpec {
 
 /** What the keys of a file make of resources. */
 interface Mocked {
-  readonly moment: Moment;
+  readonly moment: RevisionPreview;
   readonly files: readonly PreviewFile[];
   /** Resources for whose `for_each` the file has no item. */
   readonly empty: readonly Resource[];

@@ -5,7 +5,12 @@ import type { RenderPreviewResponse } from '../../proto/generated/render.js';
 import type { Subtree } from '../../render/backends/index.js';
 import { EmbeddedSource, openSource } from '../../render/backends/index.js';
 import { load, watchPaths } from '../../render/confdir/index.js';
-import { historyOf, Previewer, type ProposedKey, propose } from '../../render/preview/index.js';
+import {
+  Previewer,
+  type ProposedKey,
+  previewProposedKeys,
+  requireHistory,
+} from '../../render/preview/index.js';
 import { Calls } from '../rendering/calls.js';
 import type { MainCalls, WorkerSettings } from '../rendering/messages.js';
 import { renderPorts } from '../rendering/ports.js';
@@ -40,8 +45,8 @@ async function proposal(keys: readonly ProposedKey[], revision: number): Promise
       ? source.load(subtrees, signal)
       : settings.source.type === 'embedded'
         ? embedded.load(subtrees, signal, at)
-        : historyOf(source, 'the difference that a change has made').loadAt(subtrees, at, signal);
-  return await propose(previewer, resources, keysAt, keys, revision);
+        : requireHistory(source, 'the difference that a change has made').loadAt(subtrees, at, signal);
+  return await previewProposedKeys(previewer, resources, keysAt, keys, revision);
 }
 
 const served: PreviewCalls = { propose: proposal, feed: (message) => embedded.receive(message) };

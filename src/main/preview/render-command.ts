@@ -7,21 +7,21 @@ import type { Generation, Resource } from '../../render/confdir/index.js';
 import { formatProblem, isFatal, load } from '../../render/confdir/index.js';
 import { usesColor } from '../../render/index.js';
 import {
-  againstDisk,
-  between,
   byDest,
   changedKeys,
+  compareRevisions,
+  compareWithDisk,
   type Difference,
-  differenceText,
+  documentProblems,
   type FileDocument,
   fileDocument,
-  historyOf,
+  formatContents,
+  formatDifference,
   Previewer,
   type PreviewFile,
-  placesOf,
-  selection,
-  textsOf,
-  withDeletions,
+  requireHistory,
+  selectResources,
+  withDeletionRevisions,
 } from '../../render/preview/index.js';
 import { confdirOptions } from '../flags/config.js';
 import { type PreviewLine, RENDER_FLAGS, revisionsOf } from '../flags/preview-flags.js';
@@ -105,7 +105,7 @@ export async function render(line: Line, env: Environment): Promise<RenderSummar
   const words = [...line.words, ...(own.resource === '' ? [] : [own.resource])];
   const places = { confdir: flags.confdir, cwd: process.cwd() };
   if (resources.length === 0) {
-    selection(words, resources, places);
+    selectResources(words, resources, places);
     return tell(line, generation, { revision: 0, files: [], errors: [], warnings: [] });
   }
   const spec = own.mock === '' ? onetimeSourceSpec(flags, env) : mockSpec(own.mock);
@@ -128,7 +128,7 @@ export async function render(line: Line, env: Environment): Promise<RenderSummar
       onActivity: progress.take,
     }),
     resources,
-    pick: (known) => selection(words, known, places),
+    pick: (known) => selectResources(words, known, places),
     context: flags['diff-context'],
     signal: abort.signal,
     loaded: () => timer.cancel(),
@@ -170,14 +170,14 @@ async function lookAtOne(
 ): Promise<Outcome> {
   const disk = diff || exitCode;
   const subtrees = combinedSubtrees(resources);
-  const history = revision === 0 ? undefined : historyOf(source, '--at-revision');
+  const history = revision === 0 ? undefined : requireHistory(source, '--at-revision');
   const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
   loaded();
   const moment = await previewer.at(snapshot, resources);
   const rendered = await moment.render(pick(moment.resources), { disk });
   const files = rendered.map((file) => ({
     file,
-    difference: disk ? againstDisk(file, { context }) : undefined,
+    difference: disk ? compareWithDisk(file, { context }) : undefined,
   }));
   return { revision: moment.revision, files, errors: moment.errors, warnings: moment.warnings };
 }
@@ -187,13 +187,13 @@ async function lookAtTwo(
   { source, previewer, resources, pick, context, signal, loaded }: Look,
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<Outcome> {
-  const history = historyOf(source, '--between');
+  const history = requireHistory(source, '--between');
   const subtrees = combinedSubtrees(resources);
   const [earlier, later] = await Promise.all([
     history.loadAt(subtrees, from, signal),
     history.loadAt(subtrees, to, signal),
   ]);
-  const changes = await withDeletions(changedKeys(earlier, later), history, { from, to, signal });
+  const changes = await withDeletionRevisions(changedKeys(earlier, later), history, { from, to, signal });
   loaded();
   const before = await previewer.at(earlier, resources);
   const after = await previewer.at(later, resources);
@@ -202,7 +202,7 @@ async function lookAtTwo(
   const are = byDest(await after.render(wanted, { disk: false }));
   const files = [...are, ...[...were].filter(([gone]) => !are.has(gone))].map(([dest, file]) => ({
     file,
-    difference: between(were.get(dest), are.get(dest), changes, { context, from, to }),
+    difference: compareRevisions(were.get(dest), are.get(dest), changes, { context, from, to }),
   }));
   return {
     revision: to,
@@ -233,8 +233,8 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
       ok,
       ...(own.between === '' ? { revision } : { between: revisionsOf(own.between) }),
       files: files.map(({ file, difference }): FileDocument => fileDocument(file, difference, withText)),
-      errors: [...placesOf(problems, 'error'), ...errors.map(withoutPlace)],
-      warnings: [...placesOf(problems, 'warning'), ...warnings.map(withoutPlace)],
+      errors: [...documentProblems(problems, 'error'), ...errors.map(withoutPlace)],
+      warnings: [...documentProblems(problems, 'warning'), ...warnings.map(withoutPlace)],
     });
   } else {
     for (const error of errors) writeStderr(`confetd: ${error}\n`);
@@ -243,14 +243,14 @@ function tell({ own, flags, words }: Line, { problems }: Generation, outcome: Ou
     const isTerminal = process.stdout.isTTY === true;
     const color = usesColor(flags.color, isTerminal, process.env);
     if (own.diff || own.between !== '') {
-      const texts = differences.map((difference) => differenceText(difference, { color, isTerminal }));
+      const texts = differences.map((difference) => formatDifference(difference, { color, isTerminal }));
       writeStdout(Buffer.from(texts.filter((text) => text !== '').join('\n')));
       if (ok && files.length > 0 && differences.every(({ status }) => status === 'in sync'))
         writeStderr(nothing(own, files.length, revision));
     } else {
       // Whoever names a file asks for its text.
       const texts = files.map(({ file }) => (words.length > 0 ? file : withoutSensitiveText(file)));
-      writeStdout(textsOf(texts, color));
+      writeStdout(formatContents(texts, color));
     }
   }
   const changed = differences

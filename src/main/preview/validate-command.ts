@@ -7,13 +7,13 @@ import type { Log } from '../../lib/io/index.js';
 import { NodeClock, writeStdout } from '../../lib/node/index.js';
 import type { Problem, Resource } from '../../render/confdir/index.js';
 import { formatProblem, isFatal, load } from '../../render/confdir/index.js';
-import type { Moment, PreviewFile, PreviewOptions } from '../../render/preview/index.js';
+import type { PreviewFile, PreviewOptions, RevisionPreview } from '../../render/preview/index.js';
 import {
+  documentHeader,
+  documentProblems,
   type FileDocument,
   fileDocument,
-  namesOf,
-  placesOf,
-  problemOf,
+  locateError,
   validateTemplates,
 } from '../../render/preview/index.js';
 import { confdirOptions } from '../flags/config.js';
@@ -160,15 +160,15 @@ async function checkMock(
     const { signal } = abort;
     const { moment, files: previews, empty } = await renderMock(path, resources, { ...options, signal });
     const files: FileDocument[] = [];
-    const problems: Problem[] = moment.errors.map((message) => problemOf(message, NOWHERE));
+    const problems: Problem[] = moment.errors.map((message) => locateError(message, NOWHERE));
     for (const message of moment.warnings)
-      problems.push({ ...problemOf(message, NOWHERE), severity: 'warning' });
+      problems.push({ ...locateError(message, NOWHERE), severity: 'warning' });
     for (const preview of previews) {
       const checked = skipsCommands ? undefined : await checkCopy(moment, preview);
       const { resource, held, error } = preview;
       const file = fileDocument(preview, undefined, true);
       const own: Problem[] = [];
-      if (error !== '') own.push(problemOf(error, resource));
+      if (error !== '') own.push(locateError(error, resource));
       else if (held !== '') own.push({ severity: 'warning', ...resource.position, message: held });
       else if (checked?.ok === false) {
         const message = `${resource.dest}: ${checked.outcome}`;
@@ -180,7 +180,7 @@ async function checkMock(
       const failed = own.some(({ severity }) => severity === 'error');
       files.push({
         ...file,
-        ...(failed ? { status: 'failed', errors: placesOf(own, 'error') } : {}),
+        ...(failed ? { status: 'failed', errors: documentProblems(own, 'error') } : {}),
         ...(checked === undefined ? {} : { check: checked }),
       });
     }
@@ -195,7 +195,7 @@ async function checkMock(
 }
 
 /** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
-async function checkCopy(moment: Moment, file: PreviewFile): Promise<FileDocument['check']> {
+async function checkCopy(moment: RevisionPreview, file: PreviewFile): Promise<FileDocument['check']> {
   const { resource, content, held, error } = file;
   if (resource.checkCmd === undefined || content === undefined || held !== '' || error !== '')
     return undefined;
@@ -214,7 +214,7 @@ const NOWHERE = { position: { file: '', line: 0, column: 0 }, srcPath: '' };
 /** The entry for a resource whose template was checked but not rendered. */
 function unrendered(resource: Resource, status: 'ok' | 'failed', faults: readonly Problem[]): FileDocument {
   const own = faults.filter(({ file }) => file === resource.srcPath);
-  return { ...namesOf(resource), status, errors: placesOf(own, 'error') };
+  return { ...documentHeader(resource), status, errors: documentProblems(own, 'error') };
 }
 
 function document({ templates, files, problems }: Findings, ok: boolean): void {
@@ -222,8 +222,8 @@ function document({ templates, files, problems }: Findings, ok: boolean): void {
     ok,
     files,
     templates,
-    errors: placesOf(problems, 'error'),
-    warnings: placesOf(problems, 'warning'),
+    errors: documentProblems(problems, 'error'),
+    warnings: documentProblems(problems, 'warning'),
   });
 }
 

@@ -1,10 +1,10 @@
-import type { Check } from '../../fleet/index.js';
+import type { HealthCheck } from '../../fleet/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { Probe } from '../../render/service/index.js';
 import { linuxHost, probe } from '../../render/service/index.js';
 
 /** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
-export function checks(clock: Clock): (spec: Probe) => Check {
+export function checks(clock: Clock): (spec: Probe) => HealthCheck {
   const host = linuxHost(clock);
   const { signal } = new AbortController();
   return (spec) => async () => {

@@ -1,4 +1,4 @@
-import { ALIVE, FleetReporter } from '../../fleet/index.js';
+import { ALIVE_PREFIX, FleetReporter } from '../../fleet/index.js';
 import { prefixEnd, toBytes } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { MemberListRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
@@ -71,8 +71,8 @@ async function isAlone(member: MemberService): Promise<boolean> {
   const { members } = await member.memberList(MemberListRequest.fromPartial({ linearizable: false }));
   if (members.length > 1) return false;
   const request = {
-    key: toBytes(ALIVE),
-    rangeEnd: toBytes(prefixEnd(ALIVE)),
+    key: toBytes(ALIVE_PREFIX),
+    rangeEnd: toBytes(prefixEnd(ALIVE_PREFIX)),
     serializable: true,
     countOnly: true,
   };

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
-import { Turns } from '../../fleet/index.js';
+import { SlotCoordinator } from '../../fleet/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { Admission, RolloutTurns, TurnRequest } from '../../render/index.js';
+import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { OwnStore } from './own-store.js';
 
@@ -22,29 +22,31 @@ export function nameOfHost({ name }: Pick<DaemonFlags, 'name'>): string {
 }
 
 /** This host's turns in rollouts. The store is opened when a resource with a rollout has changed. */
-export class FleetTurns implements RolloutTurns {
+export class FleetTurns implements RolloutSlots {
   readonly #options: FleetTurnsOptions;
-  #opening: Promise<Turns | undefined> | undefined;
-  #turns: Turns | undefined;
+  #opening: Promise<SlotCoordinator | undefined> | undefined;
+  #turns: SlotCoordinator | undefined;
   #listener: (rollout: string) => void = () => {};
 
   constructor(options: FleetTurnsOptions) {
     this.#options = options;
   }
 
-  async ask(request: TurnRequest): Promise<Admission> {
+  async acquire(request: SlotRequest): Promise<SlotDecision> {
     const { store, clock } = this.#options;
     const turns = this.#turns ?? (await withTimeout(clock, RETRY_MS, this.#open()));
-    if (store.unsuitable !== undefined) return { status: 'go', revision: 0 };
-    return turns?.ask(request) ?? { status: 'wait', reason: 'the store isn’t open yet', retryMs: RETRY_MS };
+    if (store.unsuitable !== undefined) return { status: 'granted', revision: 0 };
+    return (
+      turns?.acquire(request) ?? { status: 'pending', reason: 'the store isn’t open yet', retryMs: RETRY_MS }
+    );
   }
 
-  async end(rollout: string, failure: string | undefined): Promise<void> {
+  async release(rollout: string, failure: string | undefined): Promise<void> {
     // The turn may be older than this process, so that nothing has been asked yet.
-    await (await this.#open())?.end(rollout, failure);
+    await (await this.#open())?.release(rollout, failure);
   }
 
-  onFree(listener: (rollout: string) => void): void {
+  onAvailable(listener: (rollout: string) => void): void {
     this.#listener = listener;
   }
 
@@ -52,12 +54,12 @@ export class FleetTurns implements RolloutTurns {
     await this.#turns?.close();
   }
 
-  #open(): Promise<Turns | undefined> {
+  #open(): Promise<SlotCoordinator | undefined> {
     this.#opening ??= this.#openNow();
     return this.#opening;
   }
 
-  async #openNow(): Promise<Turns | undefined> {
+  async #openNow(): Promise<SlotCoordinator | undefined> {
     const { name, store, log } = this.#options;
     if (store.unsuitable !== undefined) {
       const message = `rollout needs a store with etcd's API, so it has no effect with --backend ${store.unsuitable}`;
@@ -66,8 +68,8 @@ export class FleetTurns implements RolloutTurns {
     }
     const ports = await store.open();
     if (ports === undefined) return undefined;
-    this.#turns = new Turns(name, ports);
-    this.#turns.onFree((rollout) => this.#listener(rollout));
+    this.#turns = new SlotCoordinator(name, ports);
+    this.#turns.onAvailable((rollout) => this.#listener(rollout));
     return this.#turns;
   }
 }

@@ -1,12 +1,12 @@
 import type { Client, Watching } from '../../client/index.js';
-import type { TurnPorts } from '../../fleet/index.js';
+import type { SlotPorts } from '../../fleet/index.js';
 import {
+  currentProcess,
   type KeysAndLeases,
   ProcessLeases,
   remoteKeys,
-  type TurnStore,
-  thisProcess,
-  turnStore,
+  type SlotStore,
+  slotStore,
 } from '../../fleet/index.js';
 import { byteStringToUtf8, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
@@ -18,7 +18,7 @@ import type { MemberService } from '../../store/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 
 /** What the daemon's own keys need from the store. */
-export type OwnKeys = KeysAndLeases & Pick<TurnStore, 'watch'>;
+export type OwnKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
 
 /** The member itself is the author, so this needs no user if authentication is on. */
 export function memberKeys(member: MemberService): OwnKeys {
@@ -85,8 +85,8 @@ export function clientKeys(client: Client, clock: Clock): OwnKeys {
 }
 
 /** What registrations, reports and rollouts all work with. */
-export function ownPorts(keys: OwnKeys, clock: Clock): TurnPorts {
+export function ownPorts(keys: OwnKeys, clock: Clock): SlotPorts {
   const random = new NodeRandom();
-  const leases = new ProcessLeases(thisProcess(), random.uint32());
-  return { store: turnStore(keys), leases, clock, random };
+  const leases = new ProcessLeases(currentProcess(), random.uint32());
+  return { store: slotStore(keys), leases, clock, random };
 }

@@ -1,5 +1,5 @@
 import { Client } from '../../client/index.js';
-import type { TurnPorts } from '../../fleet/index.js';
+import type { SlotPorts } from '../../fleet/index.js';
 import { backoffMs, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
@@ -29,7 +29,7 @@ export class OwnStore {
   readonly #options: OwnStoreOptions;
   readonly #random = new NodeRandom();
   readonly #stop = new AbortController();
-  #opening: Promise<TurnPorts | undefined> | undefined;
+  #opening: Promise<SlotPorts | undefined> | undefined;
   #client: Client | undefined;
 
   constructor(options: OwnStoreOptions) {
@@ -46,7 +46,7 @@ export class OwnStore {
    * Opens the store, and tries again if that fails, for example because a certificate can't be read yet. Resolves with
    * undefined if there is none, or if it is closed before.
    */
-  open(): Promise<TurnPorts | undefined> {
+  open(): Promise<SlotPorts | undefined> {
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -57,7 +57,7 @@ export class OwnStore {
     this.#client?.close();
   }
 
-  async #open(): Promise<TurnPorts | undefined> {
+  async #open(): Promise<SlotPorts | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#stop;
     if (member !== undefined) return ownPorts(memberKeys(member), clock);

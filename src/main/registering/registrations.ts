@@ -1,4 +1,4 @@
-import { RegisterSet, stateText } from '../../fleet/index.js';
+import { describeRegistration, RegistrationSet } from '../../fleet/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { RegistrationStatus } from '../../proto/generated/render.js';
 import type { Register } from '../../render/confdir/index.js';
@@ -20,7 +20,7 @@ export class Registrations {
   readonly #options: RegistrationsOptions;
   #wanted: readonly Register[] = [];
   #opening: Promise<void> | undefined;
-  #running: RegisterSet | undefined;
+  #running: RegistrationSet | undefined;
   #closed = false;
 
   constructor(options: RegistrationsOptions) {
@@ -39,7 +39,7 @@ export class Registrations {
     return (this.#running?.states() ?? []).map((state) => ({
       key: state.key,
       state: state.status,
-      text: stateText(state),
+      text: describeRegistration(state),
     }));
   }
 
@@ -60,7 +60,7 @@ export class Registrations {
     }
     const ports = await store.open();
     if (ports === undefined || this.#closed) return;
-    this.#running = new RegisterSet({ ...ports, log, check: checks(ports.clock) });
+    this.#running = new RegistrationSet({ ...ports, log, check: checks(ports.clock) });
     this.#running.set(this.#wanted);
   }
 }

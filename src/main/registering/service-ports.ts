@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServicePorts } from '../../cli/index.js';
-import { thisProcess } from '../../fleet/index.js';
+import { currentProcess } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { ProcessInfo } from '../../render/service/index.js';
 import { childStarter, FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
@@ -18,11 +18,11 @@ export const servicePorts: ServicePorts = {
     // The command runs in its own process group, so it must be ended here. Only SIGKILL leaves no time for that.
     const kill = (): void => void child.killProcessGroup(0);
     process.on('exit', kill);
-    void child.ended.then(() => process.off('exit', kill));
+    void child.exited.then(() => process.off('exit', kill));
     return child;
   },
   check: checks(clock),
-  process: thisProcess(),
+  process: currentProcess(),
   onSignal: (listener) => {
     let hasSignal = false;
     const take = (signal: NodeJS.Signals): void => {

@@ -3,7 +3,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
 import { FeedServer } from '../../render/backends/index.js';
 import type { Register } from '../../render/confdir/index.js';
-import type { RenderEvent, RolloutTurns } from '../../render/index.js';
+import type { RenderEvent, RolloutSlots } from '../../render/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls } from './messages.js';
 
@@ -14,7 +14,7 @@ export interface RenderHostOptions {
   readonly feed: EmbeddedFeed | undefined;
   readonly onEvent: (event: RenderEvent) => void;
   /** Without them, no rollout waits for other hosts. */
-  readonly turns?: RolloutTurns | undefined;
+  readonly turns?: RolloutSlots | undefined;
   /** Called whenever conf.d was read. */
   readonly onRegisters?: (registers: readonly Register[]) => void;
   /** Called when a template has left the quarantine. */
@@ -29,8 +29,8 @@ export class RenderHost {
 
   constructor(port: Port, { feed, clock, log, turns, onEvent, onRegisters, onReleased }: RenderHostOptions) {
     const served: MainCalls = {
-      ask: async (request) => (await turns?.ask(request)) ?? { status: 'go', revision: 0 },
-      end: async (...outcome) => await turns?.end(...outcome),
+      acquire: async (request) => (await turns?.acquire(request)) ?? { status: 'granted', revision: 0 },
+      release: async (...outcome) => await turns?.release(...outcome),
       feed: (request) => this.#feed?.receive(request),
       event: onEvent,
       registers: (registers) => onRegisters?.(registers),
@@ -40,7 +40,7 @@ export class RenderHost {
     this.#calls = new Calls(port, served);
     this.#feed =
       feed && new FeedServer(feed, { post: (message) => this.#calls.tell('feed', message), clock });
-    turns?.onFree((rollout) => this.#calls.tell('turnIsFree', rollout));
+    turns?.onAvailable((rollout) => this.#calls.tell('turnIsFree', rollout));
   }
 
   async shutdown(reloadTimeoutMs: number): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Log, LogLevel } from '../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../render/backends/index.js';
 import type { LoadOptions, Problem, Register } from '../../render/confdir/index.js';
-import type { PassOptions, RenderEvent, RolloutTurns } from '../../render/index.js';
+import type { PassOptions, RenderEvent, RolloutSlots } from '../../render/index.js';
 import type { RenderControl } from '../../server/index.js';
 import type { QuarantineData } from './quarantine.js';
 
@@ -33,7 +33,7 @@ export interface WorkerCalls extends Omit<RenderControl, 'preview'> {
 }
 
 /** What the renderer's thread can ask of the main thread, which has the store. */
-export interface MainCalls extends Pick<RolloutTurns, 'ask' | 'end'> {
+export interface MainCalls extends Pick<RolloutSlots, 'acquire' | 'release'> {
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
   /** What conf.d registers now. */

@@ -3,7 +3,7 @@ import { NodeDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderPorts } from '../../render/index.js';
 import { fileAccounts, isWorldReadable, NodeRenderFiles } from '../../render/index.js';
-import { linuxHost, servicesOf } from '../../render/service/index.js';
+import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
 /** The renderer's real ports on this machine. */
@@ -20,7 +20,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     accounts: fileAccounts,
     resolver: nodeResolver,
     run,
-    services: servicesOf(linuxHost(clock)),
+    services: createServices(linuxHost(clock)),
     env: process.env,
     engine: async (extension, disk) => {
       if (extension === '.hbs') {

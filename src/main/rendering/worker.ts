@@ -16,7 +16,7 @@ import {
   watchPaths,
 } from '../../render/confdir/index.js';
 import { HookSet } from '../../render/hooks/index.js';
-import type { RenderPorts, RolloutTurns } from '../../render/index.js';
+import type { RenderPorts, RolloutSlots } from '../../render/index.js';
 import { Renderer } from '../../render/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls, WorkerSettings } from './messages.js';
@@ -81,10 +81,10 @@ export function serveRenderer(port: Port, ports: WorkerPorts): void {
       watch: (paths, tell) => watchPaths(paths, { clock, ...tell }),
       embedded: () => embedded,
     });
-    const turns: RolloutTurns = {
-      ask: (request) => calls.call('ask', request),
-      end: (...outcome) => calls.call('end', ...outcome),
-      onFree: (listener) => {
+    const slots: RolloutSlots = {
+      acquire: (request) => calls.call('acquire', request),
+      release: (...outcome) => calls.call('release', ...outcome),
+      onAvailable: (listener) => {
         turnIsFree = listener;
       },
     };
@@ -92,7 +92,7 @@ export function serveRenderer(port: Port, ports: WorkerPorts): void {
       const unguarded = await ports.engine(...of);
       return unguarded && quarantine.guard(unguarded);
     };
-    const made = new Running(settings, source, { ...ports, log, turns, engine }, calls);
+    const made = new Running(settings, source, { ...ports, log, slots, engine }, calls);
     await made.start();
     return made;
   }

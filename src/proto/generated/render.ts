@@ -280,7 +280,7 @@ export interface RenderStatusResponse {
 
 export interface RegistrationStatus {
   key: string;
-  /** starting, registered, unhealthy, remaining, taken, unreachable or refused. */
+  /** starting, registered, unhealthy, removing, conflict, unreachable or rejected. */
   state: string;
   /** The state in words, with the reason if the key isn't registered. */
   text: string;
@@ -351,7 +351,7 @@ export interface ServiceStatus {
   name: string;
   /** Unix milliseconds. */
   at: number;
-  /** taken, refused, stopped or unproven; why, in one sentence; and the last lines that the service has written about it. */
+  /** active, rejected, stopped or unverified; why, in one sentence; and the last lines that the service has written about it. */
   status: string;
   reason: string;
   output: string;

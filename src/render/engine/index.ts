@@ -13,7 +13,7 @@ export { fileAccounts } from './ports/accounts.js';
 export type { RenderFiles } from './ports/files.js';
 export { NodeRenderFiles } from './ports/node-files.js';
 export type { RenderPorts } from './ports/ports.js';
-export type { Admission, RolloutTurns, TurnRequest } from './ports/rollout.js';
+export type { RolloutSlots, SlotDecision, SlotRequest } from './ports/rollout.js';
 export { Renderer } from './renderer.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './report/diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './report/diff-colors.js';

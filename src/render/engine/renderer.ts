@@ -92,7 +92,7 @@ export class Renderer {
     this.#saved = new SavedConfiguration(this.#context.states, options.templates, log);
     this.#keys = new KeyFeed(source, mirror, clock, (event) => this.#onKeyEvent(event));
     this.#agenda = new Agenda(clock, random, () => this.#wake());
-    ports.turns?.onFree((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
+    ports.slots?.onAvailable((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
     const parts = { context: this.#context, targets: this.#targets, keys: this.#keys };
     this.#adoption = new Adoption({ ...parts, reserved, templates: this.#templates, saved: this.#saved });
     this.#report = new Report({ ...parts, reporter, agenda: this.#agenda, adoption: this.#adoption });

@@ -5,8 +5,8 @@ import { wellFormed } from '../../lib/text/index.js';
 import type { Change, ChangeBatch, Pair, Snapshot, Source, SourceSubscription } from '../backends/index.js';
 import { combinedSubtrees, inSubtrees, keyOfChange } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
+import type { HookBatch } from './input.js';
 import { HookRunner } from './runner.js';
-import type { HookBatch } from './types.js';
 
 export interface HookSetPorts {
   readonly source: Source;

@@ -1,5 +1,4 @@
 import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
-import type { HookEvent, HookInput } from './types.js';
 
 /**
  * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
@@ -36,4 +35,32 @@ export function linesOf(input: HookInput): string {
 /** The action's name in the v2 API. */
 function actionOf({ type }: HookEvent): string {
   return type === 'put' ? 'set' : 'delete';
+}
+
+/** One change of one key, as hooks see it. */
+export interface HookEvent {
+  readonly type: 'put' | 'delete';
+  readonly key: string;
+  /** Empty for a delete. */
+  readonly value: string;
+  /** 0 if the source has no revisions per key. */
+  readonly modRevision: number;
+  readonly createRevision?: number;
+}
+
+/** Complete revisions, up to and including `revision`. */
+export interface HookBatch {
+  readonly revision: number;
+  readonly events: readonly HookEvent[];
+}
+
+/** Input of one run. */
+export interface HookInput extends HookBatch {
+  /**
+   * Number of changes that the events represent; greater than the number of events if only the last one of each key was
+   * kept.
+   */
+  readonly count: number;
+  /** Number of changes whose events were dropped; the hook should then reread everything. */
+  readonly dropped: number;
 }

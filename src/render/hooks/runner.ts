@@ -1,9 +1,9 @@
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
+import { Pending, type PendingLimits } from './event-queue.js';
+import type { HookBatch, HookInput } from './input.js';
 import { environmentOf, linesOf } from './input.js';
-import { Pending, type PendingLimits } from './pending.js';
-import type { HookBatch, HookInput } from './types.js';
 
 export interface HookOptions {
   /** Name for log entries. */

@@ -1,6 +1,6 @@
 import { cleanKey } from '../backends/index.js';
 import { type DiffOptions, type Look, octal, redactedDiff, unifiedDiff, WHOLE } from '../engine/index.js';
-import type { KeyChange } from './keys.js';
+import type { KeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';
 
 /** What a render pass would do to a destination. */
@@ -22,7 +22,7 @@ export interface Difference {
 type Context = Pick<DiffOptions, 'context'>;
 
 /** Compares a file with its destination on disk. The destination must have been inspected. */
-export function againstDisk(file: PreviewFile, options: Context): Difference {
+export function compareWithDisk(file: PreviewFile, options: Context): Difference {
   const { resource, content, held, error, look } = file;
   const common = { dest: resource.dest, resource: resource.name, keys: [], moreKeys: 0 };
   const unchanged = { ...common, attributes: [], diff: '' };
@@ -49,7 +49,7 @@ const MAX_KEYS = 10;
  * Compares what a destination would contain at two revisions; a side is undefined if the destination didn't exist at
  * that revision.
  */
-export function between(
+export function compareRevisions(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
   changes: readonly KeyChange[],

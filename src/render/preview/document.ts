@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { Problem, Resource } from '../confdir/index.js';
 import type { Difference } from './compare.js';
-import { problemOf } from './faults.js';
-import type { KeyChange } from './keys.js';
+import type { KeyChange } from './key-changes.js';
+import { locateError } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
 
 type Placed = Omit<Problem, 'severity'>;
@@ -43,7 +43,7 @@ export function fileDocument(
   const reason = difference?.status === 'held' ? difference.reason : held;
   const failure = difference?.status === 'failed' ? difference.reason : error;
   return {
-    ...namesOf(resource),
+    ...documentHeader(resource),
     status: difference?.status ?? plainStatus,
     ...(reason === '' ? {} : { reason }),
     ...(isSensitive ? { sensitive: true } : {}),
@@ -56,12 +56,12 @@ export function fileDocument(
           keys: difference.keys,
           moreKeys: difference.moreKeys,
         }),
-    errors: failure === '' ? [] : placesOf([problemOf(failure, resource)], 'error'),
+    errors: failure === '' ? [] : documentProblems([locateError(failure, resource)], 'error'),
   };
 }
 
 /** The fields with which each destination begins. */
-export function namesOf({ dest, name, position: { file, line }, srcPath }: Resource) {
+export function documentHeader({ dest, name, position: { file, line }, srcPath }: Resource) {
   return { dest, resource: name, file, line, template: srcPath };
 }
 
@@ -70,7 +70,10 @@ function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
 }
 
 /** Converts the errors, or the warnings, to the document's form. */
-export function placesOf(problems: readonly Problem[], severity: Problem['severity']): readonly Placed[] {
+export function documentProblems(
+  problems: readonly Problem[],
+  severity: Problem['severity'],
+): readonly Placed[] {
   return problems
     .filter((problem) => problem.severity === severity)
     .map(({ file, line, column, message }) => ({ file, line, column, message }));

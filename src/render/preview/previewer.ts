@@ -82,7 +82,7 @@ export class Previewer {
   }
 
   /** Expands the resources for a snapshot. Fails if the directory of a destination can't be read. */
-  async at(snapshot: Snapshot, declared: readonly Resource[]): Promise<Moment> {
+  async at(snapshot: Snapshot, declared: readonly Resource[]): Promise<RevisionPreview> {
     const { confdir, stateDirectory, strict, signal, onActivity } = this.#options;
     const ports = this.#ports;
     const mirror = new Mirror(snapshot);
@@ -94,12 +94,12 @@ export class Previewer {
     expansion.declare(declared);
     const expanded = await expansion.expand(() => true);
     for (const resource of expanded.resources) context.sensitivity.assess(resource);
-    return new Moment(context, this.#templates, this.#options.ports.files, expanded);
+    return new RevisionPreview(context, this.#templates, this.#options.ports.files, expanded);
   }
 }
 
 /** The destinations of the resources at one revision of the keys. */
-export class Moment {
+export class RevisionPreview {
   readonly resources: readonly Resource[];
   /** Errors about the items of a `for_each`, as `FILE:LINE: message`. */
   readonly errors: readonly string[];

@@ -22,7 +22,7 @@ type Load = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot
  * Renders the files that may use some keys, with their present and with other values, and compares the results. With
  * `changedAt`, compares the files before and after that revision instead, whatever the proposed values are.
  */
-export async function propose(
+export async function previewProposedKeys(
   previewer: Previewer,
   resources: readonly Resource[],
   load: Load,

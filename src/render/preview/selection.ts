@@ -10,7 +10,7 @@ const MAX_NAMED = 20;
  * Selects resources by destination (absolute, or relative to `cwd`) or by conf.d file (its path, its path below conf.d,
  * or the resource's name). Without words, all resources are selected. Fails with `usage` if a word matches nothing.
  */
-export function selection(
+export function selectResources(
   words: readonly string[],
   resources: readonly Resource[],
   { confdir, cwd }: { readonly confdir: string; readonly cwd: string },

@@ -1,12 +1,11 @@
 import { basename, extname, join } from 'node:path';
-import { messageOf } from '../../lib/index.js';
+import { messageOf, systemCode } from '../../lib/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
-import type { RenderPorts } from '../engine/index.js';
+import type { RenderFiles, RenderPorts } from '../engine/index.js';
 import { Templates } from '../engine/index.js';
-import { problemOf } from './faults.js';
+import { locateError } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 import { faultOf, type KeyReference } from './references.js';
-import { templateFiles } from './template-files.js';
 
 export interface ValidationOptions {
   readonly ports: RenderPorts;
@@ -39,7 +38,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
     const { template, error } = await templates.compile(resource.srcPath);
     if (error !== undefined) {
       failed.add(resource);
-      problems.push(problemOf(error, resource));
+      problems.push(locateError(error, resource));
     }
     for (const file of template?.files ?? [resource.srcPath])
       users.set(file, [...(users.get(file) ?? []), resource]);
@@ -55,7 +54,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
         const engine = await ports.engine(extname(path));
         await engine?.compile(path, directory, 'partial');
       } catch (error) {
-        problems.push(problemOf(messageOf(error), { position: fileProblem(path, ''), srcPath: path }));
+        problems.push(locateError(messageOf(error), { position: fileProblem(path, ''), srcPath: path }));
       }
     }
   }
@@ -103,4 +102,48 @@ async function referenceProblems(
 /** Removes duplicates, because the error of a partial is found by every template that includes it. */
 function distinct(problems: readonly Problem[]): readonly Problem[] {
   return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
+}
+
+/** Maximum number of files in a template directory. */
+const MAX_FILES = 10_000;
+const MAX_DEPTH = 32;
+
+/**
+ * Returns the sorted templates and partials under a directory, recognized by their extensions; none if it is missing.
+ * Links are followed, but each directory is visited once, and dotfiles are skipped. `cut` is set if the limit was
+ * exceeded.
+ */
+export async function templateFiles(
+  directory: string,
+  files: Pick<RenderFiles, 'list' | 'resolve'>,
+): Promise<{ readonly paths: readonly string[]; readonly cut: boolean }> {
+  const paths: string[] = [];
+  const visited = new Set<string>();
+  let pending = [directory];
+  for (let depth = 0; depth <= MAX_DEPTH && pending.length > 0; depth++) {
+    const below: string[] = [];
+    for (const path of pending) {
+      const real = await files.resolve(path).catch(() => path);
+      if (visited.has(real)) continue;
+      visited.add(real);
+      for (const name of await namesIn(path, files)) {
+        if (name.startsWith('.')) continue;
+        const isTemplate = ['.hbs', '.tmpl'].includes(extname(name));
+        (isTemplate ? paths : below).push(join(path, name));
+        if (paths.length + below.length > MAX_FILES) return { paths: paths.sort(), cut: true };
+      }
+    }
+    pending = below;
+  }
+  return { paths: paths.sort(), cut: pending.length > 0 };
+}
+
+/** Returns no names if the path isn't a directory or isn't readable. */
+async function namesIn(path: string, files: Pick<RenderFiles, 'list'>): Promise<readonly string[]> {
+  try {
+    return await files.list(path);
+  } catch (error) {
+    if (systemCode(error) === 'ENOTDIR' || systemCode(error) === 'EACCES') return [];
+    throw error;
+  }
 }

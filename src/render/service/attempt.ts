@@ -1,17 +1,17 @@
 import { messageOf } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
+import { type Address, addedAddresses, addressesIn } from './addresses.js';
 import type { Host, ProcessInfo } from './host.js';
+import { seconds } from './poll.js';
 import { type ProbeResult, probe } from './probe.js';
-import { type Address, addedAddresses, addressesIn } from './process/addresses.js';
-import { type Finding, findMain, type NotRunning } from './process/find.js';
-import { noAnswerFor, resetStartLimit, type Unit, unitOf } from './process/unit.js';
-import type { Evidence, Judge } from './proof/evidence.js';
+import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
+import { noAnswerFor, resetStartLimit, type Unit, unitOf } from './process/systemd.js';
 import { prove, STOPPING } from './proof/prove.js';
+import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { needsRestart, reload, reloadBy } from './reload.js';
 import { type StartTask, startAgain } from './start.js';
-import { Steps } from './steps.js';
-import { seconds } from './time.js';
 import type { ServiceChange, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 /** A service gets this much time, and so many times as long as the check of its files took. */
@@ -43,12 +43,12 @@ export interface ServiceState {
 export interface AttemptOptions {
   readonly spec: ServiceSpec;
   readonly host: Host;
-  readonly evidence: Evidence;
+  readonly evidence: ProofStrategy;
   /** The attempt updates it. */
   readonly state: ServiceState;
   readonly change: ServiceChange;
   /** From before the swap, for a service that may already have noticed the new files. */
-  readonly earlyJudge: Judge | undefined;
+  readonly earlyJudge: ProofPoll | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -72,7 +72,7 @@ export class Attempt {
     this.#steps = new Steps(options.host.clock);
     this.#timeoutMs =
       Math.max(spec.proofTimeoutMs, BASE_MS + CHECKS_PER_RELOAD * change.checkMs) +
-      (change.purpose === 'restore' ? RECOVERY_MS : 0);
+      (change.purpose === 'rollback' ? RECOVERY_MS : 0);
   }
 
   get steps(): readonly ServiceStep[] {
@@ -83,7 +83,7 @@ export class Attempt {
     const outcome = await this.#apply();
     const { purpose, healthyForMs = 0 } = this.#options.change;
     // A change that couldn't be proven has to be watched all the more.
-    const runs = outcome.status === 'taken' || outcome.status === 'unproven';
+    const runs = outcome.status === 'active' || outcome.status === 'unverified';
     const isWatched = runs && purpose === 'change' && healthyForMs > 0;
     return { ...(isWatched ? await this.#stay(outcome, healthyForMs) : outcome), steps: this.steps };
   }
@@ -101,7 +101,7 @@ export class Attempt {
       const text = sick?.reason ?? `healthy for ${seconds(forMs)}`;
       return { ok: sick === undefined, text };
     });
-    if (signal.aborted) return { ...outcome, status: 'unproven', reason: STOPPING };
+    if (signal.aborted) return { ...outcome, status: 'unverified', reason: STOPPING };
     return sick ?? outcome;
   }
 
@@ -118,23 +118,23 @@ export class Attempt {
 
   async #apply(): Promise<Outcome> {
     const { host } = this.#options;
-    const undisturbed = { output: '', disturbed: false };
+    const undisturbed = { output: '', notified: false };
     if (!(await host.processes.visible())) {
       const reason =
         'this host has no /proc, so confetd sees no processes and has not reloaded it: set a reload_cmd';
-      return { status: 'unproven', reason, ...undisturbed };
+      return { status: 'unverified', reason, ...undisturbed };
     }
     const finding = await this.#find();
     if (finding.state === 'running') return this.#update(finding.main);
-    if (finding.state === 'done') return this.#reloadUnit(finding.unit);
-    if (finding.state === 'unclear') return { status: 'refused', reason: finding.reason, ...undisturbed };
+    if (finding.state === 'oneshot') return this.#reloadUnit(finding.unit);
+    if (finding.state === 'unknown') return { status: 'rejected', reason: finding.reason, ...undisturbed };
     return this.#startIfEnded(finding);
   }
 
   /** Leaves a service alone that somebody has stopped. */
   async #startIfEnded(finding: NotRunning): Promise<Outcome> {
     const { state, change } = this.#options;
-    return finding.state === 'ended' || state.hasEnded || change.isRestarting === true
+    return finding.state === 'crashed' || state.hasEnded || change.isRestarting === true
       ? this.#startAgain(finding, finding.reason)
       : leftAlone(finding);
   }
@@ -144,7 +144,7 @@ export class Attempt {
     const { spec, host, evidence, change, state, signal } = this.#options;
     state.last = main;
     state.hasEnded = false;
-    if (change.purpose === 'restore') return this.#restore(main);
+    if (change.purpose === 'rollback') return this.#restore(main);
     state.changedPid = main.pid;
     state.ports = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
     if (spec.probe !== undefined && change.isResumed !== true) {
@@ -158,7 +158,7 @@ export class Attempt {
       return { ok: done.complete, text: done.complete ? done.text : this.#redact(done.text) };
     });
     if (update?.ok !== true) return this.#reload(main);
-    return this.#probe({ status: 'taken', reason: update.text, output: '', disturbed: true });
+    return this.#probe({ status: 'active', reason: update.text, output: '', notified: true });
   }
 
   /**
@@ -177,18 +177,18 @@ export class Attempt {
     const { spec, host, change, earlyJudge, signal } = this.#options;
     // Before the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#allowRestartByCommand();
-    const judge = earlyJudge ?? (await this.#mark(main));
-    if (signal.aborted) return { status: 'unproven', reason: STOPPING, output: '', disturbed: false };
+    const judge = earlyJudge ?? (await this.#captureBaseline(main));
+    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output: '', notified: false };
     if (judge === undefined) {
       const reason = `it didn't answer within ${seconds(this.#timeoutMs)}, so it wasn't reloaded`;
-      return { status: 'refused', reason, output: '', disturbed: false };
+      return { status: 'rejected', reason, output: '', notified: false };
     }
     const unit = spec.reload === 'restart' ? await unitOf(spec, host, signal) : undefined;
     if (unit?.state === 'unknown')
-      return { status: 'refused', reason: noAnswerFor(unit), output: '', disturbed: false };
+      return { status: 'rejected', reason: noAnswerFor(unit), output: '', notified: false };
     if (unit?.disabledAs === 'masked') {
       const reason = `it has to be restarted, but ${unit.name} is masked: unmask or stop it`;
-      return { status: 'refused', reason, output: '', disturbed: false };
+      return { status: 'rejected', reason, output: '', notified: false };
     }
     // A restart isn't interrupted, because nobody else would start the service.
     const restart = () => this.#start(judge, { unit, endedPid: main.pid }, new AbortController().signal);
@@ -196,13 +196,13 @@ export class Attempt {
     if (unit !== undefined) return restart();
     if (spec.reload === 'restart') await change.recordRestart?.();
     const done = await this.#steps.take('reload', () => reload(spec, host, main, change, signal));
-    const { ok, text, output, disturbed } = done;
+    const { ok, text, output, notified } = done;
     if (ok) return spec.reload === 'restart' ? restart() : this.#prove(judge, main, output);
-    if (signal.aborted) return { status: 'unproven', reason: STOPPING, output, disturbed };
+    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
     const now = await this.#findAgain(main);
-    if (!hasEnded(now)) return { status: 'refused', reason: text, output, disturbed };
-    if (!disturbed) return this.#startIfEnded(now);
-    return this.#refuse(now, { reason: `${text}, and it has ended`, output, disturbed });
+    if (!hasEnded(now)) return { status: 'rejected', reason: text, output, notified };
+    if (!notified) return this.#startIfEnded(now);
+    return this.#refuse(now, { reason: `${text}, and it has ended`, output, notified });
   }
 
   /** A restart above systemd's start limit stops the service and doesn't start it. */
@@ -212,7 +212,7 @@ export class Attempt {
     const command = commandText(spec.reload.command);
     // A script may restart the unit too, which matters when the refused files have used up the limit.
     const mayRestart =
-      command.includes('restart') || (change.purpose === 'restore' && !command.includes('reload'));
+      command.includes('restart') || (change.purpose === 'rollback' && !command.includes('reload'));
     const unit = mayRestart ? await unitOf(spec, host, signal) : undefined;
     if (unit !== undefined) await resetStartLimit(unit, host, signal);
   }
@@ -222,13 +222,13 @@ export class Attempt {
    * it had taken the files. During a reload, a missing PID file says nothing, because some services, such as sshd, also
    * remove it when they end because of their files.
    */
-  #refuse(finding: Finding, outcome: Omit<Outcome, 'status'>, hadPidFile = false): Outcome {
+  #refuse(finding: ProcessLookup, outcome: Omit<Outcome, 'status'>, hadPidFile = false): Outcome {
     const { state } = this.#options;
     const looksStopped = finding.state === 'stopped';
     if (looksStopped && (finding.unit === undefined ? hadPidFile : finding.unit.state === 'inactive'))
       return { ...outcome, status: 'stopped', reason: notRunning(finding) };
     state.hasEnded = looksStopped;
-    return { ...outcome, status: 'refused' };
+    return { ...outcome, status: 'rejected' };
   }
 
   /** Reloads a unit that has no process. Its state is the only proof. */
@@ -240,26 +240,26 @@ export class Attempt {
     const restart = ['systemctl', 'restart', '--', name];
     const command = typeof way === 'object' && 'command' in way ? way.command : restart;
     const done = await this.#steps.take('reload', () => reloadBy(command, spec, host, signal));
-    const { ok, text, output, disturbed } = done;
-    if (signal.aborted) return { status: 'unproven', reason: STOPPING, output, disturbed };
+    const { ok, text, output, notified } = done;
+    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
     const state = (await unitOf(spec, host, signal))?.state;
     if (!ok || state !== 'active')
-      return { status: 'refused', reason: ok ? `${name} is ${state}` : text, output, disturbed };
-    return this.#probe({ status: 'taken', reason: `${name} is active`, output, disturbed });
+      return { status: 'rejected', reason: ok ? `${name} is ${state}` : text, output, notified };
+    return this.#probe({ status: 'active', reason: `${name} is active`, output, notified });
   }
 
   /** Starts a service that has ended by itself, unless the operator has turned its unit off. */
   async #startAgain(ended: NotRunning, why: string): Promise<Outcome> {
     if (ended.unit !== undefined && isTurnedOff(ended.unit, this.#options.change)) return leftAlone(ended);
     const outcome = await this.#start(await this.#markStart(), ended, this.#options.signal);
-    const runs = outcome.status === 'taken' || outcome.status === 'unproven';
+    const runs = outcome.status === 'active' || outcome.status === 'unverified';
     const then = runs ? ' and was started again' : ', and starting it again failed';
     return { ...outcome, reason: `it had ended (${why})${then}: ${outcome.reason}` };
   }
 
   /** Starts a service that isn't running. */
   async #start(
-    judge: Judge,
+    judge: ProofPoll,
     { unit, endedPid }: Pick<StartTask, 'unit' | 'endedPid'>,
     signal: AbortSignal,
   ): Promise<Outcome> {
@@ -268,16 +268,16 @@ export class Attempt {
     const task = { spec, host, unit, last: state.last, endedPid, addresses: this.#addresses(), find };
     const started = await this.#steps.take('start', () => startAgain(task, signal));
     const { ok, main, launched, text: reason, output } = started;
-    if (ok && main === undefined) return this.#probe({ status: 'taken', reason, output, disturbed: true });
+    if (ok && main === undefined) return this.#probe({ status: 'active', reason, output, notified: true });
     if (main === undefined) {
-      if (signal.aborted) return { status: 'unproven', reason: STOPPING, output, disturbed: true };
+      if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified: true };
       state.hasEnded = (await this.#find()).state === 'stopped';
       // A new file isn't withdrawn only because confetd can't start the service.
       const status =
-        change.purpose === 'restore' || unit !== undefined || spec.startCmd !== undefined
-          ? 'refused'
+        change.purpose === 'rollback' || unit !== undefined || spec.startCmd !== undefined
+          ? 'rejected'
           : 'stopped';
-      return { status, reason, output, disturbed: true };
+      return { status, reason, output, notified: true };
     }
     state.last = main;
     try {
@@ -289,7 +289,7 @@ export class Attempt {
   }
 
   /** `output` is what the command has printed. */
-  async #prove(judge: Judge, reloaded: ProcessInfo, output: string): Promise<Outcome> {
+  async #prove(judge: ProofPoll, reloaded: ProcessInfo, output: string): Promise<Outcome> {
     const { spec, host, state, change, signal } = this.#options;
     const task = {
       host,
@@ -304,13 +304,13 @@ export class Attempt {
     };
     const proven = await this.#steps.take('proof', async () => {
       const result = await prove(task, reloaded, signal);
-      return { ...result, ok: result.status !== 'refused', text: result.reason };
+      return { ...result, ok: result.status !== 'rejected', text: result.reason };
     });
     const { status, reason, main } = proven;
-    const outcome = { status, reason, output: `${output}${proven.output}`, disturbed: true };
+    const outcome = { status, reason, output: `${output}${proven.output}`, notified: true };
     if (main === undefined) return this.#refuse(await this.#find(), outcome);
     state.last = main;
-    return status === 'refused' || signal.aborted ? outcome : this.#probe(outcome);
+    return status === 'rejected' || signal.aborted ? outcome : this.#probe(outcome);
   }
 
   async #probe(outcome: Outcome): Promise<Outcome> {
@@ -321,7 +321,7 @@ export class Attempt {
     const attempts = this.#oldFault === undefined ? undefined : BASELINE_ATTEMPTS;
     const { ok, text, output } = await this.#steps.take('probe', () => probe(wanted, host, signal, attempts));
     if (ok) return outcome;
-    if (signal.aborted) return { ...outcome, status: 'unproven', reason: STOPPING };
+    if (signal.aborted) return { ...outcome, status: 'unverified', reason: STOPPING };
     const now = state.last === undefined ? before : await this.#findAgain(state.last);
     if (this.#oldFault !== undefined && !hasEnded(now))
       return { ...outcome, reason: `${outcome.reason}, but the probe fails as it did before: ${text}` };
@@ -336,11 +336,11 @@ export class Attempt {
    * Reads what the proof needs before the reload. If that fails, the change remains unproven. Resolves with undefined if
    * the service doesn't answer at all.
    */
-  async #mark(main: ProcessInfo): Promise<Judge | undefined> {
+  async #captureBaseline(main: ProcessInfo): Promise<ProofPoll | undefined> {
     const { spec, evidence, change } = this.#options;
     if (spec.reload === undefined) return unproven('it reads them by itself');
     try {
-      const judge = await this.#inTime((limit) => evidence.mark(main, limit));
+      const judge = await this.#inTime((limit) => evidence.captureBaseline(main, limit));
       if (judge !== undefined || change.purpose === 'change') return judge;
     } catch (error) {
       return unproven(messageOf(error));
@@ -349,9 +349,9 @@ export class Attempt {
     return this.#markStart();
   }
 
-  async #markStart(): Promise<Judge> {
+  async #markStart(): Promise<ProofPoll> {
     try {
-      const judge = await this.#inTime((limit) => this.#options.evidence.mark(undefined, limit));
+      const judge = await this.#inTime((limit) => this.#options.evidence.captureBaseline(undefined, limit));
       return judge ?? unproven('no answer');
     } catch (error) {
       return unproven(messageOf(error));
@@ -372,13 +372,13 @@ export class Attempt {
     return change.files.flatMap(({ after }) => addressesIn(after, spec));
   }
 
-  #find(): Promise<Finding> {
+  #find(): Promise<ProcessLookup> {
     const { spec, host, state, signal } = this.#options;
-    return findMain(spec, host, state.last, signal);
+    return findMainProcess(spec, host, state.last, signal);
   }
 
   /** Finds the main process, which may have been replaced by a new one. */
-  async #findAgain(last: ProcessInfo): Promise<Finding> {
+  async #findAgain(last: ProcessInfo): Promise<ProcessLookup> {
     const same = await this.#options.host.processes.find(last.pid);
     return same?.started === last.started
       ? { state: 'running', main: same, hasPidFile: false }
@@ -386,12 +386,12 @@ export class Attempt {
   }
 }
 
-function mainOf(finding: Finding): ProcessInfo | undefined {
+function mainOf(finding: ProcessLookup): ProcessInfo | undefined {
   return finding.state === 'running' ? finding.main : undefined;
 }
 
-function hasEnded(finding: Finding): finding is NotRunning {
-  return finding.state === 'ended' || finding.state === 'stopped';
+function hasEnded(finding: ProcessLookup): finding is NotRunning {
+  return finding.state === 'crashed' || finding.state === 'stopped';
 }
 
 /**
@@ -400,17 +400,17 @@ function hasEnded(finding: Finding): finding is NotRunning {
  * or the files that are being rolled back have just ended it, it is meant to run.
  */
 function isTurnedOff({ state, disabledAs }: Unit, { purpose, isResumed }: ServiceChange): boolean {
-  const wasRunning = state === 'activating' || (purpose === 'restore' && isResumed !== true);
+  const wasRunning = state === 'activating' || (purpose === 'rollback' && isResumed !== true);
   return disabledAs === 'masked' || (disabledAs === 'disabled' && !wasRunning);
 }
 
 function leftAlone(finding: NotRunning): Outcome {
-  return { status: 'stopped', reason: notRunning(finding), output: '', disturbed: false };
+  return { status: 'stopped', reason: notRunning(finding), output: '', notified: false };
 }
 
 function probeFailed(outcome: Outcome, { text, output }: Omit<ProbeResult, 'ok'>): Outcome {
   const reason = `the probe failed: ${text}`;
-  return { ...outcome, status: 'refused', reason, output: outcome.output + output };
+  return { ...outcome, status: 'rejected', reason, output: outcome.output + output };
 }
 
 /** In the past tense, because the status shows this until the next change, also if the service has started since. */
@@ -418,7 +418,30 @@ function notRunning({ reason }: NotRunning): string {
   return `it wasn't running when the file changed: ${reason}`;
 }
 
-function unproven(why: string): Judge {
+function unproven(why: string): ProofPoll {
   const reason = `it doesn't show whether it has taken the files: ${why}`;
-  return () => Promise.resolve({ state: 'unproven', reason });
+  return () => Promise.resolve({ state: 'unverified', reason });
+}
+
+/** Records what was done to a service, and how long it took. */
+export class Steps {
+  readonly done: ServiceStep[] = [];
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Nothing is recorded if the action returns undefined, because there was nothing to do. */
+  async take<T extends Pick<ServiceStep, 'ok' | 'text'> | undefined>(
+    type: ServiceStep['type'],
+    action: () => Promise<T>,
+  ): Promise<T> {
+    const start = this.#clock.monotonicMs();
+    const result = await action();
+    if (result === undefined) return result;
+    const { ok, text } = result;
+    this.done.push({ type, ok, text, durationMs: this.#clock.monotonicMs() - start });
+    return result;
+  }
 }

@@ -72,7 +72,7 @@ export interface Sockets {
    * Sends text to a Unix socket, closes the writing side and resolves with the whole answer. With `owner`, rejects with
    * EACCES if the socket belongs to another user.
    */
-  ask(path: string, text: string, signal: AbortSignal, owner?: number): Promise<string>;
+  request(path: string, text: string, signal: AbortSignal, owner?: number): Promise<string>;
   /** Resolves when a TCP connection is accepted, and closes it. */
   connect(host: string, port: number, signal: AbortSignal): Promise<void>;
 }

@@ -5,18 +5,18 @@ export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';
 export { probe } from './probe.js';
 export { PROBE_ADDRESSES } from './probe-address.js';
-export { type Finding, findMain } from './process/find.js';
-export { evidenceFor } from './proof/select.js';
-export { servicesOf } from './services.js';
-export { childStarter, exitCodeOf } from './supervisor/child.js';
+export { findMainProcess, type ProcessLookup } from './process/find.js';
+export { createProofStrategy } from './proof/select.js';
+export { createServices } from './services.js';
+export { childStarter, shellExitCode } from './supervisor/child.js';
+export { type ChildExit, EXEC_DEFAULTS, type ExecSettings, type StartChild } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
-export { EXEC_DEFAULTS, type ExecEnd, type ExecSettings, type StartChild } from './supervisor/types.js';
 export {
   type FileChange,
   MIN_RELOAD_INTERVAL_MS,
   type Probe,
   type Proof,
-  type Question,
+  type ProofQuery,
   type Service,
   type ServiceChange,
   type ServiceResult,

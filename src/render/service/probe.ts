@@ -3,7 +3,7 @@ import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle } from '../../lib/subprocess/index.js';
 import type { Host } from './host.js';
-import { seconds } from './time.js';
+import { seconds } from './poll.js';
 import type { Probe } from './types.js';
 
 const FIRST_REST_MS = 50;

@@ -2,10 +2,10 @@ import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, substitute } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
-import { endProcesses } from './process/end.js';
-import { matchesIn } from './process/matches.js';
+import { waitUntil } from './poll.js';
+import { endProcesses } from './process/terminate.js';
+import { matchesIn } from './regex-search.js';
 import { hasSupervisor } from './start.js';
-import { waitUntil } from './time.js';
 import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
 
 /** Time for a process to prepare for signals after its start. nginx tries for 2.5 s to get a port that is taken. */
@@ -17,7 +17,7 @@ export interface Reloaded {
   readonly text: string;
   readonly output: string;
   /** Whether the service may have noticed. */
-  readonly disturbed: boolean;
+  readonly notified: boolean;
 }
 
 /** Whether the files differ in something that the service reads only when it starts. */
@@ -40,7 +40,7 @@ export async function reload(
   signal: AbortSignal,
 ): Promise<Reloaded> {
   if (spec.reload === undefined)
-    return { ok: true, text: 'the service reads the file by itself', output: '', disturbed: true };
+    return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
   if ('signal' in spec.reload) return signalTo(main, spec.reload.signal, spec, host);
   const dest = files[0]?.dest ?? '';
@@ -54,8 +54,8 @@ export async function reloadBy(
   signal: AbortSignal,
 ): Promise<Reloaded> {
   const { ok, outcome, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
-  const disturbed = !/^not (found|executable)/.test(outcome);
-  return { ok, text: `${commandTitle(command)}: ${outcome}`, output, disturbed };
+  const notified = !/^not (found|executable)/.test(outcome);
+  return { ok, text: `${commandTitle(command)}: ${outcome}`, output, notified };
 }
 
 /** A process that is still starting isn't prepared for the signal yet, and would end. */
@@ -67,7 +67,7 @@ async function signalTo(
 ): Promise<Reloaded> {
   if (!(await waitUntil(() => processes.handles(main.pid, name), PREPARE_MS, clock))) {
     const text = `${name} would end ${main.program} (process ${main.pid}), because it isn't prepared for it`;
-    return { ok: false, text, output: '', disturbed: false };
+    return { ok: false, text, output: '', notified: false };
   }
   try {
     processes.signal(main, name);
@@ -81,7 +81,7 @@ async function signalTo(
 async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<Reloaded> {
   if (spec.startCmd === undefined && !(await hasSupervisor(main, host))) {
     const text = `it has to be restarted, and ${spec.name} has no start_cmd`;
-    return { ok: false, text, output: '', disturbed: false };
+    return { ok: false, text, output: '', notified: false };
   }
   try {
     await endProcesses([main], spec.reloadTimeoutMs, host);
@@ -92,7 +92,7 @@ async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<R
 }
 
 function signalled({ program, pid }: ProcessInfo, name: NodeJS.Signals): Reloaded {
-  return { ok: true, text: `${name} to ${program} (process ${pid})`, output: '', disturbed: true };
+  return { ok: true, text: `${name} to ${program} (process ${pid})`, output: '', notified: true };
 }
 
 function notSignalled(
@@ -106,5 +106,5 @@ function notSignalled(
     systemCode(error) === 'EPERM'
       ? `confetd has no permission to send ${signal} to ${target}: run it as the same user or as root, or set a reload_cmd for ${name}`
       : `can't send ${signal} to ${target}: ${messageOf(error)}`;
-  return { ok: false, text, output: '', disturbed: false };
+  return { ok: false, text, output: '', notified: false };
 }

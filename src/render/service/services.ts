@@ -3,19 +3,19 @@ import { messageOf } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
 import type { Host, ProcessInfo } from './host.js';
-import { followLog } from './last-lines.js';
-import { takenPort } from './obstacle.js';
-import { findMain } from './process/find.js';
-import { otherUnitOf } from './process/unit.js';
-import type { Evidence, Judge } from './proof/evidence.js';
-import { evidenceFor } from './proof/select.js';
+import { followLog } from './log-tail.js';
+import { takenPort } from './port-conflict.js';
+import { findMainProcess } from './process/find.js';
+import { otherUnitOf } from './process/systemd.js';
+import { createProofStrategy } from './proof/select.js';
+import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
 
 /** Time limit for what is looked at before the files are swapped. */
 const LOOK_MS = 5_000;
 
 /** The services of a host. */
-export function servicesOf(host: Host): Services {
+export function createServices(host: Host): Services {
   const services = new Map<string, RunningService>();
   const turns = new Turns();
   return (spec) => {
@@ -32,8 +32,8 @@ class RunningService implements Service {
   readonly #host: Host;
   readonly #state: ServiceState = { last: undefined, hasEnded: false, wasRestarted: false, ports: new Set() };
   #spec: ServiceSpec;
-  #evidence: Evidence;
-  #earlyJudge: Judge | undefined;
+  #evidence: ProofStrategy;
+  #earlyJudge: ProofPoll | undefined;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #otherUnit: string | undefined;
   readonly #turns: Turns;
@@ -42,22 +42,23 @@ class RunningService implements Service {
     this.#host = host;
     this.#turns = turns;
     this.#spec = spec;
-    this.#evidence = evidenceFor(spec, host);
+    this.#evidence = createProofStrategy(spec, host);
   }
 
   configure(spec: ServiceSpec): void {
     if (isDeepStrictEqual(spec, this.#spec)) return;
     this.#spec = spec;
-    this.#evidence = evidenceFor(spec, this.#host);
+    this.#evidence = createProofStrategy(spec, this.#host);
   }
 
-  obstacle(files: readonly FileChange[]): Promise<string | undefined> {
+  findConflict(files: readonly FileChange[]): Promise<string | undefined> {
     return this.#look(async (main, signal) => {
       const taken = await takenPort(this.#spec, this.#host, main, files);
       if (taken !== undefined || main === undefined) return taken;
-      const obstacle = await this.#evidence.obstacle?.(files, main, signal);
+      const obstacle = await this.#evidence.findConflict?.(files, main, signal);
       // A service that notices the swap by itself has to be asked before it.
-      if (this.#spec.reload === undefined) this.#earlyJudge = await this.#evidence.mark(main, signal);
+      if (this.#spec.reload === undefined)
+        this.#earlyJudge = await this.#evidence.captureBaseline(main, signal);
       return obstacle;
     });
   }
@@ -76,7 +77,7 @@ class RunningService implements Service {
       const attempt = new Attempt({
         spec: this.#otherUnit === undefined ? spec : { ...spec, unit: this.#otherUnit, isUnitAssumed: false },
         host: this.#host,
-        evidence: spec === this.#spec ? this.#evidence : evidenceFor(spec, this.#host),
+        evidence: spec === this.#spec ? this.#evidence : createProofStrategy(spec, this.#host),
         state: this.#state,
         change,
         earlyJudge: this.#earlyJudge,
@@ -90,7 +91,7 @@ class RunningService implements Service {
         return { ...result, output };
       } catch (error) {
         const reason = `it can't be observed: ${messageOf(error)}`;
-        return { status: 'unproven', reason, output: '', disturbed: true, steps: attempt.steps };
+        return { status: 'unverified', reason, output: '', notified: true, steps: attempt.steps };
       }
     });
   }
@@ -98,7 +99,7 @@ class RunningService implements Service {
   /** Asks the running service for its unit, so that `start_cmd` doesn't start it outside of that unit later. */
   async #detectUnit(signal: AbortSignal): Promise<void> {
     if (this.#spec.startCmd === undefined || !(await this.#host.hasSystemd())) return;
-    const finding = await findMain(this.#spec, this.#host, this.#state.last, signal);
+    const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, signal);
     if (finding.state === 'running')
       this.#otherUnit = await otherUnitOf(finding.main.pid, this.#spec, this.#host, signal);
   }
@@ -108,7 +109,7 @@ class RunningService implements Service {
     const { files, processes } = this.#host;
     const { logFile } = this.#spec;
     if (logFile === undefined || (await files.size(logFile)) > 0) return this.#spec;
-    const finding = await findMain(this.#spec, this.#host, this.#state.last, signal);
+    const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, signal);
     const found = finding.state === 'running' ? await processes.errorFile(finding.main.pid) : undefined;
     return found === undefined || found === logFile ? this.#spec : { ...this.#spec, logFile: found };
   }
@@ -118,9 +119,9 @@ class RunningService implements Service {
     action: (main: ProcessInfo | undefined, signal: AbortSignal) => Promise<T | undefined>,
   ): Promise<T | undefined> {
     const looking = async (limit: AbortSignal): Promise<T | undefined> => {
-      const finding = await findMain(this.#spec, this.#host, this.#state.last, limit);
+      const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, limit);
       if (finding.state === 'running') return action(finding.main, limit);
-      return finding.state === 'ended' ? action(undefined, limit) : undefined;
+      return finding.state === 'crashed' ? action(undefined, limit) : undefined;
     };
     const inTime = (): Promise<T | undefined> =>
       withDeadline(this.#host.clock, LOOK_MS, undefined, (limit) => unlessAborted(looking(limit), limit));

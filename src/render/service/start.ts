@@ -1,10 +1,12 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle } from '../../lib/subprocess/index.js';
+import type { Address } from './addresses.js';
 import type { Host, Launched, ProcessInfo } from './host.js';
-import { endProcesses } from './process/end.js';
-import { type Ended, orphansOf } from './process/orphans.js';
-import { resetStartLimit, type Unit, unitOf } from './process/unit.js';
-import { seconds, waitUntil } from './time.js';
+import { seconds, waitUntil } from './poll.js';
+import { isMainOf, isWorkerOf } from './process/search.js';
+import { resetStartLimit, type Unit, unitOf } from './process/systemd.js';
+import { endProcesses } from './process/terminate.js';
+import type { ServiceSpec } from './types.js';
 
 /** Time for the workers of a main process that was killed to finish their requests. */
 const ORPHANS_MS = 1_000;
@@ -106,4 +108,33 @@ async function appears(
   };
   await waitUntil(isDecided, ms, host.clock, signal);
   return main;
+}
+
+/** A service whose main process has ended. */
+export interface Ended {
+  readonly spec: ServiceSpec;
+  /** PID of the main process, if it is known. */
+  readonly endedPid: number | undefined;
+  /** On which the service listens. */
+  readonly addresses: readonly Address[];
+}
+
+/**
+ * Finds workers that live on although their main process was killed. They keep the ports, so that the service can't be
+ * started. They are in the process group of the main process, unless it was started in the foreground.
+ */
+export async function orphansOf(ended: Ended, { processes, sockets }: Host): Promise<readonly ProcessInfo[]> {
+  const { spec, endedPid, addresses } = ended;
+  const ports = new Set(addresses.map(({ port }) => port));
+  const needed = (await sockets.listeners()).filter(({ port }) => ports.has(port));
+  const own = (await processes.all()).filter((one) => isMainOf(spec, one));
+  const pids = new Set(own.map(({ pid }) => pid));
+  const orphans: ProcessInfo[] = [];
+  for (const one of own) {
+    const isOrphan = !pids.has(one.parent) && isWorkerOf(spec, await processes.commandLine(one.pid));
+    const nothing = new Set<number>();
+    const opened = isOrphan ? await sockets.openedBy(one.pid).catch(() => nothing) : nothing;
+    if (one.group === endedPid || needed.some(({ inode }) => opened.has(inode))) orphans.push(one);
+  }
+  return orphans;
 }

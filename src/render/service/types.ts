@@ -60,21 +60,21 @@ export type Proof =
   /** The service has opened its listening sockets anew. */
   | { readonly type: 'sockets' }
   /** A line that the service has written to its log file since the reload. */
-  | { readonly type: 'log'; readonly taken: string; readonly refused: string | undefined }
+  | { readonly type: 'log'; readonly loaded: string; readonly refused: string | undefined }
   /**
    * An answer of the service. It has taken the configuration when the text found by `changes` differs from the one
    * before the reload, and refused it as soon as `refused` matches.
    */
   | {
-      readonly type: 'answer';
-      readonly ask: Question;
+      readonly type: 'query';
+      readonly query: ProofQuery;
       readonly changes: string;
       readonly refused: string | undefined;
     }
   /** HAProxy's master process counts successful and failed reloads. */
   | { readonly type: 'haproxy'; readonly socket: string };
 
-export type Question =
+export type ProofQuery =
   | { readonly command: CommandSpec }
   | { readonly http: string }
   /** Sends a line to a Unix socket. */
@@ -107,7 +107,7 @@ export interface ServiceChange {
    * `change`: the files are new. `restore`: the service has refused the new files, and the previous ones are in place
    * again.
    */
-  readonly purpose: 'change' | 'restore';
+  readonly purpose: 'change' | 'rollback';
   /**
    * Whether the service may already have read these files, or newer ones, because confetd ended while it took them. How
    * it answered before the reload then says nothing.
@@ -131,17 +131,17 @@ export interface ServiceChange {
 /** What a service did with a change. */
 export interface ServiceResult {
   /**
-   * `taken`: it runs with the files. `refused`: it doesn't, and may have ended. `stopped`: somebody has stopped it, so
+   * `loaded`: it runs with the files. `refused`: it doesn't, and may have ended. `stopped`: somebody has stopped it, so
    * it was left alone and reads the files when it starts. `unproven`: it was told to reload, but this host doesn't
    * show whether it did.
    */
-  readonly status: 'taken' | 'refused' | 'stopped' | 'unproven';
+  readonly status: 'active' | 'rejected' | 'stopped' | 'unverified';
   /** One sentence for the operator, such as `2 new workers after 0.2 s`. */
   readonly reason: string;
   /** The last lines that the service or its command has written about it; '' if there are none. */
   readonly output: string;
   /** False if the service doesn't know of the change, so that a restored file needs no reload. */
-  readonly disturbed: boolean;
+  readonly notified: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
 }
@@ -161,7 +161,7 @@ export interface Service {
    * Called before the files are swapped. Returns what would harm the service although its own check accepts it, such
    * as a new port that belongs to another process.
    */
-  obstacle(files: readonly FileChange[]): Promise<string | undefined>;
+  findConflict(files: readonly FileChange[]): Promise<string | undefined>;
   /**
    * Called before the files are swapped. Returns false if the running process can be changed to these files through its
    * own interface, as HAProxy's servers can. Such a change is applied immediately, while one that needs a reload waits

@@ -97,7 +97,7 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
   gauge(
     'refused',
     'Whether its service has refused the latest change of the file, and uses the previous one (1 or 0).',
-    ({ service }) => (service?.status === 'refused' ? 1 : 0),
+    ({ service }) => (service?.status === 'rejected' ? 1 : 0),
   );
   counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
   counter(

@@ -1,4 +1,4 @@
-import { orderRollout, type RolloutOrder, type RolloutStore } from '../../fleet/index.js';
+import { controlRollout, type RolloutAction, type RolloutStore } from '../../fleet/index.js';
 import { decoded, encoded } from '../model/bytes.js';
 import { rangeOf } from './messages.js';
 import { write } from './write.js';
@@ -14,6 +14,6 @@ const store: RolloutStore = {
   },
 };
 
-export async function order(rollout: string, what: RolloutOrder): Promise<void> {
-  await orderRollout(store, rollout, what);
+export async function order(rollout: string, what: RolloutAction): Promise<void> {
+  await controlRollout(store, rollout, what);
 }

@@ -1,5 +1,5 @@
-import type { Host } from '../../fleet/index.js';
-import { filesOf, reportOf } from '../../fleet/index.js';
+import type { FleetHost } from '../../fleet/index.js';
+import { buildReport, listFiles } from '../../fleet/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import type { Change, LocalStatus } from '../api/messages.js';
 import { decoded } from './bytes.js';
@@ -7,14 +7,14 @@ import { type Mark, markOf } from './marks.js';
 
 /** What the page shows of a host. */
 export interface HostView {
-  readonly host: Host;
+  readonly host: FleetHost;
   /** Some of its files are waiting. */
   readonly isBehind: boolean;
   /** The state of each file that isn't in sync. */
   readonly marks: ReadonlyMap<string, Mark>;
 }
 
-export function viewOf(host: Host): HostView {
+export function viewOf(host: FleetHost): HostView {
   const { files = [], waiting = [] } = host.report ?? {};
   return {
     host,
@@ -28,8 +28,8 @@ export function viewOf(host: Host): HostView {
 
 /** A single member writes no reports, so the page makes one from the status of its renderer. */
 export function localView(name: string, status: LocalStatus): HostView {
-  const report = reportOf(status, status.revision);
-  return viewOf({ name, isAlive: true, report, files: filesOf(status) });
+  const report = buildReport(status, status.revision);
+  return viewOf({ name, isAlive: true, report, files: listFiles(status) });
 }
 
 /** The mark of a host as a whole; undefined if it has applied everything. */

@@ -1,5 +1,5 @@
 import type { ChangeSummary } from '../../fleet/index.js';
-import { type Trouble, troublesOf } from '../../fleet/index.js';
+import { type FleetProblem, groupProblems } from '../../fleet/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
 import type { HostView } from './host.js';
 import { type Mark, markOf } from './marks.js';
@@ -22,8 +22,8 @@ export interface Problem {
 
 /** Everything that is wrong with files, the most urgent first. */
 export function problemsOf(views: readonly HostView[]): readonly Problem[] {
-  const groups = new Map<string, Trouble[]>();
-  for (const trouble of troublesOf(views.map(({ host }) => host))) {
+  const groups = new Map<string, FleetProblem[]>();
+  for (const trouble of groupProblems(views.map(({ host }) => host))) {
     // Checks of several files often fail for the same reason, and only the output names the file.
     const { dest, state, reason } = trouble;
     if (state === 'waiting') continue;
@@ -52,8 +52,8 @@ export function withoutExplained(problems: readonly Problem[]): readonly Problem
   );
 }
 
-function problemOf(group: readonly Trouble[], views: readonly HostView[]): Problem {
-  const [first] = group as readonly [Trouble, ...Trouble[]];
+function problemOf(group: readonly FleetProblem[], views: readonly HostView[]): Problem {
+  const [first] = group as readonly [FleetProblem, ...FleetProblem[]];
   const dests = group.flatMap(({ dest }) => dest ?? []);
   const hosts = [...new Set(group.flatMap((trouble) => trouble.hosts))];
   const concerned = views.filter(

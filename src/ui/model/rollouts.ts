@@ -1,4 +1,4 @@
-import type { Rollout, WaitingFile } from '../../fleet/index.js';
+import type { PendingFile, Rollout } from '../../fleet/index.js';
 import type { HostView } from './host.js';
 
 /** A rollout that needs to be shown, and how far it is. */
@@ -15,7 +15,7 @@ export function coursesOf(rollouts: readonly Rollout[], views: readonly HostView
     const { state, revision, holders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
     // A host that the rollout has held has reported its revision already.
-    const isKept = (file: WaitingFile) => file.revision < revision && file.reason.includes('the rollout ');
+    const isKept = (file: PendingFile) => file.revision < revision && file.reason.includes('the rollout ');
     const late = alive.filter(
       ({ host: { report } }) =>
         !report || report.revision < revision || [...report.waiting, ...report.files].some(isKept),

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
-import { hostsIn } from '../../../src/fleet/hosts.js';
+import { parseHosts } from '../../../src/fleet/hosts.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
-import { registerStore, remoteKeys } from '../../../src/fleet/registration/store.js';
-import type { RegisterStore } from '../../../src/fleet/registration/types.js';
+import { registrationStore, remoteKeys } from '../../../src/fleet/registration/store.js';
+import type { RegistrationStore } from '../../../src/fleet/registration/types.js';
 import { FleetReporter } from '../../../src/fleet/reporter.js';
-import { turnStore } from '../../../src/fleet/turn-store.js';
-import { Turns } from '../../../src/fleet/turns.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
+import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/lib/prng.js';
@@ -30,12 +30,12 @@ const leasesOf = (host: number) => new ProcessLeases({ pid: 1, host, isRunning: 
 
 let daemon: Daemon;
 let client: Client;
-let store: RegisterStore;
+let store: RegistrationStore;
 
 beforeAll(async () => {
   daemon = await Daemon.start({ args: ['--no-render'] });
   client = new Client({ endpoints: [daemon.endpoint], clock: new NodeClock(), random: new Prng(1) });
-  store = registerStore(remoteKeys(client));
+  store = registrationStore(remoteKeys(client));
 });
 
 afterAll(async () => {
@@ -51,7 +51,7 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
     open++;
     return answer.finally(() => open--);
   };
-  const counted: RegisterStore = {
+  const counted: RegistrationStore = {
     read: (key) => request(store.read(key)),
     grant: (lease, ttl) => request(store.grant(lease, ttl)),
     renew: (lease) => request(store.renew(lease)),
@@ -121,7 +121,7 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
     key: Buffer.from('/_confetd/'),
     rangeEnd: Buffer.from('/_confetd0'),
   });
-  const reported = hostsIn(new Map(kvs.map(({ key, value }) => [key.toString(), value.toString()])));
+  const reported = parseHosts(new Map(kvs.map(({ key, value }) => [key.toString(), value.toString()])));
   expect(reported.map(({ name }) => name)).toEqual(names);
   for (const { name, isAlive, report } of reported)
     expect({ isAlive, ...report }).toMatchObject({
@@ -140,13 +140,13 @@ test(`one of ${HOSTS} hosts refuses a change: at most ${PARALLEL} others change 
   const clock = new NodeClock();
   const rigs = await Promise.all(
     names.map(async (name, at) => {
-      const turns = new Turns(() => name, {
-        store: turnStore(clientKeys(client, clock)),
+      const slots = new SlotCoordinator(() => name, {
+        store: slotStore(clientKeys(client, clock)),
         clock,
         random: new Prng(at),
         leases: leasesOf(at),
       });
-      const rig = new Rig({ source: sourceOf({ '/web': 'old' }), turns });
+      const rig = new Rig({ source: sourceOf({ '/web': 'old' }), slots });
       rig.service.refuses = ({ web }) => {
         if (web === 'new') told.push(name);
         return told.indexOf(name) === 2 && web === 'new';

@@ -7,7 +7,7 @@ import { Fields } from '../../../src/render/confdir/toml/fields.js';
 import { parseToml } from '../../../src/render/confdir/toml/parse.js';
 import { Positions } from '../../../src/render/confdir/toml/positions.js';
 import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
-import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/types.js';
+import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { type Entry, entriesOf, type Fence, fencesOf } from './resource-page.js';
 

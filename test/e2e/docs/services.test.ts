@@ -8,7 +8,7 @@ import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recip
 import { fillText } from '../../../src/render/confdir/recipes/placeholders.js';
 import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
 import type { Recipe } from '../../../src/render/confdir/recipes/types.js';
-import type { Question } from '../../../src/render/service/types.js';
+import type { ProofQuery } from '../../../src/render/service/types.js';
 
 const PAGE = join(import.meta.dirname, '../../../docs/services.md');
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
@@ -65,12 +65,12 @@ function proofOf({ spec: { proof, reload, programs } }: FilledRecipe): string {
       return 'a line in its log';
     case 'haproxy':
       return "the master process's count of reloads";
-    case 'answer':
-      return `${questionOf(proof.ask, programs)} reports the reload`;
+    case 'query':
+      return `${questionOf(proof.query, programs)} reports the reload`;
   }
 }
 
-function questionOf(ask: Question, programs: readonly string[]): string {
+function questionOf(ask: ProofQuery, programs: readonly string[]): string {
   if ('command' in ask) return code(ask.command, programs);
   return 'http' in ask ? `\`${ask.http}\`` : `\`${ask.send}\` on \`${ask.socket}\``;
 }

@@ -184,8 +184,8 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         () => files.syncDirectory(inside),
         () => files.makeDirectory(fresh, 0o755),
         () => host.files.read(victim),
-        () => host.sockets.ask(victim, 'x', forever),
-        () => host.sockets.ask(`/proc/${process.pid}/root${victim}`, 'x', forever),
+        () => host.sockets.request(victim, 'x', forever),
+        () => host.sockets.request(`/proc/${process.pid}/root${victim}`, 'x', forever),
         () => nodeResolver.resolve({ type: 'file', path: victim }, forever),
         () => nodeResolver.resolve({ type: 'file-exists', path: victim }, forever),
       ];
@@ -559,7 +559,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(await host.files.read(at('app/pid'))).toMatchObject({ otherUser: NOBODY });
       const server = createServer((client) => client.end('answer')).listen(at('socket'));
       await once(server, 'listening');
-      const ask = () => host.sockets.ask(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);
+      const ask = () => host.sockets.request(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);
       await expect(ask()).rejects.toThrow("doesn't belong to user nobody");
       lchownSync(at('socket'), NOBODY, NOBODY);
       expect(await ask()).toBe('answer');

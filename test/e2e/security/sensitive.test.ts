@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { ALIVE } from '../../../src/fleet/keys.js';
+import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
 import { Child, type Result, run } from '../../support/child.js';
 import {
   claimPort,
@@ -101,7 +101,7 @@ command = "cat; exit 3"
       env: { HOST_SECRET: `${MARKER}-of-host` },
     });
     // A lone member reports only if there is another host.
-    await daemon.confetctl('put', `${ALIVE}other`, '1');
+    await daemon.confetctl('put', `${ALIVE_PREFIX}other`, '1');
     proxyEndpoint = `127.0.0.1:${await claimPort()}`;
     proxy = spawnConfetd([
       ...['--proxy', 'on', '--initial-cluster', `main=http://127.0.0.1:${daemon.peerPort}`, '--no-render'],

@@ -8,7 +8,7 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { CommandSocket, processList } from '../../../src/render/service/haproxy/command-socket.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
-import { servicesOf } from '../../../src/render/service/services.js';
+import { createServices } from '../../../src/render/service/services.js';
 import type { Service, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
@@ -88,7 +88,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       reloadTimeoutMs: 10_000,
       proofTimeoutMs: 5_000,
     };
-    service = servicesOf(linuxHost(new NodeClock()))(spec);
+    service = createServices(linuxHost(new NodeClock()))(spec);
     await eventually(() => ask(), { what: () => haproxy.output });
   }
   const startWithMaster = (): Promise<void> => start('-W', '-S', 'unix@master.sock');
@@ -104,10 +104,10 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     writeFileSync(file, text);
     const files = [{ dest: file, before, after: Buffer.from(text) }];
     const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
-    if (result.status !== 'refused') return [result, undefined];
+    if (result.status !== 'rejected') return [result, undefined];
     writeFileSync(file, before);
     const restored = [{ dest: file, before, after: before }];
-    return [result, await service.apply({ files: restored, purpose: 'restore', checkMs: 20 }, forever)];
+    return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
   const stepsOf = ({ steps }: ServiceResult): readonly string[] =>
@@ -116,7 +116,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
   test('a valid file is taken by a new worker', async () => {
     await startWithMaster();
     const [result] = await change(`${configuration(['a', 1])}    retries 2\n`);
-    expect(result).toMatchObject({ status: 'taken', disturbed: true });
+    expect(result).toMatchObject({ status: 'active', notified: true });
     expect(result.reason).toMatch(/^a new worker process after \d\.\d+ s$/);
     expect(stepsOf(result)).toEqual(['reload', 'proof', 'probe']);
     expect(await ask()).toBe('1');
@@ -132,7 +132,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
         `${configuration(['a', at])}    ${isGood ? 'retries' : 'nonsense'} ${round}\n`,
       );
       if (isGood) good = at;
-      expect(result).toMatchObject({ status: isGood ? 'taken' : 'refused' });
+      expect(result).toMatchObject({ status: isGood ? 'active' : 'rejected' });
       expect(await ask()).toBe(`${good}`);
     }
   });
@@ -146,7 +146,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const taken = (other.address() as { port: number }).port;
     const obstacle = (bind: string): Promise<string | undefined> => {
       const after = Buffer.from(configuration(['a', 1]).replace('    bind', `    bind ${bind}\n    bind`));
-      return service.obstacle([{ dest: file, before: readFileSync(file), after }]);
+      return service.findConflict([{ dest: file, before: readFileSync(file), after }]);
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
     expect(await obstacle(`127.0.0.1:${taken}`)).toMatch(new RegExp(`^port ${taken} is taken by ${mine}$`));
@@ -162,11 +162,11 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
   test('without a master socket, the worker process is the proof', async () => {
     await start('-W');
     const [good] = await change(`${configuration(['a', 1])}    retries 2\n`);
-    expect(good).toMatchObject({ status: 'taken' });
+    expect(good).toMatchObject({ status: 'active' });
     const [bad, restored] = await change(`${configuration(['a', 2])}    nonsense\n`);
-    expect(bad).toMatchObject({ status: 'refused', reason: 'no new worker process within 5 s' });
+    expect(bad).toMatchObject({ status: 'rejected', reason: 'no new worker process within 5 s' });
     expect(bad.output).toContain('-S /run/haproxy-master.sock');
-    expect(restored).toMatchObject({ status: 'taken' });
+    expect(restored).toMatchObject({ status: 'active' });
     expect(await ask()).toBe('1');
   });
 
@@ -175,7 +175,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     // It writes its own only as a daemon.
     writeFileSync(join(directory, 'haproxy.pid'), `${haproxy.pid}`);
     const [result] = await change(configuration(['a', 1]));
-    expect(result).toMatchObject({ status: 'refused' });
+    expect(result).toMatchObject({ status: 'rejected' });
     expect(result.reason).toContain('start it with haproxy -W -S');
     expect(await ask()).toBe('0');
   });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
-import { servicesOf } from '../../../src/render/service/services.js';
+import { createServices } from '../../../src/render/service/services.js';
 import type { Service, ServiceResult, ServiceSpec, Services } from '../../../src/render/service/types.js';
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
@@ -44,7 +44,7 @@ describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
       reloadTimeoutMs: 10_000,
       proofTimeoutMs: 3_000,
     };
-    services = servicesOf(linuxHost(new NodeClock()));
+    services = createServices(linuxHost(new NodeClock()));
     service = services(spec);
     await eventually(() => ask());
   });
@@ -81,16 +81,16 @@ http {
     writeFileSync(file, text);
     const files = [{ dest: file, before, after: Buffer.from(text) }];
     const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
-    if (result.status !== 'refused') return [result, undefined];
+    if (result.status !== 'rejected') return [result, undefined];
     writeFileSync(file, before);
     const restored = [{ dest: file, before, after: before }];
-    return [result, await service.apply({ files: restored, purpose: 'restore', checkMs: 20 }, forever)];
+    return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
   test('a valid file is taken by new workers, and by no other', async () => {
     const main = pid();
     const [result] = await change(configuration('second'));
-    expect(result).toMatchObject({ status: 'taken', disturbed: true });
+    expect(result).toMatchObject({ status: 'active', notified: true });
     expect(result.reason).toMatch(/^2 new workers after 0\.\d+ s$/);
     expect(result.steps.map(({ type, ok }) => [type, ok])).toEqual([
       ['reload', true],
@@ -103,9 +103,9 @@ http {
 
   test('a broken file is refused with the line in question; the previous one is taken again', async () => {
     const [result, restored] = await change(configuration('second', 'nonsense;'));
-    expect(result).toMatchObject({ status: 'refused', reason: 'no new workers within 3 s' });
+    expect(result).toMatchObject({ status: 'rejected', reason: 'no new workers within 3 s' });
     expect(result.output).toContain('unknown directive "nonsense"');
-    expect(restored).toMatchObject({ status: 'taken' });
+    expect(restored).toMatchObject({ status: 'active' });
     expect(await ask()).toBe('first');
   });
 
@@ -115,23 +115,23 @@ http {
     const taken = (other.address() as { port: number }).port;
     const text = configuration('second', `listen 127.0.0.1:${taken};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
-    expect(await service.obstacle(files)).toMatch(
+    expect(await service.findConflict(files)).toMatch(
       new RegExp(`^port ${taken} is taken by \\S+ \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
-    expect(result).toMatchObject({ status: 'refused' });
+    expect(result).toMatchObject({ status: 'rejected' });
     expect(result.output).toContain('Address already in use');
-    expect(restored).toMatchObject({ status: 'taken' });
+    expect(restored).toMatchObject({ status: 'active' });
     expect(await ask()).toBe('first');
     other.close();
-    expect(await service.obstacle(files)).toBeUndefined();
+    expect(await service.findConflict(files)).toBeUndefined();
   });
 
   test('a missing include is refused', async () => {
     const [result, restored] = await change(configuration('second', 'include missing.conf;'));
-    expect(result).toMatchObject({ status: 'refused' });
+    expect(result).toMatchObject({ status: 'rejected' });
     expect(result.output).toContain('missing.conf" failed (2: No such file or directory)');
-    expect(restored).toMatchObject({ status: 'taken' });
+    expect(restored).toMatchObject({ status: 'active' });
     expect(await ask()).toBe('first');
   });
 
@@ -141,14 +141,14 @@ http {
     process.kill(-main, 'SIGKILL');
     await eventually(() => expect(ask()).rejects.toThrow());
     const [started] = await change(configuration('second'));
-    expect(started).toMatchObject({ status: 'taken', reason: expect.stringContaining('was started again') });
+    expect(started).toMatchObject({ status: 'active', reason: expect.stringContaining('was started again') });
     expect(await ask()).toBe('second');
     expect(pid()).not.toBe(main);
 
     process.kill(pid(), 'SIGTERM');
     await eventually(() => expect(existsSync(join(directory, 'nginx.pid'))).toBe(false));
     const [stopped] = await change(configuration('third'));
-    expect(stopped).toMatchObject({ status: 'stopped', disturbed: false });
+    expect(stopped).toMatchObject({ status: 'stopped', notified: false });
     expect(readFileSync(file, 'utf8')).toContain('third');
   });
 
@@ -157,10 +157,10 @@ http {
     const before = readFileSync(file);
     const files = [{ dest: file, before, after: before }];
     const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
-    expect(result).toMatchObject({ status: 'refused', reason: 'sleep 1000: timed out after 200ms' });
+    expect(result).toMatchObject({ status: 'rejected', reason: 'sleep 1000: timed out after 200ms' });
     service = services(spec);
-    expect(await service.apply({ files, purpose: 'restore', checkMs: 20 }, forever)).toMatchObject({
-      status: 'taken',
+    expect(await service.apply({ files, purpose: 'rollback', checkMs: 20 }, forever)).toMatchObject({
+      status: 'active',
     });
   });
 
@@ -169,9 +169,9 @@ http {
     const startCmd = `exec ${program} -p ${directory} -c ${file} -g 'daemon off;'`;
     service = services({ ...spec, startCmd });
     const [result] = await change(configuration('second'));
-    expect(result).toMatchObject({ status: 'taken' });
+    expect(result).toMatchObject({ status: 'active' });
     const [again] = await change(configuration('third'));
-    expect(again).toMatchObject({ status: 'taken' });
+    expect(again).toMatchObject({ status: 'active' });
     expect(await ask()).toBe('third');
   });
 });

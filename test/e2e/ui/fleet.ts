@@ -1,13 +1,13 @@
-import { ALIVE, FILES, HOSTS } from '../../../src/fleet/keys.js';
-import type { HostReport, TroubledFile, WaitingFile } from '../../../src/fleet/report.js';
+import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from '../../../src/fleet/keys.js';
+import type { HostReport, PendingFile, ProblemFile } from '../../../src/fleet/report.js';
 import type { Daemon } from '../../support/daemon.js';
 
 export interface ReportedHost {
   readonly name: string;
   readonly files: readonly string[];
   readonly revision?: number;
-  readonly troubled?: readonly TroubledFile[];
-  readonly waiting?: readonly WaitingFile[];
+  readonly troubled?: readonly ProblemFile[];
+  readonly waiting?: readonly PendingFile[];
   readonly isSilent?: boolean;
   /** The keys that its files may use. */
   readonly subtrees?: readonly string[];
@@ -38,11 +38,11 @@ export async function report(daemon: Daemon, hosts: readonly ReportedHost[], tok
       pending: waiting.length,
       errors: [],
     };
-    await put(daemon, FILES + name, JSON.stringify(files), token);
-    await put(daemon, ALIVE + name, '1', token);
-    const alive = Buffer.from(ALIVE + name).toString('base64');
+    await put(daemon, FILES_PREFIX + name, JSON.stringify(files), token);
+    await put(daemon, ALIVE_PREFIX + name, '1', token);
+    const alive = Buffer.from(ALIVE_PREFIX + name).toString('base64');
     if (isSilent) await ask(daemon, 'kv/deleterange', { key: alive }, token);
-    await put(daemon, HOSTS + name, JSON.stringify(content), token);
+    await put(daemon, HOSTS_PREFIX + name, JSON.stringify(content), token);
   }
 }
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ROLLOUTS, type RolloutRecord, turnKey } from '../../../src/fleet/rollout-record.js';
+import { ROLLOUTS_PREFIX, type RolloutRecord, slotKey } from '../../../src/fleet/rollout/record.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { CHROMIUM, PATIENCE, useBrowser } from './browser.js';
 import { put, report } from './fleet.js';
@@ -91,8 +91,8 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       holders: ['fra-1'],
       turns: 1,
     };
-    await asRoot('put', turnKey('nginx', 'fra-1'), '1000');
-    await asRoot('put', `${ROLLOUTS}nginx`, JSON.stringify(record));
+    await asRoot('put', slotKey('nginx', 'fra-1'), '1000');
+    await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(record));
     await using opened = await open();
     const rollout = opened.page.getByRole('region', { name: 'Rollout of nginx' });
     await rollout.getByText('0 of 3 hosts, now fra-1').waitFor();

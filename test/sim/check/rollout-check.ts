@@ -90,7 +90,7 @@ export class RolloutCheck {
   ended(name: string, purpose: ServiceChange['purpose'], status: ServiceResult['status']): void {
     const host = this.#host(name);
     const { change } = host;
-    if (status === 'refused' && purpose === 'change') {
+    if (status === 'rejected' && purpose === 'change') {
       const atMs = this.#clock.monotonicMs();
       if (change !== undefined && atMs < host.untilMs)
         host.refused = { content: change.content, atMs, later: 0 };

@@ -1,5 +1,5 @@
 import type { KeysAndLeases } from '../../../src/fleet/registration/store.js';
-import type { TurnStore } from '../../../src/fleet/turn-store.js';
+import type { SlotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/lib/bytes.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import type { Prng } from '../../../src/lib/prng.js';
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 2_000;
 const MAX_DELAY_MS = 5;
 
 /** The cluster's API as one process of a host outside of the cluster sees it. */
-export class ClusterApi implements KeysAndLeases, Pick<TurnStore, 'watch'> {
+export class ClusterApi implements KeysAndLeases, Pick<SlotStore, 'watch'> {
   readonly #world: World;
   readonly #process: ProcessClock;
   readonly #prng: Prng;
@@ -38,7 +38,7 @@ export class ClusterApi implements KeysAndLeases, Pick<TurnStore, 'watch'> {
     this.#call((member) => member.leaseRevoke(request));
   leaseKeepAlive: KeysAndLeases['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
 
-  watch: TurnStore['watch'] = (prefix, changed) => {
+  watch: SlotStore['watch'] = (prefix, changed) => {
     const key = utf8ToByteString(prefix);
     return this.follow({
       range: { key, end: prefixEnd(key) },

@@ -1,5 +1,5 @@
-import { registerStore } from '../../../src/fleet/registration/store.js';
-import { orderRollout, parseRollout, ROLLOUTS } from '../../../src/fleet/rollout-record.js';
+import { registrationStore } from '../../../src/fleet/registration/store.js';
+import { controlRollout, parseRollout, ROLLOUTS_PREFIX } from '../../../src/fleet/rollout/record.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
@@ -165,12 +165,12 @@ export class Fleet {
   /** Continues the rollout if a host came back after its revision was compacted. */
   async #resume(): Promise<void> {
     const { clock } = this.#world;
-    const store = registerStore(new ClusterApi(this.#world, new ProcessClock(clock), this.#prng));
+    const store = registrationStore(new ClusterApi(this.#world, new ProcessClock(clock), this.#prng));
     try {
-      const stored = await store.read(ROLLOUTS + ROLLOUT);
+      const stored = await store.read(ROLLOUTS_PREFIX + ROLLOUT);
       const record = parseRollout(String(stored?.value));
       if (record?.state === 'halted' && record.reason.includes('was compacted'))
-        await orderRollout(store, ROLLOUT, 'resume');
+        await controlRollout(store, ROLLOUT, 'resume');
     } catch {
       // The next attempt is soon.
     }

@@ -1,11 +1,11 @@
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
-import { turnStore } from '../../../src/fleet/turn-store.js';
-import { Turns } from '../../../src/fleet/turns.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
+import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { RenderPorts } from '../../../src/render/engine/ports/ports.js';
-import type { RolloutTurns } from '../../../src/render/engine/ports/rollout.js';
+import type { RolloutSlots } from '../../../src/render/engine/ports/rollout.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
 import type { ServiceChange } from '../../../src/render/service/types.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
@@ -42,7 +42,7 @@ interface Life {
   readonly process: ProcessClock;
   readonly api: ClusterApi;
   readonly renderer: Renderer;
-  readonly turns: Turns;
+  readonly slots: SlotCoordinator;
 }
 
 /**
@@ -77,7 +77,8 @@ export class RenderingHost {
       this.#check.ended(this.label, change.purpose, result.status);
       if (this.#life?.api.isCutOff === true) this.#check.disturbed(this.label);
       // Its first file was refused, so the next one is the first.
-      if (change.purpose === 'restore' && this.file === undefined) this.#check.started(this.label, undefined);
+      if (change.purpose === 'rollback' && this.file === undefined)
+        this.#check.started(this.label, undefined);
       this.#say(`${change.purpose}: ${result.status}`);
       return result;
     };
@@ -107,26 +108,28 @@ export class RenderingHost {
       { pid: this.#lives, host: number, isRunning: () => false },
       this.#prng.uint32(),
     );
-    const ports = { store: turnStore(api), leases, clock: process, random: this.#prng };
-    const turns = new Turns(() => this.#options.name, ports);
-    const asked: RolloutTurns = {
-      onFree: (listener) => turns.onFree(listener),
-      ask: async (request) => {
+    const ports = { store: slotStore(api), leases, clock: process, random: this.#prng };
+    const slots = new SlotCoordinator(() => this.#options.name, ports);
+    const asked: RolloutSlots = {
+      onAvailable: (listener) => slots.onAvailable(listener),
+      acquire: async (request) => {
         const askedMs = clock.monotonicMs();
-        const admission = await turns.ask(request);
-        this.#say(admission.status === 'go' ? 'has its turn' : `${admission.status}: ${admission.reason}`);
-        if (admission.status === 'go') this.#check.granted(this.label, askedMs + request.limitMs);
+        const admission = await slots.acquire(request);
+        this.#say(
+          admission.status === 'granted' ? 'has its turn' : `${admission.status}: ${admission.reason}`,
+        );
+        if (admission.status === 'granted') this.#check.granted(this.label, askedMs + request.limitMs);
         return admission;
       },
-      end: (rollout, failure) => {
+      release: (rollout, failure) => {
         this.#say(`ends its turn ${failure}`);
-        return turns.end(rollout, failure);
+        return slots.release(rollout, failure);
       },
     };
     const source = new KeySource(DIRECTORY, api, process);
     const options = { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0 };
     const renderer = new Renderer(source, this.#ports(process, asked), options);
-    this.#life = { process, api, renderer, turns };
+    this.#life = { process, api, renderer, slots };
     void this.#files.crashed.then(() => {
       if (this.#life?.process === process) this.kill();
     });
@@ -140,7 +143,7 @@ export class RenderingHost {
     await renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
   }
 
-  #ports(clock: ProcessClock, turns: RolloutTurns): RenderPorts {
+  #ports(clock: ProcessClock, slots: RolloutSlots): RenderPorts {
     const files = this.#files;
     const engine = new WordEngine(files);
     const unused = () => Promise.reject(new Error('nothing else is needed'));
@@ -154,7 +157,7 @@ export class RenderingHost {
       resolver: { resolve: unused } as unknown as Resolver,
       run: unused,
       services: () => this.#service,
-      turns,
+      slots,
       env: {},
       engine: () => Promise.resolve(engine),
     };
@@ -172,7 +175,7 @@ export class RenderingHost {
   #begins({ purpose }: Pick<ServiceChange, 'purpose'>): void {
     const file = this.file ?? '';
     this.#say(`${purpose} to ${file}`);
-    if (purpose === 'restore') this.#service.during = () => sleep(this.#clock, RESTORED_MS);
+    if (purpose === 'rollback') this.#service.during = () => sleep(this.#clock, RESTORED_MS);
     else this.#service.during = () => sleep(this.#clock, HEALTHY_FOR_MS + this.#takesMs);
     if (purpose === 'change') this.#check.began(this.label, file);
   }
@@ -226,7 +229,7 @@ export class RenderingHost {
     this.#say('is told to stop');
     const end = async (): Promise<void> => {
       await life.renderer.shutdown(STOP_MS);
-      await life.turns.close();
+      await life.slots.close();
       if (this.#life === life) this.kill();
     };
     life.process.enter(() => void end());

@@ -1,4 +1,4 @@
-import { Turns } from '../../../src/fleet/turns.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 
@@ -9,12 +9,12 @@ export const endTurnEarly: Planted = {
   seeds: 5,
   plant: () =>
     wrap(
-      Turns.prototype,
-      'ask',
-      (ask) =>
-        async function (this: Turns, request) {
-          const admission = await ask.call(this, request);
-          if (admission.status === 'go') await this.end(request.rollout, undefined);
+      SlotCoordinator.prototype,
+      'acquire',
+      (acquire) =>
+        async function (this: SlotCoordinator, request) {
+          const admission = await acquire.call(this, request);
+          if (admission.status === 'granted') await this.release(request.rollout, undefined);
           return admission;
         },
     ),

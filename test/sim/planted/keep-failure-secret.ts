@@ -1,4 +1,4 @@
-import { Turns } from '../../../src/fleet/turns.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 
@@ -9,11 +9,11 @@ export const keepFailureSecret: Planted = {
   seeds: 10,
   plant: () =>
     wrap(
-      Turns.prototype,
-      'end',
-      (end) =>
-        function (this: Turns, rollout) {
-          return end.call(this, rollout, undefined);
+      SlotCoordinator.prototype,
+      'release',
+      (release) =>
+        function (this: SlotCoordinator, rollout) {
+          return release.call(this, rollout, undefined);
         },
     ),
 };

@@ -1,4 +1,4 @@
-import { Turns } from '../../../src/fleet/turns.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 
@@ -9,11 +9,15 @@ export const trustOldKeys: Planted = {
   seeds: 10,
   plant: () =>
     wrap(
-      Turns.prototype,
-      'ask',
-      (ask) =>
-        function (this: Turns, request) {
-          return ask.call(this, { ...request, since: 0, seen: Number.MAX_SAFE_INTEGER });
+      SlotCoordinator.prototype,
+      'acquire',
+      (acquire) =>
+        function (this: SlotCoordinator, request) {
+          return acquire.call(this, {
+            ...request,
+            watchedSince: 0,
+            observedRevision: Number.MAX_SAFE_INTEGER,
+          });
         },
     ),
 };

@@ -91,7 +91,7 @@ test('the story of a change that a service has refused', () => {
       '',
     ].join('\n'),
   );
-  const service = ServiceStatus.fromPartial({ name: 'nginx', status: 'taken' });
+  const service = ServiceStatus.fromPartial({ name: 'nginx', status: 'active' });
   expect(text([{ ...well, service }])).toBe('✓ out/haproxy.cfg  rev 4, loaded by nginx\n');
   expect(text([{ ...well, state: 'pending', pending: 'write in 5s' }])).toBe(
     '… out/haproxy.cfg  rev 4; write in 5 s\n',

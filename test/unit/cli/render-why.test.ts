@@ -70,11 +70,11 @@ describe('render why', () => {
     const service = ServiceStatus.fromPartial({
       name: 'nginx',
       at: NOW - 12_000,
-      status: 'refused',
+      status: 'rejected',
       reason: 'no new workers after 3 s',
       output: 'bind() failed\nstill could not bind()',
       steps: [reload, proof],
-      restored: { name: 'nginx', status: 'taken', reason: '2 new workers', steps: [reload] },
+      restored: { name: 'nginx', status: 'active', reason: '2 new workers', steps: [reload] },
     });
     const { stdout } = await why(
       { status: { ...held, service, lines: { added: 2, removed: 0, revision: 7 } } },
@@ -99,7 +99,7 @@ describe('render why', () => {
     const service = {
       name: 'nginx',
       at: NOW - 12_000,
-      status: 'taken',
+      status: 'active',
       reason: '2 new workers',
       revision: 5,
     };

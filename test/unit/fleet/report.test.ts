@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { hostsIn, progressOf, troublesOf } from '../../../src/fleet/hosts.js';
-import { filesOf, gistOf, parseFiles, parseReport, reportOf } from '../../../src/fleet/report.js';
+import { groupProblems, hostProgress, parseHosts } from '../../../src/fleet/hosts.js';
+import { buildReport, fingerprint, listFiles, parseFiles, parseReport } from '../../../src/fleet/report.js';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
 
 const file = (dest: string, more: object = {}) => ({
@@ -16,7 +16,7 @@ const status = (resources: readonly object[], more: object = {}) =>
 
 test('a report names only the files that don’t match the keys', () => {
   const failed = { state: 'failed', appliedRevision: 3, lastError: 'exit 1: broken' };
-  const report = reportOf(
+  const report = buildReport(
     status([file('/a'), file('/b', failed), file('/c', { state: 'pending', waiting: 'waits' })]),
     7,
   );
@@ -36,7 +36,7 @@ test('a report names only the files that don’t match the keys', () => {
 test('a report says which change a file has failed to take', () => {
   const keys = [{ key: '/web/b', revision: 7, author: 'alice through m1', changedAt: 5 }];
   const failed = file('/b', { state: 'failed', lastError: 'broken', cause: { revision: 7, keys } });
-  const report = reportOf(status([failed]), 7);
+  const report = buildReport(status([failed]), 7);
   expect(report.files[0]?.cause).toEqual({ key: '/web/b', revision: 7, author: 'alice through m1', at: 5 });
   expect(parseReport(JSON.stringify(report))).toEqual(report);
 });
@@ -47,7 +47,7 @@ test.each([
   ['Dec 24 04:36:46 web1 named[4711]: loading configuration: failure', 'named[4711]', 'named[4712]'],
 ])('the process ID doesn’t make another failure, and other numbers do: %s', (line, id, otherId) => {
   const gist = (lastError: string) =>
-    gistOf(reportOf(status([file('/a', { state: 'failed', lastError })]), 7));
+    fingerprint(buildReport(status([file('/a', { state: 'failed', lastError })]), 7));
   const failure = `exit 1: \n${line}\nin servers[3] (17): weight (98)`;
   expect(gist(failure.replace(id, otherId))).toBe(gist(failure));
   for (const [number, other] of [
@@ -59,9 +59,9 @@ test.each([
 });
 
 test('the list of a host’s files is sorted and has a limited size', () => {
-  expect(filesOf(status([file('/b'), file('/a')]))).toEqual(['/a', '/b']);
+  expect(listFiles(status([file('/b'), file('/a')]))).toEqual(['/a', '/b']);
   const many = Array.from({ length: 5_000 }, (_, at) => file(`/${at}${'x'.repeat(50)}`));
-  expect(JSON.stringify(filesOf(status(many))).length).toBeLessThan(110_000);
+  expect(JSON.stringify(listFiles(status(many))).length).toBeLessThan(110_000);
   expect(parseFiles('["/a"]')).toEqual(['/a']);
   expect([parseFiles(), parseFiles('[1]'), parseFiles('{"')]).toEqual([[], [], []]);
 });
@@ -69,7 +69,7 @@ test('the list of a host’s files is sorted and has a limited size', () => {
 test('a report names 200 waiting files, and only counts very many', () => {
   const waiting = 'waits for its turn in the rollout of nginx';
   const report = (length: number) =>
-    reportOf(
+    buildReport(
       status(
         Array.from({ length }, (_, at) =>
           file(`/etc/nginx/sites-enabled/shop-${at}.example.com.conf`, { state: 'pending', waiting }),
@@ -87,7 +87,7 @@ test('a report has a limited size', () => {
   const resources = Array.from({ length: 2_000 }, (_, at) =>
     file(`/${at}`, { ...failed, subtrees: [`/${at}`] }),
   );
-  const report = reportOf(status(resources, { configErrors: Array(1_000).fill(failed.lastError) }), 7);
+  const report = buildReport(status(resources, { configErrors: Array(1_000).fill(failed.lastError) }), 7);
   expect(JSON.stringify(report).length).toBeLessThan(30_000);
   expect(report).toMatchObject({ total: 2_000, troubled: 2_000, subtrees: [''] });
   expect(report.files[0]?.reason).toMatch(/^begin x+\n…\nx+ end$/);
@@ -119,7 +119,7 @@ const reportWith = (revision: number, files: readonly object[] = []) =>
   });
 
 test('a host is silent without its sign of life, and keeps its last report', () => {
-  const hosts = hostsIn(
+  const hosts = parseHosts(
     pairs({
       '/_confetd/alive/web2': 'a',
       '/_confetd/files/web2': '["/a","/b"]',
@@ -134,13 +134,13 @@ test('a host is silent without its sign of life, and keeps its last report', () 
   const [alive, silent] = hosts;
   if (alive === undefined || silent === undefined) throw new Error('two hosts');
   expect(alive.files).toEqual(['/a', '/b']);
-  expect([progressOf(alive, 7, []), progressOf(alive, 8, [])]).toEqual(['applied', 'waiting']);
-  expect([progressOf(silent, 5, []), progressOf(silent, 6, [])]).toEqual(['silent', 'silent']);
+  expect([hostProgress(alive, 7, []), hostProgress(alive, 8, [])]).toEqual(['up to date', 'pending']);
+  expect([hostProgress(silent, 5, []), hostProgress(silent, 6, [])]).toEqual(['offline', 'offline']);
 });
 
 test('hosts with the same problem are shown together', () => {
   const broken = { dest: '/a', state: 'failed', revision: 3, reason: 'broken', subtrees: [''] };
-  const hosts = hostsIn(
+  const hosts = parseHosts(
     pairs({
       ...Object.fromEntries(['1', '2', '3'].map((name) => [`/_confetd/alive/${name}`, 'a'])),
       '/_confetd/hosts/1': reportWith(7, [broken]),
@@ -148,23 +148,23 @@ test('hosts with the same problem are shown together', () => {
       '/_confetd/hosts/3': reportWith(7, [broken, { ...broken, dest: '/b', state: 'held' }]),
     }),
   );
-  expect(troublesOf(hosts)).toEqual([
+  expect(groupProblems(hosts)).toEqual([
     { dest: '/a', state: 'failed', reason: 'broken', hosts: ['1', '3'], others: 1 },
     { dest: '/b', state: 'held', reason: 'broken', hosts: ['3'], others: 2 },
   ]);
-  const progress = hosts.map((host) => progressOf(host, 7, host.report?.files ?? []));
-  expect(progress).toEqual(['failed', 'applied', 'failed']);
+  const progress = hosts.map((host) => hostProgress(host, 7, host.report?.files ?? []));
+  expect(progress).toEqual(['failed', 'up to date', 'failed']);
 });
 
 test('hosts have the same problem although nginx prints its time and process ID', () => {
   const broken = (reason: string) =>
     reportWith(7, [{ dest: '/a', state: 'failed', revision: 3, reason, subtrees: [''] }]);
   const first = '2026/12/24 04:36:46 [emerg] 47#47: unknown directive "foo"';
-  const hosts = hostsIn(
+  const hosts = parseHosts(
     pairs({
       '/_confetd/hosts/1': broken(first),
       '/_confetd/hosts/2': broken('2026/12/24 04:36:47 [emerg] 812#812: unknown directive "foo"'),
     }),
   );
-  expect(troublesOf(hosts)).toMatchObject([{ reason: first, hosts: ['1', '2'] }]);
+  expect(groupProblems(hosts)).toMatchObject([{ reason: first, hosts: ['1', '2'] }]);
 });

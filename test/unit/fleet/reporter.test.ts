@@ -5,7 +5,7 @@ import { silentLog } from '../../../src/lib/io/log.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
 import { VirtualClock } from '../../sim/clock.js';
-import { SimulatedStore } from './registration/store.js';
+import { SimulatedStore } from './registration/fake-store.js';
 
 let clock: VirtualClock;
 let store: SimulatedStore;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { HostReport, TroubledFile } from '../../../src/fleet/report.js';
+import type { HostReport, ProblemFile } from '../../../src/fleet/report.js';
 import { columnsOf, countsOf, rowsOf } from '../../../src/ui/model/grid.js';
 import { revisionOf, viewOf } from '../../../src/ui/model/host.js';
 import { adviceFor, few, headingOf, problemsOf, withoutExplained } from '../../../src/ui/model/problems.js';
@@ -9,7 +9,7 @@ import { ago, clockTime } from '../../../src/ui/model/time.js';
 const host = (
   name: string,
   files: readonly string[],
-  troubled: readonly TroubledFile[] = [],
+  troubled: readonly ProblemFile[] = [],
   more: object = {},
 ) =>
   viewOf({

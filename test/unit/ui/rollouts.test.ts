@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { WaitingFile } from '../../../src/fleet/report.js';
-import type { Rollout } from '../../../src/fleet/rollout-record.js';
+import type { PendingFile } from '../../../src/fleet/report.js';
+import type { Rollout } from '../../../src/fleet/rollout/record.js';
 import type { HostView } from '../../../src/ui/model/host.js';
 import { coursesOf } from '../../../src/ui/model/rollouts.js';
 
@@ -9,7 +9,7 @@ const host = (
   revision: number,
   isBehind = false,
   isAlive = true,
-  waiting: readonly WaitingFile[] = [],
+  waiting: readonly PendingFile[] = [],
 ): HostView => ({
   host: {
     name,

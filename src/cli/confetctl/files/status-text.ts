@@ -95,7 +95,7 @@ export function withoutStatus({ resources, hidden }: RenderStatusResponse): stri
 
 /** Whether the service has loaded the file in place, as far as confetd could see. It may have been stopped since then. */
 function hasLoaded(service: ServiceStatus | undefined): boolean {
-  return (service?.restored ?? service)?.status === 'taken';
+  return (service?.restored ?? service)?.status === 'active';
 }
 
 /** Describes who changed what, such as `changed 12s ago: /a by alice, /b and 3 more (+2 -1 lines)`. */

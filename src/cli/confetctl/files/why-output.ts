@@ -97,10 +97,10 @@ function attemptsOf({ status, verify }: RenderWhyResponse, nowMs: number): Map<n
 }
 
 const OUTCOMES: Readonly<Record<string, string>> = {
-  taken: 'uses the file',
-  refused: 'refused the file',
+  active: 'uses the file',
+  rejected: 'refused the file',
   stopped: 'was not running',
-  unproven: 'does not show whether it uses the file',
+  unverified: 'does not show whether it uses the file',
 };
 
 /** Describes what a service did with the new file, and with the previous one if that was restored. */

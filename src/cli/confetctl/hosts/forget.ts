@@ -1,4 +1,4 @@
-import { FILES, HOSTS } from '../../../fleet/index.js';
+import { FILES_PREFIX, HOSTS_PREFIX } from '../../../fleet/index.js';
 import { failure } from '../../exit-error.js';
 import { onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
@@ -15,7 +15,8 @@ export const fleetForget = command({
     if (host === undefined)
       throw failure(`no host ${name}; there are: ${hosts.map((one) => one.name).join(', ')}`);
     if (host.isAlive) throw failure(`${name} is running and would report again: stop its confetd first`);
-    for (const directory of [FILES, HOSTS]) await client.deleteRange({ key: utf8(directory + name) });
+    for (const directory of [FILES_PREFIX, HOSTS_PREFIX])
+      await client.deleteRange({ key: utf8(directory + name) });
     await invocation.print(`${name} removed\n`);
   },
 });

@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/index.js';
-import { type Host, hostsIn } from '../../../fleet/index.js';
+import { type FleetHost, parseHosts } from '../../../fleet/index.js';
 import { ConfetdError, RESERVED_DIRECTORY, toBytes } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
@@ -9,9 +9,9 @@ import { prefixRange } from '../arguments.js';
 export const RESERVED = prefixRange(toBytes(RESERVED_DIRECTORY));
 
 /** Reads the last report of every host. */
-export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly Host[]> {
+export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
   const { kvs } = await client.range(RESERVED).catch(explainDenial);
-  return hostsIn(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
+  return parseHosts(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
 }
 
 /** Users who may change keys often can't read all those that the files of a host are made from. */

@@ -1,4 +1,4 @@
-import type { Host } from '../../../fleet/index.js';
+import type { FleetHost } from '../../../fleet/index.js';
 import { NewestChanges } from '../../../fleet/index.js';
 import { withTimeout } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
@@ -12,7 +12,7 @@ import { NO_HOSTS, readHosts } from './hosts.js';
 /** How long the history is searched for changes that a host lacks. */
 const SEARCH_MS = 3_000;
 
-interface Shown extends Host {
+interface Shown extends FleetHost {
   /** The revision of a change that the host hasn't dealt with yet; undefined if none is known. */
   readonly wanted?: number;
 }
@@ -37,7 +37,7 @@ export const fleetStatus = command({
   },
 });
 
-async function withWanted(hosts: readonly Host[], invocation: Invocation): Promise<readonly Shown[]> {
+async function withWanted(hosts: readonly FleetHost[], invocation: Invocation): Promise<readonly Shown[]> {
   const revisions = hosts.flatMap(({ report }) => report?.revision ?? []);
   const changes = new NewestChanges(await invocation.client(), 0, Math.min(...revisions) + 1);
   return Promise.all(
@@ -88,7 +88,7 @@ function summary({ isAlive, report, wanted }: Shown): string {
   return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
 }
 
-function details({ report }: Host): string[] {
+function details({ report }: FleetHost): string[] {
   if (report === undefined) return [];
   const { files, troubled, waiting, pending, errors } = report;
   const shown = [...files, ...waiting.slice(0, MAX_WAITING)];

@@ -1,5 +1,5 @@
-import type { TroubledFile } from '../../../fleet/index.js';
-import { type Host, NewestChanges, type Progress, progressOf } from '../../../fleet/index.js';
+import type { ProblemFile } from '../../../fleet/index.js';
+import { type FleetHost, hostProgress, NewestChanges, type Progress } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
@@ -53,7 +53,7 @@ export async function awaitHosts(
       const hosts = await readHosts(client);
       found = await Promise.all(hosts.map((host) => look(host, changes, revision))).catch(explainDenial);
       const elapsedMs = clock.monotonicMs() - beganMs;
-      const awaited = elapsedMs < Math.min(STARTING_MS, timeoutMs) ? ['waiting', 'silent'] : ['waiting'];
+      const awaited = elapsedMs < Math.min(STARTING_MS, timeoutMs) ? ['pending', 'offline'] : ['pending'];
       waitingFor = found.filter((one) => awaited.includes(one.progress)).map(({ host }) => host.name);
       if (waitingFor.length === 0 || elapsedMs >= timeoutMs) break;
       await sleep(clock, POLL_MS);
@@ -65,9 +65,9 @@ export async function awaitHosts(
   const width = Math.max(...found.map(({ host }) => host.name.length));
   const lines = found.flatMap((one) => withText(one.host.name.padEnd(width), words(one)));
   await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
-  const behind = found.filter((one) => one.progress !== 'applied');
+  const behind = found.filter((one) => one.progress !== 'up to date');
   const hasProblem = behind.some(
-    ({ host, progress }) => progress !== 'waiting' || (host.report?.errors.length ?? 0) > 0,
+    ({ host, progress }) => progress !== 'pending' || (host.report?.errors.length ?? 0) > 0,
   );
   if (behind.length > 0)
     throw failure(
@@ -79,36 +79,36 @@ export async function awaitHosts(
 }
 
 interface Found {
-  readonly host: Host;
+  readonly host: FleetHost;
   /** The files that failed to take a change that matters. */
-  readonly behind: readonly TroubledFile[];
+  readonly behind: readonly ProblemFile[];
   readonly progress: Progress;
 }
 
-async function look(host: Host, changes: NewestChanges, revision: number): Promise<Found> {
+async function look(host: FleetHost, changes: NewestChanges, revision: number): Promise<Found> {
   const { report } = host;
-  if (report === undefined) return { host, behind: [], progress: progressOf(host, revision, []) };
+  if (report === undefined) return { host, behind: [], progress: hostProgress(host, revision, []) };
   const { files, subtrees } = report;
   const newest = await Promise.all(files.map((file) => changes.in(file.subtrees)));
   const behind = files.filter((file, at) => file.revision < (newest[at] ?? 0));
-  return { host, behind, progress: progressOf(host, await changes.in(subtrees), behind) };
+  return { host, behind, progress: hostProgress(host, await changes.in(subtrees), behind) };
 }
 
 function words({ host: { report }, behind, progress }: Found): string {
   const error = report?.errors[0]?.split('\n')[0];
   const first = report?.waiting[0];
   switch (progress) {
-    case 'applied':
+    case 'up to date':
       return 'applied';
     case 'failed': {
       if (error !== undefined) return `failed: ${error}`;
       const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
       return file === undefined ? 'failed' : `${file.state}: ${file.dest}`;
     }
-    case 'waiting':
+    case 'pending':
       if (error !== undefined) return `still at revision ${report?.revision}: ${error}`;
       return first ? `${first.dest}: ${first.reason}` : `still working, at revision ${report?.revision ?? 0}`;
-    case 'silent':
+    case 'offline':
       return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
   }
 }

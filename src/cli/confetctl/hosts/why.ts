@@ -1,4 +1,4 @@
-import { type Host, type Trouble, troublesOf } from '../../../fleet/index.js';
+import { type FleetHost, type FleetProblem, groupProblems } from '../../../fleet/index.js';
 import { printableLine, shellOperand } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
@@ -20,7 +20,7 @@ export const fleetWhy = command({
     if (hosts.length === 0) throw failure(NO_HOSTS);
     const host = hosts.find(({ name }) => name === about);
     const silent = (host === undefined ? hosts : [host]).filter(({ isAlive }) => !isAlive);
-    const troubles = troublesOf(hosts).filter(
+    const troubles = groupProblems(hosts).filter(
       ({ dest, hosts: on }) =>
         about === undefined || (host === undefined ? dest === about : on.includes(about)),
     );
@@ -29,7 +29,11 @@ export const fleetWhy = command({
   },
 });
 
-function text(troubles: readonly Trouble[], silent: readonly Host[], about: string | undefined): string {
+function text(
+  troubles: readonly FleetProblem[],
+  silent: readonly FleetHost[],
+  about: string | undefined,
+): string {
   const gone = silent.map(
     ({ name }) =>
       `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
@@ -45,7 +49,7 @@ function text(troubles: readonly Trouble[], silent: readonly Host[], about: stri
 
 const HAPPENED = { failed: 'failed', held: 'is held', waiting: 'is waiting' } as const;
 
-function describe(trouble: Trouble): string {
+function describe(trouble: FleetProblem): string {
   const { dest, state, reason, hosts } = trouble;
   const what = dest === undefined ? 'the configuration has an error' : `${dest} ${HAPPENED[state]}`;
   const lines = reason.split('\n').map((line) => `    ${line}`);
@@ -54,7 +58,7 @@ function describe(trouble: Trouble): string {
     .join('');
 }
 
-function advice({ dest, state, hosts, others }: Trouble): string {
+function advice({ dest, state, hosts, others }: FleetProblem): string {
   const [host = ''] = hosts;
   if (dest === undefined) return `to do: correct conf.d or the template on ${few(hosts)}`;
   if (state === 'waiting') return 'to do: `confetctl fleet wait` returns when it is applied';
@@ -65,7 +69,7 @@ function advice({ dest, state, hosts, others }: Trouble): string {
 }
 
 /** Only the host of a file can explain it or try it again. The reason of a held file names the command that releases it. */
-function commands({ dest, state, hosts }: Trouble): readonly string[] {
+function commands({ dest, state, hosts }: FleetProblem): readonly string[] {
   if (dest === undefined || state === 'waiting') return [];
   const verbs = state === 'failed' ? ['why', 'retry'] : ['why'];
   return [
@@ -74,7 +78,7 @@ function commands({ dest, state, hosts }: Trouble): readonly string[] {
   ];
 }
 
-function json(troubles: readonly Trouble[], silent: readonly Host[]): string {
+function json(troubles: readonly FleetProblem[], silent: readonly FleetHost[]): string {
   return jsonLine({
     silent: silent.map(({ name }) => name),
     troubles: troubles.map(({ dest = null, state, reason, hosts }) => ({ dest, state, reason, hosts })),

@@ -1,11 +1,11 @@
 import {
-  orderRollout,
+  controlRollout,
+  parseRollouts,
   type Rollout,
-  type RolloutOrder,
+  type RolloutAction,
   type RolloutRecord,
-  registerStore,
+  registrationStore,
   remoteKeys,
-  rolloutsIn,
 } from '../../../fleet/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
@@ -25,7 +25,7 @@ export const rolloutStatus = command({
     const format = textOrJson(invocation.globals['write-out'], text, json);
     const { kvs } = await (await invocation.client()).range(RESERVED);
     const values = new Map(kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')]));
-    await invocation.print(format(rolloutsIn(values)));
+    await invocation.print(format(parseRollouts(values)));
   },
 });
 
@@ -77,14 +77,14 @@ export const rolloutNow = change(
   'Lets all hosts change immediately. The next change is rolled out one host after another again.',
 );
 
-function change(verb: RolloutOrder, description: string) {
+function change(verb: RolloutAction, description: string) {
   return command({
     synopsis: 'NAME',
     description,
     async run(invocation) {
       const name = onlyArgument(invocation, `rollout ${verb} takes the name of a rollout`);
-      const store = registerStore(remoteKeys(await invocation.client()));
-      const found = await orderRollout(store, name, verb);
+      const store = registrationStore(remoteKeys(await invocation.client()));
+      const found = await controlRollout(store, name, verb);
       if (found === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
       await invocation.print(`${name}  rev ${found.revision}  ${STATES[found.state]}\n`);
     },

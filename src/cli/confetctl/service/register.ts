@@ -1,16 +1,16 @@
 import {
+  describeFailedRemoval,
+  describeRegistration,
   ProcessLeases,
   Registration,
-  registerStore,
-  remainsText,
+  registrationStore,
   remoteKeys,
-  stateText,
 } from '../../../fleet/index.js';
 import type { FlagValues } from '../../../lib/flags/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { sleep } from '../../../lib/io/index.js';
-import type { ExecEnd, Probe } from '../../../render/service/index.js';
-import { exitCodeOf, PROBE_ADDRESSES } from '../../../render/service/index.js';
+import type { ChildExit, Probe } from '../../../render/service/index.js';
+import { PROBE_ADDRESSES, shellExitCode } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { StopRequests } from './stop-requests.js';
@@ -57,8 +57,8 @@ export const register = command({
     const requests = new StopRequests(ports, services, (signal) => child?.signal(signal));
     const child = words.length === 0 ? undefined : services.start(words);
     if (child !== undefined && child.pid === undefined) {
-      const end = await child.ended;
-      throw new ExitError(exitCodeOf(end), end.failure ?? '');
+      const end = await child.exited;
+      throw new ExitError(shellExitCode(end), end.failure ?? '');
     }
 
     const tell = (text: string): void => void ports.stderr(`${key}: ${text}\n`);
@@ -66,18 +66,18 @@ export const register = command({
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
-        store: registerStore(remoteKeys(client)),
+        store: registrationStore(remoteKeys(client)),
         leases: new ProcessLeases(services.process, random.uint32()),
         clock,
         random,
-        onChange: (state) => tell(stateText(state)),
+        onChange: (state) => tell(describeRegistration(state)),
       },
     );
-    const ended = child?.ended ?? new Promise<ExecEnd>(() => undefined);
+    const ended = child?.exited ?? new Promise<ChildExit>(() => undefined);
     const early = await Promise.race([ended, requests.first.then(() => undefined)]);
     if (early !== undefined) tell(`the command has ended: ${endText(early)}`);
     const revision = await registration.remove(REMOVAL_MS);
-    if (revision === undefined) tell(remainsText(registration.state));
+    if (revision === undefined) tell(describeFailedRemoval(registration.state));
     else tell(revision === 0 ? 'there is no key to remove' : 'removed');
     if (early === undefined && revision !== 0) {
       const change = { key, revision, leastMs: flags.drain };
@@ -90,7 +90,7 @@ export const register = command({
     const end = await ended;
     await child.killProcessGroup(LEFT_BEHIND_MS);
     // A command that ends by the signal that it was sent has done what was asked.
-    const exitCode = signal !== undefined && end.signal === signal ? 0 : exitCodeOf(end);
+    const exitCode = signal !== undefined && end.signal === signal ? 0 : shellExitCode(end);
     if (exitCode !== 0) throw new ExitError(exitCode, '');
   },
 });
@@ -116,7 +116,7 @@ function settingsOf(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Prob
   return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...parts, timeoutMs } : undefined };
 }
 
-function endText(end: ExecEnd): string {
+function endText(end: ChildExit): string {
   return end.failure ?? (end.signal === undefined ? `exit ${end.exitCode}` : `killed by ${end.signal}`);
 }
 

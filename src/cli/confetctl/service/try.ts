@@ -6,7 +6,12 @@ import { commandTitle } from '../../../lib/subprocess/index.js';
 import type { FilledRecipe, Problem, Recipes } from '../../../render/confdir/index.js';
 import { openDocument, readService } from '../../../render/confdir/index.js';
 import type { Host, ServiceSpec } from '../../../render/service/index.js';
-import { evidenceFor, type Finding as FoundMain, findMain, probe } from '../../../render/service/index.js';
+import {
+  createProofStrategy,
+  type ProcessLookup as FoundMain,
+  findMainProcess,
+  probe,
+} from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/go-json.js';
 import { badArguments, command } from '../command.js';
@@ -65,7 +70,7 @@ function recipeFor(line: string, recipes: Recipes, env: Ports['env']): FilledRec
   return recipe;
 }
 
-interface Finding {
+interface ProcessLookup {
   readonly about: 'installed' | 'running' | 'configuration' | 'proof' | 'probe';
   readonly ok: boolean;
   readonly text: string;
@@ -73,11 +78,11 @@ interface Finding {
 
 const WIDTH = 'configuration'.length;
 
-async function examine(recipe: FilledRecipe, host: Host): Promise<readonly Finding[]> {
+async function examine(recipe: FilledRecipe, host: Host): Promise<readonly ProcessLookup[]> {
   const spec = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
   const { signal } = new AbortController();
-  const found = await findMain(spec, host, undefined, signal);
-  const findings: Finding[] = [
+  const found = await findMainProcess(spec, host, undefined, signal);
+  const findings: ProcessLookup[] = [
     { about: 'installed', ...(await installed(recipe, host)) },
     { about: 'running', ...running(found) },
     { about: 'configuration', ...(await configuration(recipe, host)) },
@@ -87,13 +92,13 @@ async function examine(recipe: FilledRecipe, host: Host): Promise<readonly Findi
   return findings.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
 
-type Outcome = Pick<Finding, 'ok' | 'text'>;
+type Outcome = Pick<ProcessLookup, 'ok' | 'text'>;
 
 function running(found: FoundMain): Outcome {
   switch (found.state) {
     case 'running':
       return { ok: true, text: `process ${found.main.pid} (${found.main.program})` };
-    case 'done':
+    case 'oneshot':
       return { ok: true, text: `${found.unit.name} is active, and needs no process` };
     default:
       return { ok: false, text: found.reason };
@@ -127,14 +132,14 @@ async function configuration({ config, verifyCmd }: FilledRecipe, host: Host): P
  */
 async function proof(spec: ServiceSpec, host: Host, found: FoundMain): Promise<Outcome> {
   // The reload command says whether it has succeeded.
-  if (found.state === 'done') return { ok: true, text: 'can be read' };
+  if (found.state === 'oneshot') return { ok: true, text: 'can be read' };
   if (found.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
   return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (limit) => {
-    const evidence = evidenceFor(spec, host);
-    await evidence.mark(found.main, limit);
+    const evidence = createProofStrategy(spec, host);
+    await evidence.captureBaseline(found.main, limit);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
-    const judge = await evidence.mark(undefined, limit);
+    const judge = await evidence.captureBaseline(undefined, limit);
     const { state, reason } = await judge(found.main, limit);
-    return state === 'taken' ? { ok: true, text: 'can be read' } : { ok: false, text: reason };
+    return state === 'active' ? { ok: true, text: 'can be read' } : { ok: false, text: reason };
   }).catch((error: unknown) => ({ ok: false, text: messageOf(error) }));
 }

@@ -1,5 +1,5 @@
 import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
-import type { Probe, Proof, Question, ServiceSpec } from '../../service/index.js';
+import type { Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
 import { fillCommand, fillPattern, fillText, type Values } from './placeholders.js';
 import type { Recipe } from './types.js';
 
@@ -61,15 +61,15 @@ function fillProof(proof: Proof, values: Values): Proof {
     case 'log':
       return {
         ...proof,
-        taken: fillPattern(proof.taken, values),
+        loaded: fillPattern(proof.loaded, values),
         refused: proof.refused && fillPattern(proof.refused, values),
       };
     case 'haproxy':
       return { ...proof, socket: fillText(proof.socket, values) };
-    case 'answer':
+    case 'query':
       return {
         ...proof,
-        ask: fillQuestion(proof.ask, values),
+        query: fillQuestion(proof.query, values),
         changes: fillPattern(proof.changes, values),
         refused: proof.refused && fillPattern(proof.refused, values),
       };
@@ -78,10 +78,10 @@ function fillProof(proof: Proof, values: Values): Proof {
   }
 }
 
-function fillQuestion(ask: Question, values: Values): Question {
-  if ('command' in ask) return { command: fillCommand(ask.command, values) };
-  if ('http' in ask) return { http: fillText(ask.http, values) };
-  return { socket: fillText(ask.socket, values), send: fillText(ask.send, values) };
+function fillQuestion(query: ProofQuery, values: Values): ProofQuery {
+  if ('command' in query) return { command: fillCommand(query.command, values) };
+  if ('http' in query) return { http: fillText(query.http, values) };
+  return { socket: fillText(query.socket, values), send: fillText(query.send, values) };
 }
 
 function fillProbe({ http, tcp, command, timeoutMs }: Probe, values: Values): Probe {

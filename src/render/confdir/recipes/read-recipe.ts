@@ -1,7 +1,7 @@
 import { messageOf } from '../../../lib/index.js';
 import { type CommandSpec, hasPlaceholder } from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import type { Proof, Question } from '../../service/index.js';
+import type { Proof, ProofQuery } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { settingsIn } from './placeholders.js';
@@ -140,21 +140,21 @@ function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefi
       return title === undefined ? undefined : { type: kind, title };
     }
     case 'log': {
-      const taken = texts.pattern(fields, kind);
+      const loaded = texts.pattern(fields, kind);
       const refused = texts.pattern(fields, 'refused');
-      return taken === undefined ? undefined : { type: kind, taken, refused };
+      return loaded === undefined ? undefined : { type: kind, loaded, refused };
     }
     case 'haproxy': {
       const socket = texts.text(fields, kind);
       return socket === undefined ? undefined : { type: kind, socket };
     }
     default: {
-      const ask = questionOf(kind, fields, texts);
+      const query = questionOf(kind, fields, texts);
       const changes = texts.pattern(fields, 'changes');
       const refused = texts.pattern(fields, 'refused');
       fields.require('changes', 'a regular expression for the text that a reload changes');
-      if (ask === undefined || changes === undefined) return undefined;
-      return { type: 'answer', ask, changes, refused };
+      if (query === undefined || changes === undefined) return undefined;
+      return { type: 'query', query, changes, refused };
     }
   }
 }
@@ -163,7 +163,7 @@ function questionOf(
   kind: 'command' | 'http' | 'socket',
   fields: Fields,
   texts: RecipeTexts,
-): Question | undefined {
+): ProofQuery | undefined {
   if (kind === 'command') {
     const command = texts.serviceCommand(fields, kind);
     return command === undefined ? undefined : { command };

@@ -53,7 +53,7 @@ export interface Swapped {
   readonly service?: Taken | undefined;
 }
 
-/** How a service took a file, such as `taken` by `nginx`. */
+/** How a service took a file, such as `active` in `nginx`. */
 export interface Taken {
   readonly name: string;
   readonly status: ServiceResult['status'];

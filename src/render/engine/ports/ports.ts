@@ -5,7 +5,7 @@ import type { Resolver, TemplateDisk, TemplateEngine } from '../../template/inde
 import type { isWorldReadable } from '../sensitive/world-readable.js';
 import type { Accounts } from './accounts.js';
 import type { RenderFiles } from './files.js';
-import type { RolloutTurns } from './rollout.js';
+import type { RolloutSlots } from './rollout.js';
 
 /** What the renderer needs from outside. */
 export interface RenderPorts {
@@ -21,7 +21,7 @@ export interface RenderPorts {
   readonly run: RunCommand;
   readonly services: Services;
   /** Undefined if other hosts can't be asked, as in a one-shot run: rollouts then have no effect. */
-  readonly turns?: RolloutTurns | undefined;
+  readonly slots?: RolloutSlots | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * Returns the template language for a file extension such as `.hbs`, loaded on first use; undefined if there is

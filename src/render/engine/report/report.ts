@@ -162,7 +162,7 @@ export class Report {
       log[level]({ command, dests, ms, retryInMs: rounded(reloadInMs) }, error);
     } else if (service === undefined) log.info({ command, dests, ms }, 'reloaded');
     // Anything else that a service did has been logged as a warning.
-    else if (service.status === 'taken')
+    else if (service.status === 'active')
       log.info({ service: service.name, dests, ms }, `${service.name} uses the files: ${service.reason}`);
   }
 

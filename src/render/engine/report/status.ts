@@ -131,7 +131,7 @@ export function serviceWarning({ state: { service } }: Target): string {
   if (service === undefined) return '';
   const { status, reason } = service.restored ?? service;
   if (status === 'stopped') return `${service.name}: ${reason}. It reads the file when it starts`;
-  return status === 'unproven' ? `${service.name}: ${reason}` : '';
+  return status === 'unverified' ? `${service.name}: ${reason}` : '';
 }
 
 function reloadError(target: Target): string {

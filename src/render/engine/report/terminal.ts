@@ -121,7 +121,7 @@ function withoutHeader(diff: string): string {
 function taken(service: Taken | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
-  if (status === 'taken') return ` · ${name} took it after ${duration(durationMs)}`;
+  if (status === 'active') return ` · ${name} took it after ${duration(durationMs)}`;
   return status === 'stopped' ? ` · ${name} isn't running` : ` · ${name}: ${reason}`;
 }
 

@@ -18,7 +18,7 @@ const COMMAND = {
 export type CommandRecord = Fields<typeof COMMAND>;
 
 const SERVICE_OUTCOME = {
-  status: word('unproven', 'taken', 'refused', 'stopped'),
+  status: word('unverified', 'active', 'rejected', 'stopped'),
   reason: text,
   output: text,
   steps: list<ServiceStep>(

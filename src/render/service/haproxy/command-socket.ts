@@ -25,10 +25,10 @@ const FORCED_MAINTENANCE = 0x01;
 /** Reads the list of processes. Resolves with undefined if the socket belongs to a worker, which has no such list. */
 export async function processList(
   path: string,
-  sockets: Pick<Sockets, 'ask'>,
+  sockets: Pick<Sockets, 'request'>,
   signal: AbortSignal,
 ): Promise<ProcessList | undefined> {
-  const answer = await sockets.ask(path, 'show proc\n', signal);
+  const answer = await sockets.request(path, 'show proc\n', signal);
   const [, reloads, failed = 0] = /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(answer) ?? [];
   if (reloads === undefined) return undefined;
   const [current = ''] = answer.split('# old workers');
@@ -40,9 +40,9 @@ export async function processList(
 export class CommandSocket {
   readonly #path: string;
   readonly #prefix: string;
-  readonly #sockets: Pick<Sockets, 'ask'>;
+  readonly #sockets: Pick<Sockets, 'request'>;
 
-  constructor(path: string, owner: 'master' | 'worker', sockets: Pick<Sockets, 'ask'>) {
+  constructor(path: string, owner: 'master' | 'worker', sockets: Pick<Sockets, 'request'>) {
     this.#path = path;
     // The master passes all further commands of a line on to the worker.
     this.#prefix = owner === 'master' ? '@1; ' : '';
@@ -56,7 +56,7 @@ export class CommandSocket {
   async run(commands: readonly string[], signal: AbortSignal): Promise<string> {
     if (commands.some((command) => /[;\\<\r\n]/.test(command)))
       throw new Error("a name in the file contains a character that can't be sent to HAProxy");
-    const answer = await this.#sockets.ask(this.#path, `${this.#prefix}${commands.join('; ')}\n`, signal);
+    const answer = await this.#sockets.request(this.#path, `${this.#prefix}${commands.join('; ')}\n`, signal);
     return answer.replace(/\n+/g, '\n').trim();
   }
 

@@ -1,9 +1,9 @@
 import { messageOf } from '../../../lib/index.js';
-import type { Update } from '../proof/evidence.js';
+import type { Update } from '../proof/strategy.js';
 import type { Alteration, BackendChange } from './changes.js';
 import type { CommandSocket } from './command-socket.js';
 import { type ServerLine, serverOf } from './configuration.js';
-import type { LeavingServers } from './leaving-servers.js';
+import type { LeavingServers } from './draining-servers.js';
 import type { Server } from './server.js';
 
 /** With more servers waiting for the end of their connections than this, a reload is due. */

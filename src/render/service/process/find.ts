@@ -2,10 +2,10 @@ import { messageOf } from '../../../lib/index.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import { isMainOf, searchMain } from './search.js';
-import { noAnswerFor, stateText, type Unit, unitOf } from './unit.js';
+import { noAnswerFor, stateText, type Unit, unitOf } from './systemd.js';
 
 /** Whether a service is running, and as which process. */
-export type Finding =
+export type ProcessLookup =
   | {
       readonly state: 'running';
       readonly main: ProcessInfo;
@@ -13,14 +13,14 @@ export type Finding =
       readonly hasPidFile: boolean;
     }
   /** A unit that did its work when it was started, such as nftables.service, and has no process. */
-  | { readonly state: 'done'; readonly unit: Unit }
+  | { readonly state: 'oneshot'; readonly unit: Unit }
   | NotRunning
   /** It can't be said which process it is. */
-  | { readonly state: 'unclear'; readonly reason: string };
+  | { readonly state: 'unknown'; readonly reason: string };
 
 export interface NotRunning {
   /** `ended`: by itself, or it was killed. `stopped`: on purpose, or it was never started. */
-  readonly state: 'ended' | 'stopped';
+  readonly state: 'crashed' | 'stopped';
   readonly reason: string;
   readonly unit: Unit | undefined;
   /** PID of the main process that has ended, if it is known. */
@@ -31,15 +31,15 @@ export interface NotRunning {
  * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `last` is the main
  * process when it was last seen.
  */
-export async function findMain(
+export async function findMainProcess(
   spec: ServiceSpec,
   host: Host,
   last: ProcessInfo | undefined,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<ProcessLookup> {
   const file = await readPidFile(spec, host);
   if (file.main !== undefined) return { state: 'running', main: file.main, hasPidFile: true };
-  if (file.isAmbiguous === true) return { state: 'unclear', reason: file.problem };
+  if (file.isAmbiguous === true) return { state: 'unknown', reason: file.problem };
 
   const unit = await unitOf(spec, host, signal);
   const unitMain = unit?.mainPid === undefined ? undefined : await host.processes.find(unit.mainPid);
@@ -57,11 +57,11 @@ export async function findMain(
   if (main !== undefined) {
     const pids = candidates.map(({ pid }) => pid).join(', ');
     const reason = `${candidates.length} processes could be the main process of ${spec.name} (${pids}), and ${file.problem}: ${pidFileHint(spec)}`;
-    return { state: 'unclear', reason };
+    return { state: 'unknown', reason };
   }
 
-  if (unit?.state === 'active') return { state: 'done', unit };
-  if (unit?.state === 'unknown') return { state: 'unclear', reason: noAnswerFor(unit) };
+  if (unit?.state === 'active') return { state: 'oneshot', unit };
+  if (unit?.state === 'unknown') return { state: 'unknown', reason: noAnswerFor(unit) };
 
   const endedPid = file.endedPid ?? last?.pid;
   const [program] = spec.programs;
@@ -73,13 +73,13 @@ export async function findMain(
     const missing = `the program ${program} isn't installed here`;
     if (!file.stale) return { state: 'stopped', reason: missing, unit, endedPid };
     const reason = `${file.problem}, and ${missing}: ${spec.name} seems to run in another container, where confetd can't reload it`;
-    return { state: 'unclear', reason };
+    return { state: 'unknown', reason };
   }
   const ended = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : stateText(unit)}${hint}`;
-  return { state: ended ? 'ended' : 'stopped', reason, unit, endedPid };
+  return { state: ended ? 'crashed' : 'stopped', reason, unit, endedPid };
 }
 
 /**

@@ -1,22 +1,22 @@
 import type { Host, ProcessInfo } from '../host.js';
-import { readJournal } from '../last-lines.js';
-import { matchesIn } from '../process/matches.js';
+import { readJournal } from '../log-tail.js';
+import { matchesIn } from '../regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
-import type { Evidence } from './evidence.js';
+import type { ProofStrategy } from './strategy.js';
 
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 
 /** A service writes to its log whether it has taken a new configuration. */
-export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): Evidence {
+export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
   const { logFile = '' } = spec;
   const journal = (sinceMs: number): Promise<string> => readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES);
   /** Syslog writes the files of some services, and others open theirs only when they have something to write. */
   const writes = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
     (await host.processes.hasOpen(pid, logFile)) ||
-    matchesIn(recent || (await journal(0)), proof.taken).length > 0;
+    matchesIn(recent || (await journal(0)), proof.loaded).length > 0;
   return {
-    async mark(before) {
+    async captureBaseline(before) {
       if (logFile === '' && !(spec.unit !== undefined && (await host.hasSystemd())))
         throw new Error('it has no log_file');
       let position = await host.files.size(logFile);
@@ -29,7 +29,7 @@ export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       let success: RegExpExecArray | undefined;
       const search = (text: string): void => {
         if (proof.refused !== undefined) failure ??= matchesIn(text, proof.refused)[0];
-        success ??= matchesIn(text, proof.taken)[0];
+        success ??= matchesIn(text, proof.loaded)[0];
       };
       return async (_main, signal) => {
         while (!signal.aborted) {
@@ -41,8 +41,8 @@ export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
         }
         if (!hasLines) search(await journal(sinceMs));
         if (failure)
-          return { state: 'refused', reason: 'it reports', quote: `"${failure[1] ?? failure[0]}"` };
-        if (success) return { state: 'taken', reason: 'it reports', quote: `"${success[1] ?? success[0]}"` };
+          return { state: 'rejected', reason: 'it reports', quote: `"${failure[1] ?? failure[0]}"` };
+        if (success) return { state: 'active', reason: 'it reports', quote: `"${success[1] ?? success[0]}"` };
         return { state: 'pending', reason: 'it reports no new configuration in its log' };
       };
     },

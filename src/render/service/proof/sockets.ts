@@ -1,16 +1,16 @@
 import type { Host, Listener, ProcessInfo } from '../host.js';
-import { listenersOfFamily } from '../process/family.js';
-import type { Evidence } from './evidence.js';
+import { listenersOfFamily } from '../process/tree.js';
+import type { ProofStrategy } from './strategy.js';
 
 /**
  * A service opens its listening sockets anew when it takes a new configuration. Only TCP counts: UDP sockets that wait for
  * clients look like those that wait for an answer of a DNS server.
  */
-export function socketsEvidence(host: Host): Evidence {
+export function socketsEvidence(host: Host): ProofStrategy {
   const tcpOf = async (main: ProcessInfo): Promise<readonly Listener[]> =>
     (await listenersOfFamily(main, host)).filter(({ protocol }) => protocol === 'tcp');
   return {
-    async mark(before) {
+    async captureBaseline(before) {
       const old = new Set((before === undefined ? [] : await tcpOf(before)).map(({ inode }) => inode));
       return async (main) => {
         const listeners = await tcpOf(main);
@@ -18,7 +18,7 @@ export function socketsEvidence(host: Host): Evidence {
         if (listeners.some(({ inode }) => old.has(inode)))
           return { state: 'pending', reason: 'it still has its old listening sockets' };
         const ports = [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
-        return { state: 'taken', reason: `listens anew on ${portsText(ports)}` };
+        return { state: 'active', reason: `listens anew on ${portsText(ports)}` };
       };
     },
   };

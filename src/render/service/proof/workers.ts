@@ -1,8 +1,8 @@
 import type { Host, ProcessInfo } from '../host.js';
-import type { Evidence } from './evidence.js';
+import type { ProofStrategy } from './strategy.js';
 
 /** A service replaces its workers when it takes a new configuration. */
-export function workersEvidence(title: string, host: Host): Evidence {
+export function workersEvidence(title: string, host: Host): ProofStrategy {
   const pattern = new RegExp(title);
   const workersOf = async (main: ProcessInfo): Promise<readonly ProcessInfo[]> => {
     const children = await host.processes.children(main.pid);
@@ -10,7 +10,7 @@ export function workersEvidence(title: string, host: Host): Evidence {
     return children.filter((_child, at) => pattern.test(titles[at] ?? ''));
   };
   return {
-    async mark(before) {
+    async captureBaseline(before) {
       const old = new Set(before === undefined ? [] : (await workersOf(before)).map(identityOf));
       return async (main) => {
         const workers = await workersOf(main);
@@ -24,7 +24,7 @@ export function workersEvidence(title: string, host: Host): Evidence {
           if (await listens(pid, host))
             return { state: 'pending', reason: `${reason}, but old ones still listen` };
         }
-        return { state: 'taken', reason };
+        return { state: 'active', reason };
       };
     },
   };

@@ -4,7 +4,7 @@ import { systemCode } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { withChildStartLock } from '../../../lib/node/index.js';
 import { killProcessGroup } from '../../../lib/subprocess/index.js';
-import type { ExecChild, ExecEnd, StartChild } from './types.js';
+import type { ChildExit, ExecChild, StartChild } from './settings.js';
 
 /**
  * Starts children that inherit this process's standard streams, so that their output is the container's output. Each
@@ -15,7 +15,7 @@ export function childStarter(clock: Clock): StartChild {
   return (command): ExecChild => {
     const [program = '', ...args] = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
     const child = withChildStartLock(() => spawn(program, args, { stdio: 'inherit', detached: true }));
-    const ended = new Promise<ExecEnd>((resolve) => {
+    const exited = new Promise<ChildExit>((resolve) => {
       child.once('error', (error) => {
         resolve({ failure: `can't run ${program}: ${error.message}`, code: systemCode(error) ?? '' });
       });
@@ -25,7 +25,7 @@ export function childStarter(clock: Clock): StartChild {
     });
     return {
       pid: child.pid,
-      ended,
+      exited,
       signal: (signal) => void child.kill(signal),
       killProcessGroup: async (graceMs) => {
         if (child.pid !== undefined) await killProcessGroup(child.pid, graceMs, clock);
@@ -37,7 +37,7 @@ export function childStarter(clock: Clock): StartChild {
 /**
  * The exit code for an end, as in a shell: 127 for not found, 126 for not executable, 128 plus the number of a signal.
  */
-export function exitCodeOf(end: ExecEnd): number {
+export function shellExitCode(end: ChildExit): number {
   if (end.exitCode !== undefined) return end.exitCode;
   if (end.signal !== undefined) return 128 + constants.signals[end.signal];
   return end.code === 'ENOENT' ? 127 : 126;

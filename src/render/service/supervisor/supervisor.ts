@@ -1,6 +1,6 @@
 import type { Clock, Log, Random, Timer } from '../../../lib/io/index.js';
 import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
-import type { ExecChild, ExecEnd, ExecSettings, StartChild } from './types.js';
+import type { ChildExit, ExecChild, ExecSettings, StartChild } from './settings.js';
 
 export interface SupervisorPorts {
   readonly clock: Clock;
@@ -27,20 +27,20 @@ export class Supervisor {
   readonly #settings: ExecSettings;
   readonly #ports: SupervisorPorts;
   /** Resolves when the child exits without having been told to. */
-  readonly ended: Promise<ExecEnd>;
-  #endedByItself: (end: ExecEnd) => void = () => undefined;
+  readonly exited: Promise<ChildExit>;
+  #endedByItself: (end: ChildExit) => void = () => undefined;
   #child: ExecChild | undefined;
   /** Timer of a delayed reload. */
   #waiting: Timer | undefined;
   /** Clock.monotonicMs() of the last reload. */
   #reloadedAtMs = Number.NEGATIVE_INFINITY;
   #restarting: Promise<void> | undefined;
-  #stopping: Promise<ExecEnd | undefined> | undefined;
+  #stopping: Promise<ChildExit | undefined> | undefined;
 
   constructor(settings: ExecSettings, ports: SupervisorPorts) {
     this.#settings = settings;
     this.#ports = ports;
-    this.ended = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => {
       this.#endedByItself = resolve;
     });
   }
@@ -67,7 +67,7 @@ export class Supervisor {
   }
 
   /** Ends the child gracefully. Resolves with undefined if there was none. */
-  stop(): Promise<ExecEnd | undefined> {
+  stop(): Promise<ChildExit | undefined> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
   }
@@ -77,7 +77,7 @@ export class Supervisor {
     await this.#child?.killProcessGroup(0);
   }
 
-  async #stop(): Promise<ExecEnd | undefined> {
+  async #stop(): Promise<ChildExit | undefined> {
     this.#waiting?.cancel();
     await this.#restarting;
     return this.#child === undefined ? undefined : this.#end(this.#child);
@@ -88,7 +88,7 @@ export class Supervisor {
     const child = this.#ports.start(command);
     this.#child = child;
     this.#ports.log.info({ command, pid: child.pid }, 'started the supervised command');
-    void child.ended.then((end) => {
+    void child.exited.then((end) => {
       if (this.#child !== child || this.#stopping !== undefined || this.#restarting !== undefined) return;
       const { log } = this.#ports;
       log.error({ command, ...end }, end.failure ?? 'the supervised command has exited');
@@ -122,7 +122,7 @@ export class Supervisor {
     this.#launch();
   }
 
-  async #end(child: ExecChild): Promise<ExecEnd> {
+  async #end(child: ExecChild): Promise<ChildExit> {
     const { clock, log } = this.#ports;
     const { killSignal, killTimeoutMs } = this.#settings;
     child.signal(killSignal);
@@ -133,7 +133,7 @@ export class Supervisor {
       );
       void child.killProcessGroup(0);
     });
-    const end = await child.ended;
+    const end = await child.exited;
     timer.cancel();
     await child.killProcessGroup(LEFT_BEHIND_MS);
     return end;

@@ -1,4 +1,4 @@
-import { ALIVE } from '../../../fleet/index.js';
+import { ALIVE_PREFIX } from '../../../fleet/index.js';
 import { shellOperand } from '../../../lib/text/index.js';
 import { fileDetails } from '../../api/files.js';
 import { changesOf } from '../../api/messages.js';
@@ -110,7 +110,10 @@ function Silent({ views }: { readonly views: readonly HostView[] }) {
   const [one] = views;
   const report = views.length === 1 ? one?.host.report : undefined;
   // The lease of its sign of life has ended then.
-  const { value } = useLoaded(() => changesOf({ key: encoded(ALIVE + names[0]), end: '' }, 1), [names[0]]);
+  const { value } = useLoaded(
+    () => changesOf({ key: encoded(ALIVE_PREFIX + names[0]), end: '' }, 1),
+    [names[0]],
+  );
   const since = value?.changes[0]?.at;
   return (
     <article class="problem">

@@ -1,4 +1,4 @@
-import { ROLLOUTS, type RolloutOrder } from '../../../fleet/index.js';
+import { ROLLOUTS_PREFIX, type RolloutAction } from '../../../fleet/index.js';
 import { order } from '../../api/rollouts.js';
 import { encoded, shownOutput } from '../../model/bytes.js';
 import { capital, few } from '../../model/problems.js';
@@ -17,7 +17,7 @@ export function Rollouts() {
   );
 }
 
-const ORDERS: Readonly<Record<string, readonly RolloutOrder[]>> = {
+const ORDERS: Readonly<Record<string, readonly RolloutAction[]>> = {
   running: ['pause', 'abort'],
   paused: ['resume', 'abort'],
   halted: ['resume'],
@@ -25,8 +25,8 @@ const ORDERS: Readonly<Record<string, readonly RolloutOrder[]>> = {
 
 function One({ course: { rollout, hosts: count, done } }: { readonly course: Course }) {
   const { name, state, reason, holders } = rollout;
-  const { isBusy, refusal, run } = useAction((what: RolloutOrder) => order(name, what));
-  const mayWrite = session.value?.rights.allows('write', encoded(ROLLOUTS + name)) === true;
+  const { isBusy, refusal, run } = useAction((what: RolloutAction) => order(name, what));
+  const mayWrite = session.value?.rights.allows('write', encoded(ROLLOUTS_PREFIX + name)) === true;
   // The reason begins with the host that has refused the change; an operator has none.
   const [, host, failure = reason] = /^([^\s:]+): ([\s\S]+)$/.exec(reason) ?? [];
   return (

@@ -7,7 +7,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type FilledRecipe, fillRecipe } from '../../../../src/render/confdir/recipes/fill.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
 import { linuxHost } from '../../../../src/render/service/linux/host.js';
-import { servicesOf } from '../../../../src/render/service/services.js';
+import { createServices } from '../../../../src/render/service/services.js';
 import type { Service, ServiceResult } from '../../../../src/render/service/types.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../../support/daemon.js';
 import { askHttp } from '../ask.js';
@@ -63,7 +63,7 @@ async function start(more: object = {}, settings: Readonly<Record<string, string
   manager.start();
   await answers(1);
   const probe = { http: `http://127.0.0.1:${port}`, tcp: undefined, command: undefined, timeoutMs: 1_000 };
-  return servicesOf(host)({ ...recipe(settings).spec, probe, reloadTimeoutMs: 3_000 });
+  return createServices(host)({ ...recipe(settings).spec, probe, reloadTimeoutMs: 3_000 });
 }
 
 /** As the renderer does it: the previous file comes back if the service refuses the new one. */
@@ -75,12 +75,12 @@ async function change(service: Service, text: string): Promise<ServiceResult> {
     { files: [{ dest: file, before, after }], purpose: 'change', checkMs: 0 },
     signal,
   );
-  if (result.status !== 'refused') return result;
+  if (result.status !== 'rejected') return result;
   writeFileSync(file, before);
   const files = [{ dest: file, before: after, after: before }];
-  if (result.disturbed) {
-    const restored = await service.apply({ files, purpose: 'restore', checkMs: 0 }, signal);
-    expect(restored).toMatchObject({ status: 'taken' });
+  if (result.notified) {
+    const restored = await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal);
+    expect(restored).toMatchObject({ status: 'active' });
   }
   return result;
 }
@@ -101,7 +101,7 @@ beforeEach(async () => {
 
 test('a unit takes a good change', async () => {
   const service = await start();
-  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
   await answers(2);
 });
 
@@ -117,7 +117,7 @@ test('a unit goes on as before after each bad change, although systemctl reload 
   ];
   for (const text of bad) {
     const { status, steps } = await change(service, text);
-    expect([status, steps[0]?.text]).toEqual(['refused', `systemctl reload ${NAME}: exit 0`]);
+    expect([status, steps[0]?.text]).toEqual(['rejected', `systemctl reload ${NAME}: exit 0`]);
     await answers(1);
   }
   taken.close();
@@ -126,7 +126,7 @@ test('a unit goes on as before after each bad change, although systemctl reload 
 test('a unit that has failed is started again with the new file', async () => {
   const service = await start({ restart: 'no' });
   manager.kill('SIGKILL');
-  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
   await answers(2);
 });
 
@@ -141,8 +141,8 @@ test('a unit that systemd is starting again, and that the reload of a restore ki
   await eventually(() => expect(existsSync(slow)).toBe(false));
   const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(config()) }];
   writeFileSync(file, config());
-  expect(await service.apply({ files, purpose: 'restore', checkMs: 0 }, signal)).toMatchObject({
-    status: 'taken',
+  expect(await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal)).toMatchObject({
+    status: 'active',
   });
   await answers(1);
 });
@@ -150,7 +150,7 @@ test('a unit that systemd is starting again, and that the reload of a restore ki
 test('a unit that was stopped is left alone', async () => {
   const service = await start();
   await manager.stop();
-  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'stopped', disturbed: false });
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'stopped', notified: false });
 });
 
 test('a unit whose reload hangs refuses the change', async () => {
@@ -158,7 +158,7 @@ test('a unit whose reload hangs refuses the change', async () => {
   const service = await start({ execReload: `rm ${hang} && sleep 4; ${unit.execReload}` });
   writeFileSync(hang, '');
   const { status, reason } = await change(service, config({ answer: 2 }));
-  expect([status, reason]).toEqual(['refused', `systemctl reload ${NAME}: timed out after 3s`]);
+  expect([status, reason]).toEqual(['rejected', `systemctl reload ${NAME}: timed out after 3s`]);
   await answers(1);
 });
 
@@ -169,6 +169,6 @@ test('a unit without ExecReload= is restarted only if the resource says so', asy
   expect(await host.run(recipe({ action: 'restart' }).verifyCmd ?? '', { timeoutMs: 3_000 })).toMatchObject({
     ok: true,
   });
-  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'taken' });
+  expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
   await answers(2);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ProcessLeases, thisProcess } from '../../../../src/fleet/registration/process-leases.js';
+import { currentProcess, ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 
@@ -20,7 +20,7 @@ it('makes different positive IDs that tell which process holds them', () => {
 });
 
 it('knows which processes run here', () => {
-  const { pid, host, isRunning } = thisProcess();
+  const { pid, host, isRunning } = currentProcess();
   expect([pid, isRunning(pid), isRunning(4_194_304)]).toEqual([process.pid, true, false]);
-  expect(host).toBe(thisProcess().host);
+  expect(host).toBe(currentProcess().host);
 });

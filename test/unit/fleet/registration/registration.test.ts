@@ -6,11 +6,11 @@ import {
   type RegistrationOptions,
   type RegistrationPorts,
 } from '../../../../src/fleet/registration/registration.js';
-import { remainsText, stateText } from '../../../../src/fleet/registration/state-text.js';
+import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { Prng } from '../../../../src/lib/prng.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedStore } from './store.js';
+import { SimulatedStore } from './fake-store.js';
 
 const KEY = '/services/web/a';
 const VALUE = '10.0.0.5:8001';
@@ -106,7 +106,7 @@ describe('a registration', () => {
     await clock.advance(20_000);
     const kept =
       /^its probe fails, but the key remains .*: HTTP 500; 10\.0\.0\.1:2379 did not answer within 2s$/;
-    expect([value(), stateText(registration.state)]).toEqual([VALUE, expect.stringMatching(kept)]);
+    expect([value(), describeRegistration(registration.state)]).toEqual([VALUE, expect.stringMatching(kept)]);
     store.condition = 'up';
     await clock.advance(3_100);
     expect([value(), registration.state.status]).toEqual([undefined, 'unhealthy']);
@@ -195,7 +195,7 @@ describe('a registration', () => {
     store.put = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
     const registration = register();
     await clock.advance(1_000);
-    expect(registration.state.status).toBe('refused');
+    expect(registration.state.status).toBe('rejected');
     expect(await clock.until(registration.remove(5_000))).toBe(0);
   });
 
@@ -212,7 +212,7 @@ describe('a registration', () => {
     store.revoke = () =>
       Promise.reject(new ConfetdError('invalid_argument', 'etcdserver: user name is empty'));
     expect(await clock.until(registration.remove(5_000))).toBeUndefined();
-    expect(remainsText(registration.state)).toBe(
+    expect(describeFailedRemoval(registration.state)).toBe(
       'the store refuses to remove the key, which remains until its lease expires: etcdserver: user name is empty',
     );
   });
@@ -237,7 +237,7 @@ describe('a key that exists already', () => {
     await clock.advance(2_000);
     expect(value()).toBe('10.0.0.6:8001');
     expect(registration.state).toEqual({
-      status: 'taken',
+      status: 'conflict',
       reason: 'the key is registered by another host or program, with the value "10.0.0.6:8001"',
     });
     await clock.advance(2_100);
@@ -266,7 +266,7 @@ describe('a key that exists already', () => {
     // The former is still there after all. Only one of them keeps the key.
     await clock.advance(60_000);
     expect([former.state.status, next.state.status, store.get(KEY)?.modRevision]).toEqual([
-      'taken',
+      'conflict',
       'registered',
       3,
     ]);

@@ -3,7 +3,7 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { FleetTurns } from '../../../../src/main/registering/fleet-turns.js';
 import { OwnStore } from '../../../../src/main/registering/own-store.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { TurnRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
 import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
@@ -24,14 +24,14 @@ function turnsOfMember() {
 
 test('a turn from before the start can be ended although none was asked for', async () => {
   const { clock, read, turns } = turnsOfMember();
-  await turns.end('web', 'refused');
+  await turns.release('web', 'refused');
   expect(read).toEqual(['/_confetd/turns/web/m1']);
   await clock.until(turns.close());
 });
 
 test('the first request for a turn reaches the store', async () => {
   const { clock, read, turns } = turnsOfMember();
-  await clock.until(turns.ask({ rollout: 'web', revision: 2, seen: 2 } as TurnRequest));
+  await clock.until(turns.acquire({ rollout: 'web', revision: 2, observedRevision: 2 } as SlotRequest));
   expect(read).toContain('/_confetd/rollouts/web');
   await clock.until(turns.close());
 });

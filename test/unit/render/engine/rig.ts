@@ -13,7 +13,7 @@ import type {
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Accounts } from '../../../../src/render/engine/ports/accounts.js';
 import type { RenderPorts } from '../../../../src/render/engine/ports/ports.js';
-import type { RolloutTurns } from '../../../../src/render/engine/ports/rollout.js';
+import type { RolloutSlots } from '../../../../src/render/engine/ports/rollout.js';
 import { Renderer, type RendererOptions } from '../../../../src/render/engine/renderer.js';
 import type { RenderEvent } from '../../../../src/render/engine/report/events.js';
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
@@ -237,7 +237,7 @@ export class Rig {
       accounts?: Accounts;
       isWorldReadable?: (dest: string) => boolean;
       service?: SimulatedService;
-      turns?: RolloutTurns;
+      slots?: RolloutSlots;
     } & Partial<RendererOptions> = {},
   ) {
     this.files = options.files ?? new MemoryFiles(['/c/templates', '/out', '/state']);
@@ -260,7 +260,7 @@ export class Rig {
         this.service.spec = spec;
         return this.service;
       },
-      turns: options.turns,
+      slots: options.slots,
       env: {},
       engine: (extension) => Promise.resolve(extension === '.hbs' ? this.engine : undefined),
     };

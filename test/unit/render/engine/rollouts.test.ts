@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Admission, RolloutTurns, TurnRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { RolloutSlots, SlotDecision, SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
 import { Rig, resource, sourceOf } from './rig.js';
 import { SPEC } from './simulated-service.js';
 
@@ -8,42 +8,42 @@ const WEB: Partial<Resource> = {
   service: SPEC,
   rollout: { name: 'web', parallel: 1, healthyForMs: 0 },
 };
-const GO: Admission = { status: 'go', revision: 0 };
-const WAIT: Admission = { status: 'wait', reason: 'waits until m1 has changed', retryMs: 1_000 };
+const GO: SlotDecision = { status: 'granted', revision: 0 };
+const WAIT: SlotDecision = { status: 'pending', reason: 'waits until m1 has changed', retryMs: 1_000 };
 
 /** Answers as the test wants, and records how each turn has ended. */
-class Turns implements RolloutTurns {
-  answer: Admission = GO;
-  readonly asked: TurnRequest[] = [];
+class FakeSlots implements RolloutSlots {
+  answer: SlotDecision = GO;
+  readonly asked: SlotRequest[] = [];
   readonly ended: (string | undefined)[] = [];
 
   free: (rollout: string) => void = () => {};
 
-  onFree(listener: (rollout: string) => void): void {
+  onAvailable(listener: (rollout: string) => void): void {
     this.free = listener;
   }
 
-  ask(request: TurnRequest): Promise<Admission> {
+  acquire(request: SlotRequest): Promise<SlotDecision> {
     this.asked.push(request);
     return Promise.resolve(this.answer);
   }
 
-  end(_rollout: string, failure: string | undefined): Promise<void> {
+  release(_rollout: string, failure: string | undefined): Promise<void> {
     this.ended.push(failure);
     return Promise.resolve();
   }
 }
 
-async function started(turns: Turns, options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
-  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }), ...options, turns });
+async function started(slots: FakeSlots, options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }), ...options, slots });
   rig.template('x', '$/a').template('y', '$/b');
   return rig.start(resource('x', WEB), resource('y', WEB));
 }
 
 it('a change that is undone while its host waits leaves no warning', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
-  turns.answer = WAIT;
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  slots.answer = WAIT;
   await rig.put({ '/a': '2' });
   expect(rig.status('x').warning).toBe('waits until m1 has changed');
   expect(rig.out('x')).toBe('1');
@@ -52,14 +52,14 @@ it('a change that is undone while its host waits leaves no warning', async () =>
 });
 
 it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
-  turns.answer = { status: 'held', reason: 'the rollout was halted at m1', retryMs: 1_000 };
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  slots.answer = { status: 'blocked', reason: 'the rollout was halted at m1', retryMs: 1_000 };
   await rig.put({ '/a': '2' });
-  turns.answer = WAIT;
+  slots.answer = WAIT;
   await rig.advance(1_000);
   expect(rig.status('x')).toMatchObject({ state: 'pending', lastError: '', waiting: WAIT.reason });
-  turns.answer = GO;
+  slots.answer = GO;
   let during = '';
   rig.service.during = async () => {
     during = rig.status('x').waiting;
@@ -69,10 +69,10 @@ it('a file that was held says that it waits for its turn, and no longer when it 
 });
 
 it('a file that waits has the revision before its change, so nobody waits for it because of an earlier one', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   const earlier = await rig.put({ '/b': '2' });
-  turns.answer = WAIT;
+  slots.answer = WAIT;
   await rig.put({ '/a': '2' });
   await rig.put({ '/a': '3' });
   expect(rig.status('x').appliedRevision).toBe(earlier);
@@ -92,19 +92,19 @@ it.each([
 });
 
 it('a file that was refused before doesn’t halt the rollout of another one', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   await rig.put({ '/b': 'bad' });
-  expect(turns.ended).toEqual([expect.stringContaining('/out/y: ')]);
+  expect(slots.ended).toEqual([expect.stringContaining('/out/y: ')]);
   // Both are due, but only one of them changes.
   await rig.put({ '/a': '2', '/b': 'bad' });
   expect(rig.out('x')).toBe('2');
-  expect(turns.ended.slice(1)).toEqual(['']);
+  expect(slots.ended.slice(1)).toEqual(['']);
 });
 
 it('confetd ends during a turn: it remains this host’s turn, and the next start says how it has ended', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   let begun = (): void => {};
   const reloading = new Promise<void>((resolve) => (begun = resolve));
   rig.service.during = (signal) => {
@@ -116,51 +116,51 @@ it('confetd ends during a turn: it remains this host’s turn, and the next star
   const stopped = rig.renderer.shutdown(0);
   rig.clock.advance(1);
   await stopped;
-  expect(turns.ended).toEqual([]);
+  expect(slots.ended).toEqual([]);
 
   rig.service.during = () => {};
   const { source, service } = rig;
-  const again = await started(turns, { source, service, files: rig.files.reboot('all') });
+  const again = await started(slots, { source, service, files: rig.files.reboot('all') });
   expect(again.out('x')).toBe('1');
-  expect(turns.ended).toEqual([expect.stringContaining('/out/x: ')]);
+  expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
 });
 
 it('confetd ends during a turn, and the service refuses the file before there are keys again', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   rig.files.fail = (step) => {
     if (step === 'apply') rig.files.crashAt = 0;
     return undefined;
   };
   rig.source.put({ '/a': 'bad' });
   await rig.files.crashed;
-  const again = new Rig({ service: rig.service, files: rig.files.reboot('all'), turns });
+  const again = new Rig({ service: rig.service, files: rig.files.reboot('all'), slots });
   await again.renderer.start();
   await again.adopt(resource('x', WEB), resource('y', WEB));
   await again.renderer.idle();
   expect(again.out('x')).toBe('1');
-  expect(turns.ended).toEqual([expect.stringContaining('/out/x: ')]);
+  expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
 });
 
 it('a further file of a service that is in use waits as well', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
-  expect(turns.asked).toEqual([]);
-  turns.answer = WAIT;
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  expect(slots.asked).toEqual([]);
+  slots.answer = WAIT;
   rig.template('z', '$/b');
   await rig.adopt(resource('x', WEB), resource('y', WEB), resource('z', WEB));
   await rig.renderer.idle();
   expect(rig.out('z')).toBeUndefined();
-  turns.answer = GO;
+  slots.answer = GO;
   await rig.advance(1_000);
   expect(rig.out('z')).toBe('1');
 });
 
 it('confetd stops without an answer from the other hosts', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   const asked = new Promise<void>((resolve) => {
-    turns.ask = () => {
+    slots.acquire = () => {
       resolve();
       return new Promise(() => {});
     };
@@ -172,39 +172,39 @@ it('confetd stops without an answer from the other hosts', async () => {
 });
 
 it('a host that hung during its turn leaves its files as they are, and asks again', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
-  const ask = turns.ask.bind(turns);
-  turns.ask = (request) => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  const ask = slots.acquire.bind(slots);
+  slots.acquire = (request) => {
     // By now, the others may no longer wait for this host.
     rig.clock.advance(request.limitMs);
-    turns.ask = ask;
-    return turns.ask(request);
+    slots.acquire = ask;
+    return slots.acquire(request);
   };
   await rig.put({ '/a': '2' });
   expect(rig.out('x')).toBe('1');
-  expect(turns.ended).toEqual([undefined]);
+  expect(slots.ended).toEqual([undefined]);
   await rig.advance(2_000);
   expect(rig.out('x')).toBe('2');
-  expect(turns.ended).toEqual([undefined, '']);
+  expect(slots.ended).toEqual([undefined, '']);
 });
 
 it('after a restart, a pending change has the revision of its key', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   await rig.renderer.shutdown();
   const { source, service } = rig;
   source.put({ '/a': '2' });
   const revision = source.revision;
   source.put({ '/other': '1' });
-  turns.answer = WAIT;
-  await started(turns, { source, service, files: rig.files.reboot('all') });
-  expect(turns.asked.at(-1)).toMatchObject({ revision, seen: revision + 1 });
+  slots.answer = WAIT;
+  await started(slots, { source, service, files: rig.files.reboot('all') });
+  expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision + 1 });
 });
 
 it('a change that arrives after the files were made hasn’t been seen', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   const other = (): void => {
     rig.files.fail = () => undefined;
     rig.source.put({ '/other': '1' });
@@ -215,46 +215,51 @@ it('a change that arrives after the files were made hasn’t been seen', async (
   };
   const revision = await rig.put({ '/a': '2' });
   expect(rig.source.revision).toBe(revision + 1);
-  expect(turns.asked.at(-1)).toMatchObject({ revision, seen: revision });
+  expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision });
 });
 
 it('a template that prints the revision prints that of the rollout', async () => {
-  const turns = new Turns();
-  const rig = new Rig({ source: sourceOf({ '/a': '1' }), turns });
+  const slots = new FakeSlots();
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }), slots });
   rig.template('x', '$/a @rev').template('y', '$/a');
   await rig.start(resource('x', WEB), resource('y', WEB));
   const revision = await rig.put({ '/other': '1' });
-  turns.answer = { status: 'go', revision };
+  slots.answer = { status: 'granted', revision };
   // Another host began the rollout with the same keys, before a further change of something else.
   rig.source.put({ '/a': '2' });
   await rig.put({ '/other': '2' });
   expect(rig.out('x')).toBe(`2 ${revision}`);
   await rig.renderer.reconcileNow();
-  expect(turns.asked).toHaveLength(1);
+  expect(slots.asked).toHaveLength(1);
 });
 
 it('a host that is told of a free turn asks for it immediately', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
-  turns.answer = { ...WAIT, retryMs: 60_000 };
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  slots.answer = { ...WAIT, retryMs: 60_000 };
   await rig.put({ '/a': '2' });
-  turns.answer = GO;
-  turns.free('other');
+  slots.answer = GO;
+  slots.free('other');
   await rig.renderer.idle();
   expect(rig.out('x')).toBe('1');
-  turns.free('web');
+  slots.free('web');
   await rig.renderer.idle();
   expect(rig.out('x')).toBe('2');
 });
 
 it('says which keys the files are made from, and since when it knows their changes', async () => {
-  const turns = new Turns();
-  const rig = await started(turns);
+  const slots = new FakeSlots();
+  const rig = await started(slots);
   const since = rig.source.revision;
   await rig.put({ '/a': '2' });
-  expect(turns.asked.at(-1)).toMatchObject({ since, seen: since + 1, subtrees: [''], lacksChange: true });
+  expect(slots.asked.at(-1)).toMatchObject({
+    watchedSince: since,
+    observedRevision: since + 1,
+    subtrees: [''],
+    hasKeyChange: true,
+  });
   rig.template('x', 'new $/a');
   await rig.adopt(resource('x', { ...WEB, mode: 0o600 }), resource('y', WEB));
   await rig.renderer.idle();
-  expect(turns.asked.at(-1)).toMatchObject({ lacksChange: false });
+  expect(slots.asked.at(-1)).toMatchObject({ hasKeyChange: false });
 });

@@ -13,7 +13,7 @@ describe('contents that a service has refused', () => {
     await rig.put({ '/a': 'bad' });
     expect(rig.service.running).toEqual({ x: '1', y: '1' });
     for (let minute = 0; minute < 10; minute++) await rig.advance(60_000);
-    expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=1', 'restore x=1 y=1']);
+    expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=1', 'rollback x=1 y=1']);
     expect(rig.out('x')).toBe('1');
   });
 
@@ -51,7 +51,7 @@ describe('contents that a service has refused', () => {
     const tried = rig.service.applied.length;
     expect(rig.renderer.retry('/out/x')).toEqual(['/out/x']);
     await rig.renderer.idle();
-    expect(rig.service.applied.slice(tried)).toEqual(['change x=bad y=1', 'restore x=1 y=1']);
+    expect(rig.service.applied.slice(tried)).toEqual(['change x=bad y=1', 'rollback x=1 y=1']);
     expect(rig.status('x').lastError).toContain('confetctl render retry /out/x');
     rig.service.refuses = () => false;
     expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
@@ -133,7 +133,7 @@ describe('a file that an operator has edited, which the service never read', () 
       await rig.put({ '/a': '2' });
       rig.files.put('/out/x', 'bad edit');
       await rig.put({ '/a': 'bad' });
-      expect(service.applied.slice(2)).toEqual(['change x=bad y=1', 'restore x=2 y=1']);
+      expect(service.applied.slice(2)).toEqual(['change x=bad y=1', 'rollback x=2 y=1']);
       expect(service.running).toEqual({ x: '2', y: '1' });
       expect(before).toEqual(['1', '2', undefined]);
     },
@@ -202,7 +202,7 @@ describe('a refused file that can’t be replaced because the disk is full', () 
     isFull = false;
     await rig.advance(60_000);
     expect(rig.service.running).toEqual({ x: '1', y: '1' });
-    expect(rig.service.applied.slice(2)).toEqual(['restore x=1 y=1']);
+    expect(rig.service.applied.slice(2)).toEqual(['rollback x=1 y=1']);
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: '' });
     expect(rig.status('x').lastError).toContain('the previous one was restored');
   });
@@ -225,7 +225,7 @@ describe('a service that refuses the previous files as well', () => {
       await rig.renderer.idle();
     }
     // After 1, 3, 7, 15 and 31 minutes.
-    expect(rig.service.applied.slice(before)).toEqual(Array(5).fill('restore x=1 y=1'));
+    expect(rig.service.applied.slice(before)).toEqual(Array(5).fill('rollback x=1 y=1'));
     expect(rig.renderer.retry('/out/y')).toEqual(['/out/y']);
     await rig.renderer.idle();
     expect(rig.service.applied).toHaveLength(before + 6);

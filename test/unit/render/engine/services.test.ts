@@ -20,7 +20,7 @@ describe('a service', () => {
     const rig = await started();
     const revision = await rig.put({ '/a': 'bad', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=2', 'restore x=1 y=1']);
+    expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=2', 'rollback x=1 y=1']);
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'retry in 60s' });
     expect(rig.status('x').lastError).toBe(
       [
@@ -31,9 +31,9 @@ describe('a service', () => {
     );
     expect(rig.status('x')).toMatchObject({
       service: {
-        status: 'refused',
+        status: 'rejected',
         steps: [{ type: 'reload', ok: false }],
-        restored: { status: 'taken', steps: [{ type: 'reload', ok: true }] },
+        restored: { status: 'active', steps: [{ type: 'reload', ok: true }] },
       },
       lines: { added: 1, removed: 1 },
       cause: { revision, count: 1, keys: [{ key: '/a' }] },
@@ -74,8 +74,8 @@ describe('a service', () => {
     const { service } = rig;
     service.apply = async () => {
       service.applied.push('asked');
-      const answer = { status: 'refused', reason: 'no permission', output: '', steps: [] } as const;
-      return { ...answer, disturbed: false };
+      const answer = { status: 'rejected', reason: 'no permission', output: '', steps: [] } as const;
+      return { ...answer, notified: false };
     };
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('1');
@@ -161,8 +161,8 @@ describe('a run that only renders once', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('x', '$/a')
       .template('y', '$/b');
-    const answer = { status: 'refused', reason: 'web is not installed', output: '', steps: [] } as const;
-    rig.service.apply = async () => ({ ...answer, disturbed: false });
+    const answer = { status: 'rejected', reason: 'web is not installed', output: '', steps: [] } as const;
+    rig.service.apply = async () => ({ ...answer, notified: false });
     expect(await once(rig, { skipsUnavailable: true })).toEqual([true, 'written', 'written']);
     expect(both(rig)).toEqual(['1', '1']);
   });
@@ -195,7 +195,7 @@ describe('a reload of a service that the end of confetd cuts off', () => {
       await rig.renderer.shutdown(0);
       starts.push(service.applied.slice(before).join());
     }
-    const [change, restore] = ['change x=2 y=1', 'restore x=1 y=1'];
+    const [change, restore] = ['change x=2 y=1', 'rollback x=1 y=1'];
     expect(starts).toEqual([change, change, restore, restore, '', '']);
     service.during = () => {};
     rig = new Rig({ source, service, files: rig.files.reboot('all') });

@@ -63,7 +63,7 @@ export class SimulatedService implements Service {
     return this;
   }
 
-  async obstacle(files: readonly FileChange[]): Promise<string | undefined> {
+  async findConflict(files: readonly FileChange[]): Promise<string | undefined> {
     for (const { after } of files) {
       const found = this.obstacleIn(after?.toString() ?? '');
       if (found !== undefined) return found;
@@ -81,7 +81,7 @@ export class SimulatedService implements Service {
     const isUpdate =
       purpose === 'change' && this.needsReload !== undefined && !(await this.needsReload(files));
     const result = this.#take(contents, isUpdate ? 'update' : 'reload', signal);
-    if (result.status === 'taken') this.onTaken(files.map(({ dest }) => dest));
+    if (result.status === 'active') this.onTaken(files.map(({ dest }) => dest));
     await this.#files?.step('applied', purpose);
     this.calls--;
     return result;
@@ -89,18 +89,18 @@ export class SimulatedService implements Service {
 
   #take(contents: Contents, type: ServiceStep['type'], signal: AbortSignal): ServiceResult {
     const answer = (status: ServiceResult['status'], reason: string, output = ''): ServiceResult => {
-      const step = { type, ok: status !== 'refused', text: reason, durationMs: 1 };
-      return { status, reason, output, disturbed: true, steps: status === 'stopped' ? [] : [step] };
+      const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 };
+      return { status, reason, output, notified: true, steps: status === 'stopped' ? [] : [step] };
     };
     if (this.status === 'is stopped') return answer('stopped', 'it was stopped');
-    if (signal.aborted) return answer('unproven', 'confetd stops');
+    if (signal.aborted) return answer('unverified', 'confetd stops');
     if (type === 'reload') this.reloads++;
     if (this.refuses(contents)) {
       if (this.endsWhenBad) this.running = undefined;
-      return answer('refused', 'no new workers', 'web: [emerg] bad line');
+      return answer('rejected', 'no new workers', 'web: [emerg] bad line');
     }
     this.running = contents;
-    return this.status === 'runs' ? answer('taken', 'new workers') : answer('unproven', 'nothing to see');
+    return this.status === 'runs' ? answer('active', 'new workers') : answer('unverified', 'nothing to see');
   }
 
   #read(): Contents {

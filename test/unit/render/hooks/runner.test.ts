@@ -5,11 +5,11 @@ import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import type { CommandOptions, CommandResult, RunCommand } from '../../../../src/lib/subprocess/types.js';
+import { Pending } from '../../../../src/render/hooks/event-queue.js';
 import { toHookBatch } from '../../../../src/render/hooks/hook-set.js';
+import type { HookEvent, HookInput } from '../../../../src/render/hooks/input.js';
 import { environmentOf, linesOf } from '../../../../src/render/hooks/input.js';
-import { Pending } from '../../../../src/render/hooks/pending.js';
 import { type HookOptions, HookRunner } from '../../../../src/render/hooks/runner.js';
-import type { HookEvent, HookInput } from '../../../../src/render/hooks/types.js';
 
 /** Time that passes when told. */
 class ManualClock implements Clock {

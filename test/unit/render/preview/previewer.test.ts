@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Activity } from '../../../../src/render/engine/pass/facts.js';
-import { againstDisk, between } from '../../../../src/render/preview/compare.js';
+import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
 import { readOnly } from '../../../../src/render/preview/read-only-files.js';
 import { MemoryFiles } from '../engine/memory-files.js';
@@ -126,7 +126,7 @@ describe('a preview', () => {
     rig.source.keys.delete('/sites/y');
     rig.source.revision = 6;
     const { files } = await preview(rig, [declared], { stateDirectory: '/state' });
-    const told = files.map((file) => againstDisk(file, { context: 3 }));
+    const told = files.map((file) => compareWithDisk(file, { context: 3 }));
     expect(told).toMatchObject([
       { dest: '/out/x', status: 'held', reason: expect.stringMatching(/^paused until/) },
       {
@@ -151,7 +151,7 @@ describe('a file against the disk', () => {
     const { files } = await preview(rig, [resource('x', more)]);
     const [file] = files;
     if (file === undefined) throw new Error('no file');
-    return againstDisk(file, { context: 3 });
+    return compareWithDisk(file, { context: 3 });
   };
   const rigOf = (): Rig => new Rig({ source: sourceOf({ '/a': '1\n' }) }).template('x', '$/a');
 
@@ -190,11 +190,11 @@ describe('a file between two revisions', () => {
     const [after] = (await preview(rig, [resource('x')], { disk: false })).files;
     const put = (key: string) => ({ key, type: 'put', revision: 5 }) as const;
     const options = { context: 3, from: 4, to: 5 };
-    const difference = between(before, after, [put('/a'), put('/b')], options);
+    const difference = compareRevisions(before, after, [put('/a'), put('/b')], options);
     expect(difference).toMatchObject({ status: 'would change', keys: [put('/a')], moreKeys: 0 });
-    const same = between(before, before, [put('/b')], options);
+    const same = compareRevisions(before, before, [put('/b')], options);
     expect(same).toMatchObject({ status: 'in sync', keys: [] });
-    expect(between(undefined, undefined, [], options)).toBeUndefined();
+    expect(compareRevisions(undefined, undefined, [], options)).toBeUndefined();
   });
 
   it('names ten keys at most', async () => {
@@ -204,7 +204,7 @@ describe('a file between two revisions', () => {
       { length: 12 },
       (_, n) => ({ key: `/k/${n}`, type: 'put', revision: 2 }) as const,
     );
-    const difference = between(file, file, changes, { context: 3, from: 1, to: 2 });
+    const difference = compareRevisions(file, file, changes, { context: 3, from: 1, to: 2 });
     expect([difference?.keys.length, difference?.moreKeys]).toEqual([10, 2]);
   });
 
@@ -215,9 +215,12 @@ describe('a file between two revisions', () => {
     const [empty] = (await preview(rig, [resource('x')], { disk: false })).files;
     const options = { context: 3, from: 1, to: 2 };
     // Empty, yet a file.
-    expect(between(undefined, empty, [], options)).toMatchObject({ status: 'would change', diff: '' });
-    expect(between(empty, undefined, [], options)).toMatchObject({ status: 'would be removed' });
-    expect(between(failed, empty, [], options)).toMatchObject({
+    expect(compareRevisions(undefined, empty, [], options)).toMatchObject({
+      status: 'would change',
+      diff: '',
+    });
+    expect(compareRevisions(empty, undefined, [], options)).toMatchObject({ status: 'would be removed' });
+    expect(compareRevisions(failed, empty, [], options)).toMatchObject({
       status: 'failed',
       reason: expect.stringMatching(/^at revision 1: .*key does not exist: \/a$/),
     });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
-import { type ProposedKey, propose } from '../../../../src/render/preview/proposal.js';
+import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.js';
 import { Rig, resource, sourceOf } from '../engine/rig.js';
 
 const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
@@ -9,7 +9,7 @@ const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
   const { signal } = new AbortController();
   const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
-  return propose(previewer, resources, () => rig.source.load(), keys);
+  return previewProposedKeys(previewer, resources, () => rig.source.load(), keys);
 }
 
 test('shows which files a value would change, and how', async () => {
@@ -33,7 +33,13 @@ test('shows what an earlier revision has changed', async () => {
   const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
   const load = (_: unknown, revision: number) => sourceOf({ '/web/a': `at ${revision}` }, revision).load();
   const resources = [resource('a', { subtrees: ['/web'] })];
-  const { files } = await propose(previewer, resources, load, [{ key: '/web/a', value: undefined }], 5);
+  const { files } = await previewProposedKeys(
+    previewer,
+    resources,
+    load,
+    [{ key: '/web/a', value: undefined }],
+    5,
+  );
   expect(files).toMatchObject([{ dest: '/out/a', status: 'changed', diffIsPrivate: false }]);
   expect(files[0]?.diff?.split('\n')).toEqual(expect.arrayContaining(['-a at 4', '+a at 5']));
 });

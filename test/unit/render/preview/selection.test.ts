@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { selection } from '../../../../src/render/preview/selection.js';
+import { selectResources } from '../../../../src/render/preview/selection.js';
 import { resource } from '../engine/rig.js';
 
 const item = resource('sites[/a]', {
@@ -16,7 +16,7 @@ const nested = resource('sub/app', {
 });
 const all = [resource('x'), item, second, nested];
 const picked = (...words: string[]): string[] =>
-  all.filter(selection(words, all, { confdir: '/c', cwd: '/out' })).map(({ dest }) => dest);
+  all.filter(selectResources(words, all, { confdir: '/c', cwd: '/out' })).map(({ dest }) => dest);
 
 describe('a selection', () => {
   it('of no words is everything', () => {
@@ -38,6 +38,6 @@ describe('a selection', () => {
     expect(() => picked('x', 'nope')).toThrow(
       /^nope is neither a destination nor a file of conf\.d: expected one of \/out\/x \(x\.toml\), \/out\/a \(sites\.toml\)/,
     );
-    expect(() => selection(['x'], [], { confdir: '/c', cwd: '/' })).toThrow('there are no resources');
+    expect(() => selectResources(['x'], [], { confdir: '/c', cwd: '/' })).toThrow('there are no resources');
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { addedAddresses, addressesIn, conflicts } from '../../../../src/render/service/process/addresses.js';
-import { webSpec } from './web.js';
+import { addedAddresses, addressesIn, conflicts } from '../../../../src/render/service/addresses.js';
+import { webSpec } from './fake-web-server.js';
 
 const spec = { ...webSpec, listen: ['^\\s*listen\\s+([^\\s;]+)', 'bind (\\S+)'] };
 

@@ -97,10 +97,10 @@ test('a Unix socket gets its question, and gives the whole answer', async () => 
     client.on('end', () => client.end(`you said ${text}`));
   }).listen(path);
   await once(server, 'listening');
-  expect(await host.sockets.ask(path, 'show info\n', forever)).toBe('you said show info\n');
+  expect(await host.sockets.request(path, 'show info\n', forever)).toBe('you said show info\n');
   server.close();
-  await expect(host.sockets.ask(path, 'x', forever)).rejects.toThrow('ENOENT');
-  await expect(host.sockets.ask(path, 'x', AbortSignal.abort())).rejects.toThrow();
+  await expect(host.sockets.request(path, 'x', forever)).rejects.toThrow('ENOENT');
+  await expect(host.sockets.request(path, 'x', AbortSignal.abort())).rejects.toThrow();
 });
 
 test('the end of a file is what was appended, or all of it after a rotation', async () => {

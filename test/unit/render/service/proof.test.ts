@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { hostFiles } from '../../../../src/render/service/linux/files.js';
-import { evidenceFor } from '../../../../src/render/service/proof/select.js';
-import type { Proof, Question } from '../../../../src/render/service/types.js';
+import { createProofStrategy } from '../../../../src/render/service/proof/select.js';
+import type { Proof, ProofQuery } from '../../../../src/render/service/types.js';
+import { webSpec } from './fake-web-server.js';
 import { SimulatedHost, type SimulatedProcess } from './simulated-host.js';
-import { webSpec } from './web.js';
 
 const forever = new AbortController().signal;
 let host: SimulatedHost;
@@ -16,7 +16,7 @@ beforeEach(() => {
   main = host.start('web');
 });
 const mark = (proof: Proof, before: SimulatedProcess | undefined = main) =>
-  evidenceFor({ ...webSpec, proof }, host).mark(before, forever);
+  createProofStrategy({ ...webSpec, proof }, host).captureBaseline(before, forever);
 
 describe('workers', () => {
   const worker = (title = 'web: worker') => {
@@ -39,7 +39,7 @@ describe('workers', () => {
     old[1]?.sockets.clear();
     host.end(old[2]?.pid ?? 0);
     worker('web: cache manager');
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: '1 new worker' });
+    expect(await judge(main, forever)).toEqual({ state: 'active', reason: '1 new worker' });
   });
 
   test('with the PID of an old one are new', async () => {
@@ -47,12 +47,12 @@ describe('workers', () => {
     const judge = await mark(proof);
     host.end(pid);
     host.start('web', { pid, parent: main.pid, title: 'web: worker' });
-    expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'active' });
   });
 });
 
 describe('a log file', () => {
-  const proof: Proof = { type: 'log', taken: '^web is ready$', refused: '^error: (.*)' };
+  const proof: Proof = { type: 'log', loaded: '^web is ready$', refused: '^error: (.*)' };
   const path = webSpec.logFile ?? '';
   const write = (line: string) => host.texts.set(path, `${host.texts.get(path) ?? ''}${line}\n`);
 
@@ -64,12 +64,16 @@ describe('a log file', () => {
     expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
     write('web is ready');
     expect(await judge(main, forever)).toEqual({
-      state: 'taken',
+      state: 'active',
       reason: 'it reports',
       quote: '"web is ready"',
     });
     write('error: line 3');
-    expect(await judge(main, forever)).toEqual({ state: 'refused', reason: 'it reports', quote: '"line 3"' });
+    expect(await judge(main, forever)).toEqual({
+      state: 'rejected',
+      reason: 'it reports',
+      quote: '"line 3"',
+    });
   });
 
   describe('that is busy', () => {
@@ -84,15 +88,16 @@ describe('a log file', () => {
       Object.assign(host, { files: hostFiles });
     });
     afterEach(() => rmSync(directory, { recursive: true }));
-    const judgeOf = () => evidenceFor({ ...webSpec, proof, logFile: log }, host).mark(main, forever);
+    const judgeOf = () =>
+      createProofStrategy({ ...webSpec, proof, logFile: log }, host).captureBaseline(main, forever);
 
     test('still shows what the service wrote first', async () => {
       let judge = await judgeOf();
       appendFileSync(log, `web is ready\n${noise}`);
-      expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+      expect(await judge(main, forever)).toMatchObject({ state: 'active' });
       judge = await judgeOf();
       appendFileSync(log, `error: line 3\n${noise}web is ready\n`);
-      expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+      expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
     });
 
     test('is read in whole lines, also after a rotation', async () => {
@@ -118,7 +123,7 @@ describe('a log file', () => {
     const judge = await mark(proof);
     expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
     write('error: line 3');
-    expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
   });
 
   test('may be the journal of systemd', async () => {
@@ -127,15 +132,17 @@ describe('a log file', () => {
     const journal = (sinceMs: number) =>
       `journalctl --unit=web.service --since=@${(sinceMs / 1000).toFixed(3)} --lines=1000 --output=cat --no-pager --quiet`;
     host.commands.set(journal(0), () => ({ output: 'web is ready\n' }));
-    const judge = await evidenceFor(spec, host).mark(main, forever);
+    const judge = await createProofStrategy(spec, host).captureBaseline(main, forever);
     host.commands.set(journal(host.clock.wallMs()), () => ({ output: 'error: line 3\n' }));
-    expect(await judge(main, forever)).toMatchObject({ state: 'refused' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
   });
 
   test('proves nothing if the service doesn’t write to it', async () => {
     await expect(mark(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
     const spec = { ...webSpec, proof, logFile: undefined };
-    await expect(evidenceFor(spec, host).mark(main, forever)).rejects.toThrow('it has no log_file');
+    await expect(createProofStrategy(spec, host).captureBaseline(main, forever)).rejects.toThrow(
+      'it has no log_file',
+    );
   });
 });
 
@@ -151,7 +158,7 @@ describe('sockets', () => {
     expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
     child.sockets.clear();
     host.listen(child, 24);
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'listens anew on ports 22, 24' });
+    expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'listens anew on ports 22, 24' });
   });
 
   test('for UDP don’t count, because clients of a DNS server have them too', async () => {
@@ -172,14 +179,14 @@ describe('sockets', () => {
 
 describe('an answer', () => {
   const url = 'http://web/metrics';
-  const answer = (ask: Question): Proof => ({
-    type: 'answer',
-    ask,
+  const answer = (query: ProofQuery): Proof => ({
+    type: 'query',
+    query,
     changes: '^loaded_at (.*)$',
     refused: '^failures [1-9].*',
   });
 
-  test.each<[string, Question, (text: string) => void]>([
+  test.each<[string, ProofQuery, (text: string) => void]>([
     ['page', { http: url }, (text) => host.pages.set(url, () => ({ text }))],
     [
       'command',
@@ -191,9 +198,9 @@ describe('an answer', () => {
       { socket: '/run/web', send: 'status' },
       (text) => host.talkers.set('/run/web', (sent) => (sent === 'status\n' ? text : '?')),
     ],
-  ])('of a %s tells what the service has taken, and what it has refused', async (_what, ask, says) => {
+  ])('of a %s tells what the service has taken, and what it has refused', async (_what, query, says) => {
     says('failures 1\nloaded_at 5\n');
-    const judge = await mark(answer(ask));
+    const judge = await mark(answer(query));
     expect(await judge(main, forever)).toEqual({
       state: 'pending',
       reason: 'it still reports',
@@ -201,12 +208,12 @@ describe('an answer', () => {
     });
     says('failures 2\nloaded_at 5\n');
     expect(await judge(main, forever)).toEqual({
-      state: 'refused',
+      state: 'rejected',
       reason: 'it reports',
       quote: '"failures 2"',
     });
     says('failures 0\nloaded_at 6\n');
-    expect(await judge(main, forever)).toEqual({ state: 'taken', reason: 'it reports', quote: '"6"' });
+    expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'it reports', quote: '"6"' });
   });
 
   test('that is missing before the reload can’t prove anything', async () => {
@@ -216,15 +223,15 @@ describe('an answer', () => {
   });
 
   test('may be missing while the service starts', async () => {
-    const judge = await evidenceFor({ ...webSpec, proof: answer({ http: url }) }, host).mark(
-      undefined,
-      forever,
-    );
+    const judge = await createProofStrategy(
+      { ...webSpec, proof: answer({ http: url }) },
+      host,
+    ).captureBaseline(undefined, forever);
     expect(await judge(main, forever)).toMatchObject({
       state: 'pending',
       reason: expect.stringContaining(url),
     });
     host.pages.set(url, () => ({ text: 'loaded_at 5' }));
-    expect(await judge(main, forever)).toMatchObject({ state: 'taken' });
+    expect(await judge(main, forever)).toMatchObject({ state: 'active' });
   });
 });

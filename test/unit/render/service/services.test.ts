@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
-import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './one-service.js';
+import { CONFIG, webSpec } from './fake-web-server.js';
+import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './service-fixture.js';
 import { systemError } from './simulated-host.js';
-import { CONFIG, webSpec } from './web.js';
 
 beforeEach(newHost);
 
 describe('a change of a running service', () => {
   test('is taken when there are new workers', async () => {
     const result = await apply('second');
-    expect(result).toMatchObject({ status: 'taken', disturbed: true, output: '' });
+    expect(result).toMatchObject({ status: 'active', notified: true, output: '' });
     expect(result.reason).toMatch(/^2 new workers after 0\.\d+ s$/);
     expect(steps(result)).toEqual([
       `+ reload: SIGHUP to web (process ${web.main?.pid})`,
@@ -20,18 +20,18 @@ describe('a change of a running service', () => {
 
   test('is refused when there are none in time, with what the service has written', async () => {
     expect(await apply('broken')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'no new workers within 3 s',
       output: 'web: broken',
-      disturbed: true,
+      notified: true,
     });
   });
 
   test('is refused with what the service has written to the log that its process has open', async () => {
     setSpec({ ...webSpec, logFile: '/srv/error.log' });
-    expect(await apply('broken')).toMatchObject({ status: 'refused', output: '' });
+    expect(await apply('broken')).toMatchObject({ status: 'rejected', output: '' });
     if (web.main !== undefined) web.main.errorFile = webSpec.logFile ?? '';
-    expect(await apply('broken again')).toMatchObject({ status: 'refused', output: 'web: broken again' });
+    expect(await apply('broken again')).toMatchObject({ status: 'rejected', output: 'web: broken again' });
   });
 
   test('gets more time if its check was slow', async () => {
@@ -44,19 +44,19 @@ describe('a change of a running service', () => {
     await apply('broken', { checkMs: 0 });
     setSpec({ ...webSpec, proofTimeoutMs: 1_000 });
     await apply('broken again');
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
     expect(web.taken).toBe('first');
   });
 
   test('is refused if the service ends, and the previous file starts it again', async () => {
     const old = web.main?.pid;
     expect(await apply('deadly')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: expect.stringMatching(/^it ended 0(\.\d+)? s after the reload$/),
     });
-    const restored = await apply('first', { purpose: 'restore' });
+    const restored = await apply('first', { purpose: 'rollback' });
     expect(restored).toMatchObject({
-      status: 'taken',
+      status: 'active',
       reason: expect.stringMatching(
         new RegExp(
           `^it had ended \\(the PID file /run/web.pid names process ${old}, which doesn't exist\\) and was started again: 2 new workers`,
@@ -69,7 +69,7 @@ describe('a change of a running service', () => {
 
   test('is refused if the service ends a moment after it has taken it', async () => {
     expect(await apply('late')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: expect.stringContaining('it ended'),
     });
   });
@@ -77,10 +77,10 @@ describe('a change of a running service', () => {
   test('is refused if the service doesn’t listen on a new port', async () => {
     host.deafPorts.add(81);
     expect(await apply('listen 80\nlisten 81')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'nothing listens on port 81 within 3 s',
     });
-    expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'taken' });
+    expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'active' });
   });
 
   test('has what the proof quotes redacted, in the reason and in the steps', async () => {
@@ -96,9 +96,9 @@ describe('a change of a running service', () => {
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
     host.pages.set('http://web/', () => ({ status: web.taken === 'empty' ? 503 : 302 }));
-    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(await apply('second')).toMatchObject({ status: 'active' });
     expect(await apply('empty')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'the probe failed: http://web/: status 503',
     });
   });
@@ -113,7 +113,7 @@ describe('a change of a running service', () => {
       return { ok: web.taken !== 'empty', outcome: 'exit 1' };
     });
     expect(await apply('empty')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'the probe failed: ask web: exit 1',
     });
   });
@@ -124,7 +124,7 @@ describe('a change of a running service', () => {
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
     expect(await apply('second')).toMatchObject({
-      status: 'taken',
+      status: 'active',
       reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
     });
   });
@@ -134,16 +134,16 @@ describe('a change of a running service', () => {
       throw systemError('EPERM');
     };
     expect(await apply('second')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: `confetd has no permission to send SIGHUP to web (process ${web.main?.pid}): run it as the same user or as root, or set a reload_cmd for web`,
-      disturbed: false,
+      notified: false,
     });
   });
 
   test('stays unproven on a host without /proc', async () => {
     host.hasProc = false;
     expect(await apply('second')).toMatchObject({
-      status: 'unproven',
+      status: 'unverified',
       reason: expect.stringContaining('no /proc'),
     });
   });
@@ -151,12 +151,12 @@ describe('a change of a running service', () => {
   test('waits until the service is prepared for the signal, which would end it otherwise', async () => {
     if (web.main === undefined) throw new Error('it must be running');
     web.main.preparedMs = host.clock.monotonicMs() + 1_000;
-    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(await apply('second')).toMatchObject({ status: 'active' });
     web.main.preparedMs = Number.POSITIVE_INFINITY;
     expect(await apply('third')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: `SIGHUP would end web (process ${web.main.pid}), because it isn't prepared for it`,
-      disturbed: false,
+      notified: false,
     });
     expect(web.taken).toBe('second');
   });
@@ -165,7 +165,7 @@ describe('a change of a running service', () => {
     const stop = new AbortController();
     host.clock.schedule(1_000, () => stop.abort());
     const start = host.clock.monotonicMs();
-    expect(await apply('broken', {}, stop.signal)).toMatchObject({ status: 'unproven' });
+    expect(await apply('broken', {}, stop.signal)).toMatchObject({ status: 'unverified' });
     expect(host.clock.monotonicMs() - start).toBeLessThan(1_100);
   });
 });
@@ -178,19 +178,19 @@ describe('a reload command', () => {
   test('refuses a change by its exit code', async () => {
     host.commands.set('web reload', () => ({ ok: false, outcome: 'exit 1', output: 'line 3: what?\n' }));
     expect(await apply('second')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'web reload: exit 1',
       output: 'line 3: what?',
-      disturbed: true,
+      notified: true,
     });
     host.commands.set('web reload', () => ({}));
-    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(await apply('second')).toMatchObject({ status: 'active' });
   });
 
   test('that hangs is ended and counts as refused', async () => {
     host.commands.set('web reload', () => new Promise(() => {}));
     expect(await apply('second')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'web reload: timed out after 10000ms',
     });
   });
@@ -202,25 +202,25 @@ describe('a reload command', () => {
 
   test('that isn’t installed disturbs nothing', async () => {
     expect(await apply('second')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'web reload: not found: web',
-      disturbed: false,
+      notified: false,
     });
   });
 });
 
 describe('a service that doesn’t answer', () => {
   beforeEach(() => {
-    const ask = { command: 'web status' };
-    setSpec({ ...webSpec, proof: { type: 'answer', ask, changes: '^loaded .*', refused: undefined } });
+    const query = { command: 'web status' };
+    setSpec({ ...webSpec, proof: { type: 'query', query, changes: '^loaded .*', refused: undefined } });
     host.commands.set('web status', () => new Promise(() => {}));
   });
 
   test('isn’t reloaded, and refuses the change', async () => {
     expect(await apply('second')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: "it didn't answer within 3 s, so it wasn't reloaded",
-      disturbed: false,
+      notified: false,
       steps: [],
     });
     expect(web.taken).toBe('first');
@@ -228,7 +228,7 @@ describe('a service that doesn’t answer', () => {
 
   test('has taken its previous files when it answers again', async () => {
     host.clock.schedule(8_000, () => host.commands.set('web status', () => ({ output: 'loaded 5' })));
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
   });
 });
 
@@ -256,20 +256,20 @@ describe('a unit without a process', () => {
 
   test('is proven by its state', async () => {
     host.commands.set('systemctl reload rules.service', () => ({}));
-    expect(await apply('second')).toMatchObject({ status: 'taken', reason: 'rules.service is active' });
+    expect(await apply('second')).toMatchObject({ status: 'active', reason: 'rules.service is active' });
     host.commands.set('systemctl reload rules.service', () => {
       state = 'failed';
       return { ok: false, outcome: 'exit 1' };
     });
     expect(await apply('third')).toMatchObject({
-      status: 'refused',
+      status: 'rejected',
       reason: 'systemctl reload rules.service: exit 1',
     });
     host.commands.set('systemctl restart -- rules.service', () => {
       state = 'active';
       return {};
     });
-    expect(await apply('second', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+    expect(await apply('second', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
   });
 
   test('is left alone if it was stopped, or systemd has no such unit', async () => {
@@ -293,18 +293,18 @@ test('a restored service has to listen where it did before', async () => {
   // Something else is wrong with port 81.
   host.deafPorts.add(81);
   await apply('broken');
-  expect(await apply('listen 80\nlisten 81', { purpose: 'restore' })).toMatchObject({ status: 'taken' });
+  expect(await apply('listen 80\nlisten 81', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
   host.deafPorts.clear();
   await apply('broken');
   host.deafPorts.add(81);
-  expect(await apply('listen 80\nlisten 81', { purpose: 'restore' })).toMatchObject({
-    status: 'refused',
+  expect(await apply('listen 80\nlisten 81', { purpose: 'rollback' })).toMatchObject({
+    status: 'rejected',
     reason: expect.stringContaining('nothing listens on port 81'),
   });
 });
 
 describe('a taken port', () => {
-  const obstacle = (text: string) => host.outcome(services(spec).obstacle(filesWith(text)));
+  const obstacle = (text: string) => host.outcome(services(spec).findConflict(filesWith(text)));
 
   test('is an obstacle if another process has it', async () => {
     const other = host.start('python3');

@@ -157,7 +157,7 @@ export class SimulatedHost implements Host {
       );
     },
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
-    ask: async (path, text, _signal, owner) => {
+    request: async (path, text, _signal, owner) => {
       const talker = this.talkers.get(path);
       if (talker === undefined) throw systemError('ENOENT');
       if (owner !== undefined && this.owners.get(path) !== owner) throw systemError('EACCES');

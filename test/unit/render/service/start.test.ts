@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { CONFIG, webSpec } from './fake-web-server.js';
 import {
   apply,
   filesWith,
@@ -10,8 +11,7 @@ import {
   spec,
   steps,
   web,
-} from './one-service.js';
-import { CONFIG, webSpec } from './web.js';
+} from './service-fixture.js';
 
 beforeEach(newHost);
 
@@ -22,7 +22,7 @@ describe('a service that isn’t running', () => {
       status: 'stopped',
       reason: "it wasn't running when the file changed: no process has written the PID file /run/web.pid",
       output: '',
-      disturbed: false,
+      notified: false,
       steps: [],
     });
   });
@@ -30,13 +30,13 @@ describe('a service that isn’t running', () => {
   test('isn’t started with the previous file if somebody has stopped it since the refusal', async () => {
     await apply('broken');
     web.main?.onSignal('SIGTERM');
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({ status: 'stopped' });
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'stopped' });
     expect(host.ran).toEqual([]);
   });
 
   test('is started if it has ended by itself', async () => {
     web.crash();
-    expect(await apply('second')).toMatchObject({ status: 'taken' });
+    expect(await apply('second')).toMatchObject({ status: 'active' });
     expect(web.taken).toBe('second');
   });
 
@@ -48,7 +48,7 @@ describe('a service that isn’t running', () => {
     const other = host.start('web', { title: 'web: worker' });
     const orphan = host.start('web', { title: 'web: worker', ...more() });
     web.crash();
-    expect(await apply('listen 80\n')).toMatchObject({ status: 'taken' });
+    expect(await apply('listen 80\n')).toMatchObject({ status: 'active' });
     expect(host.running.has(orphan.pid)).toBe(false);
     expect(host.running.has(other.pid)).toBe(true);
   });
@@ -57,17 +57,17 @@ describe('a service that isn’t running', () => {
     // It removes its PID file when it is stopped for the restart.
     setSpec({ ...webSpec, reload: 'restart' });
     await apply('deadly');
-    expect(await apply('broken', { purpose: 'restore' })).toMatchObject({
-      status: 'refused',
+    expect(await apply('broken', { purpose: 'rollback' })).toMatchObject({
+      status: 'rejected',
       reason: expect.stringContaining('web -c /etc/web.conf: exit 1'),
       output: 'web: broken',
     });
-    expect(await apply('third')).toMatchObject({ status: 'taken' });
+    expect(await apply('third')).toMatchObject({ status: 'active' });
   });
 
   test('isn’t started with a later change if somebody has started and stopped it since', async () => {
     await apply('deadly');
-    await apply('broken', { purpose: 'restore' });
+    await apply('broken', { purpose: 'rollback' });
     host.texts.set(CONFIG, 'repaired');
     web.start();
     web.main?.onSignal('SIGTERM');
@@ -91,12 +91,12 @@ describe('a service that isn’t running', () => {
       reason: "it wasn't running when the file changed: web.service is inactive",
     };
     expect(await apply('broken')).toMatchObject(expected);
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject(expected);
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject(expected);
   });
 
   test.each([
     ['nothing if it was stopped', 'stopped', () => web.main?.onSignal('SIGTERM')],
-    ['its file if it has ended by itself', 'refused', () => web.crash()],
+    ['its file if it has ended by itself', 'rejected', () => web.crash()],
   ])('during the probe has refused %s', async (_what, status, end) => {
     setSpec({
       ...webSpec,
@@ -105,8 +105,8 @@ describe('a service that isn’t running', () => {
     host.pages.set('http://web/', () => ({ status: web.taken === 'first' ? 200 : 503 }));
     host.clock.schedule(3_000, end);
     expect(await apply('second')).toMatchObject({ status });
-    expect(await apply('first', { purpose: 'restore' })).toMatchObject({
-      status: status === 'stopped' ? 'stopped' : 'taken',
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({
+      status: status === 'stopped' ? 'stopped' : 'active',
     });
   });
 
@@ -134,7 +134,7 @@ describe('a service that isn’t running', () => {
     });
     web.crash();
     const result = await apply('second');
-    expect(result).toMatchObject({ status: 'taken' });
+    expect(result).toMatchObject({ status: 'active' });
     expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
   });
 
@@ -146,10 +146,10 @@ describe('a service that isn’t running', () => {
       () => new Promise(() => {}),
     );
     const expected = {
-      status: 'refused',
+      status: 'rejected',
       reason:
         "systemd doesn't answer, so it can't be said whether web.service is running: try systemctl status web.service",
-      disturbed: false,
+      notified: false,
       steps: [],
     };
     expect(await apply('second')).toMatchObject(expected);
@@ -171,13 +171,13 @@ test('a service that reads its file only at the start is restarted', async () =>
   setSpec({ ...webSpec, reload: 'restart' });
   const old = web.main?.pid;
   const result = await apply('second');
-  expect(result).toMatchObject({ status: 'taken' });
+  expect(result).toMatchObject({ status: 'active' });
   expect(steps(result).slice(0, 2)).toEqual([
     `+ reload: SIGTERM to web (process ${old})`,
     `+ start: web -c ${CONFIG}: process ${web.main?.pid}`,
   ]);
   setSpec({ ...spec, startCmd: undefined });
-  expect(await apply('third')).toMatchObject({ status: 'refused', disturbed: false });
+  expect(await apply('third')).toMatchObject({ status: 'rejected', notified: false });
   expect(web.taken).toBe('second');
 });
 
@@ -195,7 +195,7 @@ test('a service that confetd has stopped for a restart is started by the next co
   web.main?.onSignal('SIGTERM');
   forgetServices();
   expect(await apply('third')).toMatchObject({ status: 'stopped' });
-  expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'taken' });
+  expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'active' });
   expect(web.taken).toBe('third');
 });
 
@@ -204,10 +204,10 @@ test('a service that was restarted for a change is restarted to go back', async 
   setSpec({ ...webSpec, restartFor: ['^listen .*'] });
   setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
   host.pages.set('http://web/', () => ({ status: web.taken === 'listen 81' ? 503 : 200 }));
-  expect(await apply('listen 81')).toMatchObject({ status: 'refused' });
+  expect(await apply('listen 81')).toMatchObject({ status: 'rejected' });
   const files = [{ dest: CONFIG, before: undefined, after: Buffer.from('listen 80') }];
-  const restored = await apply('listen 80', { files, purpose: 'restore' });
-  expect(restored).toMatchObject({ status: 'taken' });
+  const restored = await apply('listen 80', { files, purpose: 'rollback' });
+  expect(restored).toMatchObject({ status: 'active' });
   expect(restored.steps.map(({ type }) => type)).toEqual(['reload', 'start', 'proof', 'probe']);
 });
 
@@ -218,6 +218,6 @@ test('a service that ended is started once, also if its files have different set
   const { signal } = new AbortController();
   const calls = [webSpec, other].map((one) => services(one).apply(change, signal));
   const results = await host.outcome(Promise.all(calls));
-  expect(results.map(({ status }) => status)).toEqual(['taken', 'taken']);
+  expect(results.map(({ status }) => status)).toEqual(['active', 'active']);
   expect(host.ran).toEqual([`web -c ${CONFIG}`]);
 });

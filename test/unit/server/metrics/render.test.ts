@@ -101,7 +101,7 @@ test('each file has its own series, for as long as there is the file', async () 
     succeededAt: 1_700_000_001_500,
     renderMs: 250,
     pending: 'retry in 4s',
-    service: { name: 'nginx', status: 'refused' },
+    service: { name: 'nginx', status: 'rejected' },
   });
   const other = ResourceStatus.fromPartial({ name: 'db', dest: '/etc/b', state: 'held' });
   const answer = (resources: readonly ResourceStatus[]) => () =>

@@ -64,11 +64,11 @@ export async function avoidObstacles(
   { sensitivity }: PassContext,
 ): Promise<readonly (Staged | Result)[]> {
   const staged = prepared.filter(isStaged);
-  const obstacle = staged.length === 0 ? undefined : await service.obstacle(staged.map(changeOf));
+  const obstacle = staged.length === 0 ? undefined : await service.findConflict(staged.map(changeOf));
   if (obstacle === undefined) return prepared;
   const own = new Map<Staged | Result, string>();
   for (const one of staged) {
-    const found = staged.length === 1 ? obstacle : await service.obstacle([changeOf(one)]);
+    const found = staged.length === 1 ? obstacle : await service.findConflict([changeOf(one)]);
     if (found !== undefined) own.set(one, found);
   }
   return Promise.all(

@@ -50,7 +50,7 @@ export async function applyToService(
   const { first, last } = settled;
   if (first?.hasReloaded === true) pacing.ran(first.reloaded.beganAtMs, ports.clock.monotonicMs());
   if (last?.reloaded.isCutOff === false)
-    pacing.answered(last.result.status === 'refused' && last.result.disturbed, context);
+    pacing.answered(last.result.status === 'rejected' && last.result.notified, context);
   // Until all files are restored, their own retries see to that.
   const postponedMs = due.some(({ state }) => state.swap !== undefined) ? RESTORE_MS : 0;
   return { results: saved, reloaded: last?.reloaded, postponedMs };
@@ -80,7 +80,7 @@ async function attempt(change: Change, context: PassContext): Promise<Settled> {
   const { reader, due, results, previousFiles, atomic, isHopeless } = change;
   if (!isHopeless) await recordRepetition(due, reader.spec.name, context);
   const files = await Promise.all(due.map((target) => changeOf(target, previousFiles, context)));
-  const purpose = due.every(isRestored) ? 'restore' : 'change';
+  const purpose = due.every(isRestored) ? 'rollback' : 'change';
   const isResumed = !due.every((target) => isKnown(target, previousFiles));
   const told = isHopeless
     ? giveUp(reader, due, context)
@@ -89,8 +89,8 @@ async function attempt(change: Change, context: PassContext): Promise<Settled> {
   // If it was cut off, the records stay, and the next start continues from here.
   if (told.reloaded.isCutOff)
     return { results: undone(results, new Set(swapped), CUT_OFF, context), first: told, last: told };
-  if (told.result.status === 'refused' && swapped.length > 0) {
-    if (!told.result.disturbed) {
+  if (told.result.status === 'rejected' && swapped.length > 0) {
+    if (!told.result.notified) {
       // Nothing is known about the new files, so they are tried again like after any other failure.
       await restoreAll(swapped, previousFiles, context);
       const reason = `${reader.spec.name} doesn't know of the new file yet, and the previous one was restored: ${serviceWords(told.result)}`;
@@ -99,7 +99,7 @@ async function attempt(change: Change, context: PassContext): Promise<Settled> {
     recordRefusal(swapped, !atomic && !isHopeless, context);
     return { ...(await takeBack(change, context)), first: told };
   }
-  if (told.result.status !== 'refused') keep(due, results, told, context);
+  if (told.result.status !== 'rejected') keep(due, results, told, context);
   return { results, first: told, last: told };
 }
 
@@ -115,7 +115,7 @@ function keep(due: readonly Target[], results: readonly Result[], told: Told, co
   }
   const { command: service, dests } = told.reloaded;
   const { status, reason } = told.result;
-  if (status !== 'taken' && !context.pass.skipsUnavailable)
+  if (status !== 'active' && !context.pass.skipsUnavailable)
     context.ports.log.warn({ service, dests, status }, `${service}: ${reason}`);
   for (const { target, swapped } of results) {
     if (swapped === undefined) continue;
@@ -133,7 +133,7 @@ async function takeBack(change: Change, context: PassContext): Promise<Settled> 
   let told: Told | undefined;
   if (isComplete && owed.length > 0) {
     const files = await Promise.all(owed.map((target) => changeOf(target, previousFiles, context)));
-    told = await tell(reader, owed, { files, purpose: 'restore' }, context);
+    told = await tell(reader, owed, { files, purpose: 'rollback' }, context);
     if (told.reloaded.ok) for (const { state } of owed) state.reload = 'none';
   }
   const after = results.map((result): Result => {

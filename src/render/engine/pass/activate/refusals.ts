@@ -46,7 +46,7 @@ export function refusalReason({ state: { service, swap }, resource }: Target): s
   const { name, restored } = service;
   if (swap !== undefined)
     return `${name} refused the new file: ${serviceWords(service)}\nThe previous one can't be restored: the log says why. This is tried again`;
-  return restored?.status === 'refused'
+  return restored?.status === 'rejected'
     ? `${name} refused the new file: ${serviceWords(service)}\nIt refuses the previous one as well, which was restored: ${serviceWords(restored)}\n${advice}`
     : `${name} refused the new file, and the previous one was restored: ${serviceWords(service)}\n${advice}`;
 }

@@ -43,13 +43,13 @@ export async function takeTurn(
   context: PassContext,
 ): Promise<Turn> {
   const {
-    ports: { turns, clock },
+    ports: { slots, clock },
     mirror,
     stopping,
   } = context;
   for (const { target } of proposed) target.warn('rollout', '');
   const rollout = members.find(({ resource }) => resource.rollout !== undefined)?.resource.rollout;
-  if (rollout === undefined || turns === undefined) return { proposed, isLate: () => false, end: () => {} };
+  if (rollout === undefined || slots === undefined) return { proposed, isLate: () => false, end: () => {} };
   const proposals = proposed.filter(isProposal);
   // A service that has no files yet can't be harmed by its first ones.
   const isInUse =
@@ -72,33 +72,33 @@ export async function takeTurn(
       );
       const failure =
         restored === undefined ? failureIn(own) : `${restored.resource.dest}: ${refusalReason(restored)}`;
-      if (changed.length > 0 && !isCutOff) void turns.end(rollout.name, failure);
+      if (changed.length > 0 && !isCutOff) void slots.release(rollout.name, failure);
     };
   if (changes.length === 0) return { proposed, isLate: () => false, end: endWith(resumed) };
   const prepareMs = PREPARE_MS + Math.max(...members.map(({ resource }) => resource.checkTimeoutMs));
   const untilMs = clock.monotonicMs() + prepareMs;
   const subtrees = [...new Set(changes.flatMap(({ target }) => target.resource.subtrees))];
-  const asked = turns.ask({
+  const asked = slots.acquire({
     rollout: rollout.name,
     revision: Math.max(...changes.map(newestChange)),
-    seen: mirror.revision,
-    since: mirror.since,
+    observedRevision: mirror.revision,
+    watchedSince: mirror.since,
     subtrees,
-    count: countEntries(mirror, { subtrees }, Number.POSITIVE_INFINITY),
-    lacksChange: changes.some((one) => newestChange(one) > (one.target.state.applied?.revision ?? 0)),
+    keyCount: countEntries(mirror, { subtrees }, Number.POSITIVE_INFINITY),
+    hasKeyChange: changes.some((one) => newestChange(one) > (one.target.state.applied?.revision ?? 0)),
     parallel: rollout.parallel,
     limitMs: prepareMs + changeMs(reader, rollout, members),
   });
   const admission = await unlessAborted(asked, stopping);
   // A renderer that is stopping changes no file, so it doesn't wait for an answer.
-  if (admission === undefined || admission.status === 'go')
+  if (admission === undefined || admission.status === 'granted')
     return {
       proposed: await numbered(proposed, admission?.revision ?? 0, context),
       isLate: () => clock.monotonicMs() > untilMs,
       end: endWith([...resumed, ...changes.map(({ target }) => target)]),
     };
   const { reason, retryMs: postponedMs } = admission;
-  const status = admission.status === 'wait' ? 'postponed' : 'held';
+  const status = admission.status === 'pending' ? 'postponed' : 'held';
   if (status === 'postponed') for (const { target } of changes) target.warn('rollout', reason);
   const left = proposed.map((one) => (isProposal(one) ? leave(one, status, { reason, postponedMs }) : one));
   return { proposed: left, isLate: () => false, end: endWith(resumed) };

@@ -45,7 +45,7 @@ export async function tell(
   }
   report({ type: 'command ended', kind: 'reload', durationMs: clock.monotonicMs() - beganAtMs });
   // Samples have to work on a machine without the service.
-  if (result.status === 'refused' && pass.skipsUnavailable && !result.disturbed)
+  if (result.status === 'rejected' && pass.skipsUnavailable && !result.notified)
     result = { ...result, status: 'stopped' };
   return record(reader, targets, result, beganAtMs, context);
 }
@@ -61,7 +61,7 @@ async function saveRestart(targets: readonly Target[], context: PassContext): Pr
 /** Refuses files in the name of a service: confetd has ended each time while the service took them. */
 export function giveUp(reader: Reader, targets: readonly Target[], context: PassContext): Told {
   const reason = 'confetd has ended twice while it took the file. Does its reload restart confetd?';
-  const result = { status: 'refused', reason, output: '', disturbed: true, steps: [] } as const;
+  const result = { status: 'rejected', reason, output: '', notified: true, steps: [] } as const;
   return record(reader, targets, result, context.ports.clock.monotonicMs(), context);
 }
 
@@ -74,8 +74,8 @@ function record(
 ): Told {
   const dests = targets.map(({ resource }) => resource.dest);
   const durationMs = clock.monotonicMs() - beganAtMs;
-  const isCutOff = ended.aborted && (result.status === 'refused' || result.status === 'unproven');
-  const ok = result.status !== 'refused' && !isCutOff;
+  const isCutOff = ended.aborted && (result.status === 'rejected' || result.status === 'unverified');
+  const ok = result.status !== 'rejected' && !isCutOff;
   const output = lastLines(result.output);
   const outcome = { status: result.status, reason: result.reason, output, steps: result.steps };
   const at = clock.wallMs();

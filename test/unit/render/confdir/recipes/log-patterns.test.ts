@@ -2,9 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
 /** Real lines. What others write into the log, such as a name that a client has sent, decides nothing. */
-const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; others: string[] }>> = {
+const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; others: string[] }>> = {
   'dnsmasq-hosts': {
-    taken: ['Dec 23 17:29:02 dnsmasq[22057]: read /etc/hosts.d/a - 1 names', 'read /etc/hosts.d/a - 1 names'],
+    loaded: [
+      'Dec 23 17:29:02 dnsmasq[22057]: read /etc/hosts.d/a - 1 names',
+      'read /etc/hosts.d/a - 1 names',
+    ],
     refused: ['Dec 23 17:29:05 dnsmasq[22057]: bad address at /etc/hosts.d/b line 2', 'bad name at b line 2'],
     others: [
       'Dec 23 17:29:05 dnsmasq[22057]: query[A] dnsmasq[1]: bad name at x line 1 from 10.0.0.1',
@@ -13,7 +16,7 @@ const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; othe
     ],
   },
   keepalived: {
-    taken: [
+    loaded: [
       'Dec 23 17:29:29 host Keepalived[23316]: Startup complete',
       'Wed Dec 23 17:29:29 2026: Reload complete',
       'Reload complete',
@@ -29,11 +32,11 @@ const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; othe
     ],
   },
   lighttpd: {
-    taken: ['2026-12-23 17:29:02: (server.c.1704) server started (lighttpd/1.4.69)'],
+    loaded: ['2026-12-23 17:29:02: (server.c.1704) server started (lighttpd/1.4.69)'],
     others: ['2026-12-23 17:29:02: (request.c.99) invalid request-line: GET /(server.c.1) server started'],
   },
   mosquitto: {
-    taken: [
+    loaded: [
       '1798046942: mosquitto version 2.0.11 running',
       '2026-12-23T17:29:02: Reloading config.',
       'Reloading config.',
@@ -45,7 +48,7 @@ const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; othe
     ],
   },
   pgbouncer: {
-    taken: [
+    loaded: [
       '2026-12-23 17:29:05.691 UTC [22055] LOG got SIGHUP, re-reading config',
       '2026-12-23 17:29:02.458 UTC [22055] LOG process up: PgBouncer 1.18.0, libevent 2.1.12-stable (epoll)',
     ],
@@ -59,13 +62,13 @@ const LINES: Readonly<Record<string, { taken: string[]; refused?: string[]; othe
     ],
   },
   'php-fpm': {
-    taken: ['[23-Dec-2026 17:29:02] NOTICE: ready to handle connections'],
+    loaded: ['[23-Dec-2026 17:29:02] NOTICE: ready to handle connections'],
     others: [
       '[23-Dec-2026 17:29:02] WARNING: [pool www] child 7 said into stderr: "NOTICE: ready to handle connections"',
     ],
   },
   rsyslog: {
-    taken: [
+    loaded: [
       '2026-12-23T17:29:26.465364+00:00 vm rsyslogd: [origin software="rsyslogd" swVersion="8.2302.0" x-pid="23150" x-info="https://www.rsyslog.com"] start',
     ],
     refused: [
@@ -89,7 +92,7 @@ describe('a proof by the log', () => {
       Object.values(lines ?? {})
         .flat()
         .filter((line) => pattern !== undefined && new RegExp(pattern, 'm').test(line));
-    expect(matching(proof?.taken)).toEqual(lines?.taken);
+    expect(matching(proof?.loaded)).toEqual(lines?.loaded);
     expect(matching(proof?.refused)).toEqual(lines?.refused ?? []);
   });
 });

@@ -41,19 +41,19 @@ describe('a recipe', () => {
   it.each([
     ['{ workers = "^web: worker$", timeout = "3s" }', { type: 'workers', title: '^web: worker$' }],
     ['{ sockets = true }', { type: 'sockets' }],
-    ['{ log = "ready", refused = "error" }', { type: 'log', taken: 'ready', refused: 'error' }],
+    ['{ log = "ready", refused = "error" }', { type: 'log', loaded: 'ready', refused: 'error' }],
     ['{ haproxy = "/run/master.sock" }', { type: 'haproxy', socket: '/run/master.sock' }],
     [
       '{ command = ["webctl", "status"], changes = "since (.*)" }',
-      { type: 'answer', ask: { command: ['webctl', 'status'] }, changes: 'since (.*)', refused: undefined },
+      { type: 'query', query: { command: ['webctl', 'status'] }, changes: 'since (.*)', refused: undefined },
     ],
     [
       '{ http = "http://a/metrics", changes = "time (.*)", refused = "ok 0" }',
-      { type: 'answer', ask: { http: 'http://a/metrics' }, changes: 'time (.*)', refused: 'ok 0' },
+      { type: 'query', query: { http: 'http://a/metrics' }, changes: 'time (.*)', refused: 'ok 0' },
     ],
     [
       '{ socket = "/run/web", send = "uptime", changes = ".*" }',
-      { type: 'answer', ask: { socket: '/run/web', send: 'uptime' }, changes: '.*', refused: undefined },
+      { type: 'query', query: { socket: '/run/web', send: 'uptime' }, changes: '.*', refused: undefined },
     ],
   ])('has one of the proofs: %s', (proof, expected) => {
     expect(valid([`proof = ${proof}`]).proof).toEqual(expected);

@@ -131,7 +131,7 @@ describe('service', () => {
       id: 'my app.service',
       unit: 'my app.service',
       reload: { command: "systemctl reload 'my app.service'" },
-      proof: { type: 'answer' },
+      proof: { type: 'query' },
     });
     const named = await resource(...MAIN, 'service = { name = "systemd", unit = "a.service" }');
     expect(named.service).toMatchObject({ name: 'systemd', id: 'systemd unit=a.service', unit: 'a.service' });

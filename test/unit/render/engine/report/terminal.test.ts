@@ -44,7 +44,7 @@ describe('what the terminal shows', () => {
   });
 
   it('what a service did with the file', () => {
-    const service = { name: 'nginx', status: 'taken', reason: '2 new workers', durationMs: 212 } as const;
+    const service = { name: 'nginx', status: 'active', reason: '2 new workers', durationMs: 212 } as const;
     const brief = { ...written, diff: undefined };
     expect(shown({ ...brief, service })).toBe(
       'out/nginx.conf  written  rev 2 · nginx took it after 212 ms\n',

@@ -18,7 +18,7 @@ export class FakeHaproxy {
   /** An answer for commands that match. */
   fault: { readonly command: RegExp; readonly answer: string } | undefined;
 
-  readonly ask = (_path: string, text: string): Promise<string> => {
+  readonly request = (_path: string, text: string): Promise<string> => {
     const answers = text
       .trim()
       .split('; ')

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { serverChanges } from '../../../../../src/render/service/haproxy/changes.js';
 import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
-import { LeavingServers } from '../../../../../src/render/service/haproxy/leaving-servers.js';
+import { LeavingServers } from '../../../../../src/render/service/haproxy/draining-servers.js';
 import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
-import type { Update } from '../../../../../src/render/service/proof/evidence.js';
+import type { Update } from '../../../../../src/render/service/proof/strategy.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
 

@@ -50,10 +50,10 @@ describe.skipIf(!namespaces())('confetd-init as a container’s first process', 
       env: { ...process.env, CONFETD_PROGRAM: program, SAID: said },
       stdio: 'ignore',
     });
-    const ended = new Promise<number | null>((done) => {
+    const exited = new Promise<number | null>((done) => {
       child.once('exit', (code) => done(code));
     });
-    return { child, ended, said: () => readFileSync(said, 'utf8') };
+    return { child, exited, said: () => readFileSync(said, 'utf8') };
   }
 
   async function until(holds: () => boolean): Promise<void> {
@@ -63,7 +63,7 @@ describe.skipIf(!namespaces())('confetd-init as a container’s first process', 
   }
 
   it('waits for what others leave behind, sends signals on, and ends with the daemon’s code', async () => {
-    const { child, ended, said } = await started();
+    const { child, exited, said } = await started();
     await until(() => said().includes('zombies'));
     expect(said()).toBe('pid true zombies 0\n');
     // The first process of the namespace is the shell: unshare's only child.
@@ -71,11 +71,11 @@ describe.skipIf(!namespaces())('confetd-init as a container’s first process', 
     process.kill(Number(init), 'SIGUSR2');
     await until(() => said().includes('usr2'));
     process.kill(Number(init), 'SIGTERM');
-    expect(await ended).toBe(3);
+    expect(await exited).toBe(3);
     expect(said()).toContain('term\n');
   });
 
   it('passes the daemon’s arguments and code on', async () => {
-    expect(await (await started('code')).ended).toBe(7);
+    expect(await (await started('code')).exited).toBe(7);
   });
 });

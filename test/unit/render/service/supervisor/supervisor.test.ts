@@ -5,14 +5,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { Prng } from '../../../../../src/lib/prng.js';
-import { childStarter, exitCodeOf } from '../../../../../src/render/service/supervisor/child.js';
-import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
+import { childStarter, shellExitCode } from '../../../../../src/render/service/supervisor/child.js';
 import {
+  type ChildExit,
   EXEC_DEFAULTS,
   type ExecChild,
-  type ExecEnd,
   type ExecSettings,
-} from '../../../../../src/render/service/supervisor/types.js';
+} from '../../../../../src/render/service/supervisor/settings.js';
+import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
 import { ManualClock } from '../../engine/rig.js';
 
 let directory: string;
@@ -114,18 +114,18 @@ describe('a supervised child', () => {
   ])('that ends by itself is told with its code: %s', async (line, code) => {
     const one = supervise({ command: script(line) });
     one.start();
-    expect(exitCodeOf(await one.ended)).toBe(code);
+    expect(shellExitCode(await one.exited)).toBe(code);
   });
 
   it('that can’t be started is told as shells do', async () => {
     const missing = supervise({ command: ['/no/such/program'] });
     missing.start();
-    expect(exitCodeOf(await missing.ended)).toBe(127);
+    expect(shellExitCode(await missing.exited)).toBe(127);
     appendFileSync(join(directory, 'plain'), 'x');
     const plain = supervise({ command: [join(directory, 'plain')] });
     plain.start();
-    const end = await plain.ended;
-    expect([exitCodeOf(end), end.failure]).toEqual([
+    const end = await plain.exited;
+    expect([shellExitCode(end), end.failure]).toEqual([
       126,
       expect.stringContaining(`can't run ${directory}/plain`),
     ]);
@@ -136,7 +136,7 @@ describe('a supervised child', () => {
       command: script('(while :; do say left; sleep 0.02; done) &', 'sleep 0.1', 'exit 0'),
     });
     one.start();
-    await one.ended;
+    await one.exited;
     const length = log().length;
     await new Promise((wake) => setTimeout(wake, 100));
     expect(log().length).toBe(length);
@@ -145,10 +145,10 @@ describe('a supervised child', () => {
 
 function fakeChild(): { child: ExecChild; signals: string[] } {
   const signals: string[] = [];
-  let end = (_end: ExecEnd): void => undefined;
+  let end = (_end: ChildExit): void => undefined;
   const child: ExecChild = {
     pid: 1,
-    ended: new Promise((resolve) => {
+    exited: new Promise((resolve) => {
       end = resolve;
     }),
     signal: (signal) => {

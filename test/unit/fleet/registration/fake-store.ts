@@ -1,0 +1,148 @@
+import type { RegistrationStore, StoredKey } from '../../../../src/fleet/registration/types.js';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
+import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
+
+interface State {
+  readonly keys: Map<string, StoredKey>;
+  /** The TTL of each lease, and when it expires. */
+  readonly leases: Map<bigint, { readonly ttl: number; readonly endMs: number }>;
+}
+
+/** How long a request without an answer takes. */
+const TIMEOUT_MS = 2_000;
+
+/** A cluster with etcd's rules for leases, in virtual time. */
+export class SimulatedStore implements RegistrationStore {
+  readonly #clock: Clock;
+  /**
+   * `cut off`: only the registration can't reach the cluster. `no quorum`: nobody can, and no lease expires. `mute`: the
+   * answers are lost. In the last two cases some requests are applied nevertheless.
+   */
+  #condition: 'up' | 'cut off' | 'no quorum' | 'mute' = 'up';
+  readonly #isApplied: () => boolean;
+  #state: State = { keys: new Map(), leases: new Map() };
+  #backup: State = { keys: new Map(), leases: new Map() };
+  revision = 1;
+  /** Names of the requests so far. */
+  readonly requests: string[] = [];
+
+  /** `isApplied` decides whether a request without an answer is applied. */
+  constructor(clock: Clock, isApplied: () => boolean = () => false) {
+    this.#clock = clock;
+    this.#isApplied = isApplied;
+  }
+
+  get condition() {
+    return this.#condition;
+  }
+
+  set condition(condition) {
+    // A new leader extends all leases.
+    if (this.#condition === 'no quorum') this.#extendAll();
+    this.#condition = condition;
+  }
+
+  get(key: string): StoredKey | undefined {
+    this.#expire();
+    return this.#state.keys.get(key);
+  }
+
+  /** What an operator does. */
+  set(key: string, value: string, lease = 0n): void {
+    this.#state.keys.set(key, { value: Buffer.from(value), lease, modRevision: ++this.revision });
+  }
+
+  delete(key: string): void {
+    if (this.#state.keys.delete(key)) this.revision++;
+  }
+
+  addLease(lease: bigint, ttl: number): void {
+    this.#state.leases.set(lease, { ttl, endMs: this.#clock.monotonicMs() + ttl * 1_000 });
+  }
+
+  endLeases(): void {
+    for (const lease of [...this.#state.leases.keys()]) this.#end(lease);
+  }
+
+  backUp(): void {
+    this.#expire();
+    this.#backup = { keys: new Map(this.#state.keys), leases: new Map(this.#state.leases) };
+  }
+
+  restore(): void {
+    this.#state = { keys: new Map(this.#backup.keys), leases: new Map(this.#backup.leases) };
+    this.#extendAll();
+    this.revision += 1_000;
+  }
+
+  read(key: string): Promise<StoredKey | undefined> {
+    return this.#request('read', () => this.#state.keys.get(key));
+  }
+
+  grant(lease: bigint, ttl: number): Promise<void> {
+    return this.#request('grant', () => {
+      if (this.#state.leases.has(lease)) throw etcdError('leaseExists');
+      this.addLease(lease, ttl);
+    });
+  }
+
+  renew(lease: bigint): Promise<boolean> {
+    return this.#request('renew', () => {
+      const found = this.#state.leases.get(lease);
+      if (found !== undefined) this.addLease(lease, found.ttl);
+      return found !== undefined;
+    });
+  }
+
+  revoke(lease: bigint): Promise<number> {
+    return this.#request('revoke', () => {
+      if (!this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
+      this.#end(lease);
+      return this.revision;
+    });
+  }
+
+  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean> {
+    return this.#request('put', () => {
+      if ((this.#state.keys.get(key)?.modRevision ?? 0) !== modRevision) return false;
+      if (lease !== 0n && !this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
+      this.set(key, value, lease);
+      return true;
+    });
+  }
+
+  async #request<Result>(name: string, apply: () => Result): Promise<Result> {
+    this.requests.push(name);
+    await sleep(this.#clock, 5);
+    if (this.#condition === 'up') {
+      this.#expire();
+      return apply();
+    }
+    if (this.#condition !== 'cut off' && this.#isApplied()) {
+      this.#expire();
+      try {
+        apply();
+      } catch {
+        // Its answer is lost as well.
+      }
+    }
+    await sleep(this.#clock, TIMEOUT_MS);
+    throw new ConfetdError('deadline_exceeded', '10.0.0.1:2379 did not answer within 2s');
+  }
+
+  #extendAll(): void {
+    for (const [lease, { ttl }] of this.#state.leases) this.addLease(lease, ttl);
+  }
+
+  #expire(): void {
+    if (this.#condition === 'no quorum') return;
+    const nowMs = this.#clock.monotonicMs();
+    for (const [lease, { endMs }] of [...this.#state.leases]) if (endMs <= nowMs) this.#end(lease);
+  }
+
+  #end(lease: bigint): void {
+    this.#state.leases.delete(lease);
+    for (const [key, stored] of [...this.#state.keys]) if (stored.lease === lease) this.delete(key);
+  }
+}

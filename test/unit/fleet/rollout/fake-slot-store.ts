@@ -1,0 +1,41 @@
+import type { KnownKeys, SlotStore } from '../../../../src/fleet/rollout/slot-store.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
+import { SimulatedStore } from '../registration/fake-store.js';
+
+/** Also tells of changes, and knows when the keys that hosts render have changed. */
+export class SimulatedTurnStore extends SimulatedStore implements SlotStore {
+  /** Revisions that changed a key of the hosts. */
+  readonly changes: number[] = [];
+  compacted = 0;
+  readonly #watches = new Set<{
+    readonly prefix: string;
+    readonly changed: (key: string, value: string) => void;
+  }>();
+
+  get watches(): number {
+    return this.#watches.size;
+  }
+
+  override set(key: string, value: string, lease = 0n): void {
+    super.set(key, value, lease);
+    if (this.condition !== 'up') return;
+    for (const { prefix, changed } of this.#watches) if (key.startsWith(prefix)) changed(key, value);
+  }
+
+  watch(prefix: string, changed: (key: string, value: string) => void): { close(): void } {
+    const watch = { prefix, changed };
+    this.#watches.add(watch);
+    return { close: () => void this.#watches.delete(watch) };
+  }
+
+  async hasSameKeys(
+    _subtrees: readonly string[],
+    { observedRevision }: KnownKeys,
+    revision: number,
+  ): Promise<boolean> {
+    this.requests.push('hasSameKeys');
+    if (revision < this.compacted) throw etcdError('compacted');
+    const [from, to] = [Math.min(observedRevision, revision), Math.max(observedRevision, revision)];
+    return !this.changes.some((change) => from < change && change <= to);
+  }
+}

@@ -1,0 +1,44 @@
+import { beforeAll, describe, expect, test } from 'vitest';
+import type { KeysAndLeases } from '../../../../src/fleet/registration/store.js';
+import { type KnownKeys, slotStore } from '../../../../src/fleet/rollout/slot-store.js';
+import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { bytes, put, started } from '../../store/member/single-member.js';
+
+let sameKeys: (known: KnownKeys, revision: number) => Promise<boolean>;
+
+beforeAll(async () => {
+  const { clock, member } = await started();
+  const changes = [
+    put('/web/a', 'x'), // 2
+    put('/web/b', 'x'), // 3
+    '/web/b', // 4
+    put('/other', 'x'), // 5
+    '/web/a', // 6
+    put('/web/c', 'x'), // 7
+    '/web/c', // 8
+    put('/web/a', 'x'), // 9
+  ];
+  for (const change of changes)
+    await clock.until<unknown>(
+      typeof change === 'string'
+        ? member.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes(change) }))
+        : member.put(change),
+    );
+  const api = { range: (request) => clock.until(member.range(request)) } as KeysAndLeases;
+  const store = slotStore({ ...api, watch: () => ({ close: () => undefined }) });
+  sameKeys = (known, revision) => store.hasSameKeys(['/web'], known, revision);
+});
+
+describe('whether the keys of a host are those of a revision', () => {
+  test.each<[string, KnownKeys, number, boolean]>([
+    ['a key was put that is gone by now', { observedRevision: 2, keyCount: 1 }, 3, false],
+    ['it was deleted again', { observedRevision: 2, keyCount: 1 }, 4, true],
+    ['another directory has changed', { observedRevision: 2, keyCount: 1 }, 5, true],
+    ['a key was deleted', { observedRevision: 5, keyCount: 1 }, 3, false],
+    ['a key was put and deleted', { observedRevision: 5, keyCount: 1 }, 2, true],
+    ['one key has replaced another one, and is gone by now', { observedRevision: 7, keyCount: 1 }, 5, false],
+    ['a key was put again', { observedRevision: 9, keyCount: 1 }, 2, false],
+  ])('%s: %j at %i', async (_change, known, revision, expected) => {
+    expect(await sameKeys(known, revision)).toBe(expected);
+  });
+});

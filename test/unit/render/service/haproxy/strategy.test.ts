@@ -1,0 +1,174 @@
+import { beforeEach, expect, test } from 'vitest';
+import { haproxyEvidence } from '../../../../../src/render/service/haproxy/strategy.js';
+import type { ProcessInfo } from '../../../../../src/render/service/host.js';
+import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
+import { SimulatedHost, systemError } from '../simulated-host.js';
+
+const forever = new AbortController().signal;
+const MASTER = '/run/haproxy-master.sock';
+const STATS = '/run/haproxy/admin.sock';
+
+let host: SimulatedHost;
+let main: ProcessInfo;
+
+beforeEach(() => {
+  host = new SimulatedHost();
+  main = host.start('haproxy', { title: `/usr/sbin/haproxy -Ws -f /etc/haproxy/haproxy.cfg -S ${MASTER}` });
+});
+
+/** What HAProxy 2.6 answers to `show proc`. */
+const list = (
+  reloads: number,
+  failed: number,
+  worker: number,
+): string => `#<PID> <type> <reloads> <uptime> <version>
+${main.pid}            master          ${reloads} [failed: ${failed}]   0d00h00m13s     2.6.12-1+deb12u4
+# workers
+${worker}            worker          ${failed}               0d00h00m13s     2.6.12-1+deb12u4
+# old workers
+7               worker          3               0d01h00m13s     2.6.12-1+deb12u4
+# programs
+
+`;
+
+/** The verdicts after a reload, for what the master process says then. */
+async function verdicts(...answers: readonly (string | undefined)[]): Promise<readonly PollResult[]> {
+  host.talkers.set(MASTER, () => list(4, 0, 50));
+  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  const found: PollResult[] = [];
+  for (const answer of answers) {
+    host.talkers.set(MASTER, () => {
+      if (answer === undefined) throw systemError('ECONNREFUSED');
+      return answer;
+    });
+    found.push(await host.outcome(judge(main, forever)));
+  }
+  return found;
+}
+
+test('the master process says whether a reload has succeeded', async () => {
+  expect(await verdicts(list(4, 0, 50), undefined, list(5, 0, 51))).toEqual([
+    { state: 'pending', reason: 'no new worker process' },
+    { state: 'pending', reason: 'no answer from its master process' },
+    { state: 'active', reason: 'a new worker process' },
+  ]);
+  expect(await verdicts(list(5, 1, 50))).toMatchObject([{ state: 'rejected' }]);
+});
+
+test('a reload waits for the end of another one, whose signal HAProxy would lose', async () => {
+  host.talkers.set(MASTER, () => {
+    if (host.clock.monotonicMs() < 2_500) throw systemError('ECONNREFUSED');
+    return list(4, 0, 50);
+  });
+  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  expect(host.clock.monotonicMs()).toBeGreaterThanOrEqual(2_500);
+  expect(host.clock.monotonicMs()).toBeLessThan(2_600);
+});
+
+test('without a master socket, only a new worker process shows a success, and a lost signal is repeated', async () => {
+  const signals: string[] = [];
+  main = host.start('haproxy', { onSignal: (signal) => void signals.push(signal) });
+  const worker = host.start('haproxy', { parent: main.pid });
+  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  expect(await judge(main, forever)).toMatchObject({
+    state: 'pending',
+    output: expect.stringContaining('-S /run/'),
+  });
+  expect(signals).toEqual([]);
+  await host.clock.advance(2_000);
+  for (let round = 0; round < 3; round++) await judge(main, forever);
+  expect(signals).toEqual(['SIGUSR2']);
+  host.end(worker.pid);
+  host.start('haproxy', { parent: main.pid });
+  expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
+});
+
+test('a process of another user can name only that user’s socket', async () => {
+  const asked: string[] = [];
+  host.talkers.set(MASTER, (text) => {
+    asked.push(text);
+    return list(4, 0, 50);
+  });
+  main = host.start('haproxy', { title: `haproxy -S ${MASTER}`, user: 99 });
+  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  expect(asked).toEqual([]);
+  host.owners.set(MASTER, 99);
+  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  expect(asked).toEqual(['show proc\n']);
+});
+
+test('without a master process, the reason says how to start HAProxy', async () => {
+  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  expect(await judge(main, forever)).toMatchObject({
+    state: 'rejected',
+    reason: expect.stringContaining('start it with haproxy -W -S /run/haproxy-master.sock'),
+  });
+});
+
+test('a stats socket is enough to change servers', async () => {
+  const asked: string[] = [];
+  host.talkers.set(STATS, (text) => {
+    asked.push(text);
+    return text.startsWith('show servers')
+      ? '1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 1 0\n'
+      : 'Unknown command';
+  });
+  main = host.start('haproxy');
+  const file = (...names: readonly string[]): Buffer =>
+    Buffer.from(`defaults\nbackend web\n${names.map((name) => `server ${name} 10.0.0.1:80\n`).join('')}`);
+  const files = [{ dest: 'haproxy.cfg', before: file('a'), after: file('a', 'b') }];
+  const evidence = haproxyEvidence(STATS, host);
+  expect(await evidence.canUpdate?.(files, main, forever)).toBe(true);
+  expect(await evidence.update?.(files, main, forever)).toMatchObject({ complete: false });
+  expect(asked.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
+});
+
+test('after a refused command, a change counts as a reload until HAProxy accepts one or is replaced', async () => {
+  let weight = 1;
+  let isAllowed = false;
+  host.talkers.set(STATS, (text) => {
+    if (text.startsWith('show servers'))
+      return `1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 ${weight} 0\n`;
+    if (!isAllowed || !text.startsWith('set server')) return 'Permission denied\n';
+    weight = Number(text.trim().split(' ').at(-1));
+    return '\n';
+  });
+  main = host.start('haproxy');
+  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
+  const heavier = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
+  const comment = [{ dest: 'haproxy.cfg', before: file(''), after: file('# new') }];
+  const evidence = haproxyEvidence(STATS, host);
+  const canUpdate = () => evidence.canUpdate?.(heavier, main, forever);
+
+  expect(await canUpdate()).toBe(true);
+  expect(await evidence.update?.(heavier, main, forever)).toMatchObject({ complete: false });
+  expect(await canUpdate()).toBe(false);
+  // This needs no command, so it says nothing about them.
+  expect(await evidence.canUpdate?.(comment, main, forever)).toBe(true);
+  expect(await evidence.update?.(comment, main, forever)).toMatchObject({ complete: true });
+  expect(await canUpdate()).toBe(false);
+
+  const refusing = main;
+  main = host.start('haproxy');
+  expect(await canUpdate()).toBe(true);
+  main = refusing;
+  isAllowed = true;
+  expect(await evidence.update?.(heavier, main, forever)).toMatchObject({ complete: true });
+  expect(await canUpdate()).toBe(true);
+});
+
+test('a Unix socket on which another process listens is an obstacle', async () => {
+  const before = Buffer.from('frontend f\n bind :80\n');
+  const after = Buffer.from('frontend f\n bind :80,unix@/run/other.sock\n');
+  const files = [{ dest: 'haproxy.cfg', before, after }];
+  const table = (path: string): string =>
+    `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
+  const obstacle = () => haproxyEvidence(STATS, host).findConflict?.(files, main, forever);
+  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
+  expect(await obstacle()).toContain('another process listens on /run/other.sock');
+  // Another HAProxy's socket still has its temporary name there.
+  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock.123.tmp'));
+  expect(await obstacle()).toContain('another process listens on /run/other.sock');
+  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/another.sock'));
+  expect(await obstacle()).toBeUndefined();
+});

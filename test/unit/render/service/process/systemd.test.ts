@@ -1,0 +1,102 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { webSpec } from '../fake-web-server.js';
+import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
+
+const SHOW = 'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service';
+const RESET = 'systemctl reset-failed -- web.service';
+const RESTART = 'systemctl restart -- web.service';
+
+const MASKED = 'LoadState=masked UnitFileState=masked';
+const DISABLED = 'LoadState=loaded UnitFileState=disabled';
+
+/** `properties`: what systemctl shows, separated by spaces. */
+function setUnit(properties: string): void {
+  host.commands.set(SHOW, () => ({ output: properties.replaceAll(' ', '\n') }));
+}
+
+/** The commands that have changed something. */
+const actions = (): readonly string[] =>
+  host.ran.filter((command) => !/^(systemctl show|journalctl) /.test(command));
+
+beforeEach(() => {
+  newHost();
+  host.systemd = true;
+  setSpec({ ...webSpec, unit: 'web.service' });
+  host.commands.set(RESET, () => ({}));
+  host.commands.set(RESTART, () => {
+    web.main?.onSignal('SIGTERM');
+    web.start();
+    return {};
+  });
+});
+
+describe('a service that has crashed', () => {
+  beforeEach(() => web.crash());
+
+  test.each([
+    [`${MASKED} ActiveState=inactive`, 'masked'],
+    [`${MASKED} ActiveState=failed`, 'masked'],
+    ['LoadState=masked UnitFileState=masked-runtime ActiveState=failed', 'masked'],
+    [`${DISABLED} ActiveState=failed`, 'failed and disabled'],
+  ])('isn’t started with %s', async (properties, state) => {
+    setUnit(properties);
+    const expected = { status: 'stopped', reason: expect.stringContaining(`web.service is ${state}`) };
+    expect(await apply('second')).toMatchObject(expected);
+    expect(await apply('second', { isRestarting: true })).toMatchObject(expected);
+    expect(await apply('first', { purpose: 'rollback', isResumed: true })).toMatchObject(expected);
+    expect(actions()).toEqual([]);
+  });
+
+  test('is started by a rollback if its unit is disabled, but not if it is masked', async () => {
+    setUnit(`${MASKED} ActiveState=failed`);
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'stopped' });
+    setUnit(`${DISABLED} ActiveState=failed`);
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
+    expect(actions()).toEqual([RESET, RESTART]);
+  });
+
+  test.each(['LoadState=bad-setting', 'LoadState=error', 'LoadState=loaded PIDFile=/run/web/other.pid'])(
+    'is started only by its unit with %s',
+    async (properties) => {
+      setUnit(`${properties} ActiveState=failed`);
+      await apply('second');
+      expect(actions()).toEqual([RESET, RESTART]);
+    },
+  );
+});
+
+test('a running service whose unit is masked is reloaded, but not stopped for a restart', async () => {
+  setUnit(`${MASKED} ActiveState=active`);
+  expect(await apply('second')).toMatchObject({ status: 'active' });
+  setSpec({ ...spec, reload: 'restart' });
+  expect(await apply('third')).toMatchObject({ status: 'rejected', notified: false });
+  expect([web.taken, actions()]).toEqual(['second', []]);
+});
+
+test.each([
+  ['change', 'systemctl restart web', [RESET]],
+  ['rollback', 'systemctl restart web', [RESET]],
+  ['rollback', 'web-script', [RESET]],
+  ['change', 'web-script', []],
+  ['rollback', 'systemctl reload web', []],
+] as const)('the start limit before a %s by %s', async (purpose, command, before) => {
+  setUnit('LoadState=loaded ActiveState=active');
+  setSpec({ ...spec, reload: { command }, proof: { type: 'exit' } });
+  host.commands.set(command, () => ({}));
+  await apply('second', { purpose });
+  expect(actions()).toEqual([...before, command]);
+});
+
+test.each([
+  ['by that unit if it was its main process', () => web.main?.pid, [RESET, RESTART]],
+  ['by its start_cmd if the unit had only started it', () => 7, ['web -c /etc/web.conf']],
+])('a service that ran in a unit which nothing names is started %s', async (_how, mainPid, expected) => {
+  setSpec(webSpec);
+  host.texts.set(`/proc/${web.main?.pid}/cgroup`, '0::/system.slice/web.service\n');
+  setUnit(`LoadState=loaded ActiveState=active MainPID=${mainPid()}`);
+  await apply('second');
+  web.crash();
+  setUnit('LoadState=loaded ActiveState=failed');
+  expect(await apply('third')).toMatchObject({ status: 'active' });
+  expect(actions()).toEqual(expected);
+});

@@ -1,0 +1,44 @@
+import { createServices } from '../../../../src/render/service/services.js';
+import type { ServiceChange, ServiceResult, ServiceSpec } from '../../../../src/render/service/types.js';
+import { CONFIG, Web, webSpec } from './fake-web-server.js';
+import { SimulatedHost } from './simulated-host.js';
+
+export let host: SimulatedHost;
+export let web: Web;
+export let spec: ServiceSpec;
+export let services: ReturnType<typeof createServices>;
+
+/** Creates a new host with one service; to be called before each test. */
+export function newHost(): void {
+  host = new SimulatedHost();
+  host.start('init', { pid: 1, parent: 0 });
+  web = new Web(host);
+  spec = webSpec;
+  services = createServices(host);
+}
+
+/** As after a restart of confetd, which knows nothing of the service then. */
+export function forgetServices(): void {
+  services = createServices(host);
+}
+
+export function setSpec(other: ServiceSpec): void {
+  spec = other;
+}
+
+export const filesWith = (text: string) => [
+  { dest: CONFIG, before: Buffer.from(host.texts.get(CONFIG) ?? ''), after: Buffer.from(text) },
+];
+
+export function apply(
+  text: string,
+  more: Partial<ServiceChange> = {},
+  signal = new AbortController().signal,
+) {
+  const files = filesWith(text);
+  host.texts.set(CONFIG, text);
+  return host.outcome(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
+}
+
+export const steps = ({ steps }: ServiceResult) =>
+  steps.map(({ type, ok, text }) => `${ok ? '+' : '-'} ${type}: ${text}`);
