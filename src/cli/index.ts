@@ -3,13 +3,13 @@
 export type {
   CertificateFiles,
   CertifiedHost,
-  ChildEnd,
+  ChildExit,
   MemberIdentity,
   Ports,
   ServicePorts,
   SnapshotFiles,
 } from './confetctl/ports.js';
 export { runConfetctl } from './confetctl/run.js';
-export type { Output } from './output/format.js';
-export { few, Progress, type StatusStream, waited } from './progress.js';
+export type { Output } from './output/printer.js';
+export { abbreviateList, formatElapsed, Progress, type StatusStream } from './progress.js';
 export { ETCD_API_VERSION, packageVersion } from './version.js';

@@ -122,13 +122,13 @@ export class Progress {
 }
 
 /** `3 s`, `2 min 5 s`. */
-export function waited(elapsedMs: number): string {
+export function formatElapsed(elapsedMs: number): string {
   const seconds = Math.floor(elapsedMs / 1000);
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
 }
 
 /** Lists at most three names, and how many more there are. */
-export function few(names: readonly string[]): string {
+export function abbreviateList(names: readonly string[]): string {
   return truncatedList(names, 3);
 }
 

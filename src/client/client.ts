@@ -30,11 +30,11 @@ import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generate
 import type { CallOptions, Method } from './connection.js';
 import { parseEndpoint } from './endpoint.js';
 import { type KeepAliveOptions, keepAlive } from './keepalive.js';
-import { type ClientOptions, type Effect, Pool } from './pool.js';
+import { type CallKind, type ClientOptions, Pool } from './pool.js';
 import {
   ResumingWatch,
   type WatchEnd,
-  type Watching,
+  type WatchHandle,
   type WatchListener,
   type WatchOptions,
 } from './watch.js';
@@ -93,7 +93,7 @@ export class Client {
     return keepAlive(this.#pool, options);
   }
 
-  watch(options: WatchOptions, listener: WatchListener): Watching {
+  watch(options: WatchOptions, listener: WatchListener): WatchHandle {
     return new ResumingWatch(this.#pool, options, listener);
   }
 
@@ -107,7 +107,7 @@ export class Client {
     isLast: (response: WatchResponse) => Promise<boolean>,
     lost: (reason: string) => void = () => {},
   ): Promise<WatchEnd | undefined> {
-    let watching: Watching;
+    let watching: WatchHandle;
     const ended = new Promise<WatchEnd | undefined>((resolve, reject) => {
       const events = async (response: WatchResponse): Promise<void> => {
         if (await isLast(response).catch(reject)) resolve(undefined);
@@ -122,8 +122,8 @@ export class Client {
   }
 
   alarm(request: Partial<AlarmRequest>): Promise<AlarmResponse> {
-    const effect = request.action === undefined || request.action === 0 ? 'read' : 'write';
-    return this.call(MaintenanceService.alarm, AlarmRequest.fromPartial(request), effect);
+    const kind = request.action === undefined || request.action === 0 ? 'read' : 'write';
+    return this.call(MaintenanceService.alarm, AlarmRequest.fromPartial(request), kind);
   }
 
   /** Asks only this endpoint. */
@@ -171,10 +171,10 @@ export class Client {
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    effect: Effect,
+    kind: CallKind,
     options: Partial<CallOptions> = {},
   ): Promise<Response> {
-    return this.#pool.call(method, request, effect, options);
+    return this.#pool.call(method, request, kind, options);
   }
 
   /** Closes the client; it can't be used afterwards. */

@@ -7,7 +7,7 @@ import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js'
 import { isAuthenticationOff, isTokenRefused, type Login } from './authenticate.js';
 import type { Endpoint } from './endpoint.js';
 import { callError } from './errors.js';
-import { tlsFault } from './tls-fault.js';
+import { diagnoseTlsFailure } from './tls-diagnosis.js';
 import type { TlsOptions } from './tls-options.js';
 
 export type Grpc = typeof import('@grpc/grpc-js');
@@ -229,7 +229,7 @@ export class Connection {
    */
   async #failure(timeoutMs: number): Promise<ConfetdError> {
     const address = usesTls(this.endpoint, this.tls) ? this.endpoint.address : undefined;
-    const fault = address && (await tlsFault(address, this.tls ?? {}, this.#clock));
+    const fault = address && (await diagnoseTlsFailure(address, this.tls ?? {}, this.#clock));
     if (fault !== undefined) return new ConfetdError('unavailable', `${this.endpoint.text}: ${fault}`);
     try {
       await this.unary(MaintenanceService.status, {}, { timeoutMs });

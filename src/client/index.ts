@@ -3,7 +3,7 @@
 export type { Login } from './authenticate.js';
 export { Client } from './client.js';
 export type { Method } from './connection.js';
-export type { ClientOptions, Effect } from './pool.js';
-export { tlsFault } from './tls-fault.js';
+export type { CallKind, ClientOptions } from './pool.js';
+export { diagnoseTlsFailure } from './tls-diagnosis.js';
 export { type TlsOptions, tlsOptions } from './tls-options.js';
-export type { WatchEnd, Watching, WatchOptions } from './watch.js';
+export type { WatchEnd, WatchHandle, WatchOptions } from './watch.js';

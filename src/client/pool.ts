@@ -29,7 +29,7 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
 }
 
 /** Whether a call may be repeated: a `write` whose outcome is unknown is never sent again. */
-export type Effect = 'read' | 'write';
+export type CallKind = 'read' | 'write';
 
 /** The members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
@@ -126,7 +126,7 @@ export class Pool {
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    effect: Effect,
+    kind: CallKind,
     options: Partial<CallOptions>,
   ): Promise<Response> {
     const { clock, random, requestTimeoutMs } = this.options;
@@ -149,7 +149,7 @@ export class Pool {
         if (unavailable || silent) this.next(connection);
         const delayMs = backoffMs(attempt, { initialMs: 20, maxMs: 500 }, random);
         if (silent) throw answer ?? error;
-        if (!unavailable || effect === 'write' || left() <= delayMs || signal?.aborted === true) throw error;
+        if (!unavailable || kind === 'write' || left() <= delayMs || signal?.aborted === true) throw error;
         answer = error;
         await sleep(clock, delayMs, signal);
       }

@@ -62,7 +62,7 @@ export interface WatchListener {
   ended(end: WatchEnd): void;
 }
 
-export interface Watching {
+export interface WatchHandle {
   /** Requests a call of {@link WatchListener.progress}. */
   requestProgress(): void;
   /** Ends the watch; the listener isn't called any more. */
@@ -70,7 +70,7 @@ export interface Watching {
 }
 
 /** Watches until it is closed or ended. After a broken stream it resumes at the next revision. */
-export class ResumingWatch implements Watching {
+export class ResumingWatch implements WatchHandle {
   readonly #pool: Pool;
   readonly #options: WatchOptions;
   readonly #listener: WatchListener;

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
-import type { ChildEnd, Output, Ports } from '../cli/index.js';
+import type { ChildExit, Output, Ports } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
 import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
@@ -54,7 +54,10 @@ function write(stream: NodeJS.WriteStream, output: Output): Promise<void> {
   });
 }
 
-async function execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<ChildEnd> {
+async function execute(
+  command: readonly string[],
+  env: Readonly<Record<string, string>>,
+): Promise<ChildExit> {
   const { spawn } = await import('node:child_process');
   const [program = '', ...args] = command;
   return await new Promise((resolve) => {

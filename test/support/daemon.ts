@@ -142,7 +142,7 @@ export class Daemon {
    * itself is {@link confetctl}.
    */
   async confetctl(...args: readonly string[]): Promise<Result> {
-    const { confetctl: runHere } = await import('../unit/cli/harness.js');
+    const { confetctl: runHere } = await import('./confetctl.js');
     const { exitCode, stdout, stderr } = await runHere(['--endpoints', this.endpoint, ...args]);
     return { code: exitCode, signal: null, stdout: Buffer.from(stdout, 'latin1').toString('utf8'), stderr };
   }

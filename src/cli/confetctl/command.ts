@@ -1,7 +1,7 @@
-import type { Client, Effect, Login, Method } from '../../client/index.js';
+import type { CallKind, Client, Login, Method } from '../../client/index.js';
 import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
-import type { Output, Printer } from '../output/format.js';
+import type { Output, Printer } from '../output/printer.js';
 import { Progress } from '../progress.js';
 import { type Globals, tlsOf, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
@@ -36,8 +36,8 @@ export class Invocation {
   }
 
   /** Makes one call with {@link client}. */
-  async call<Request, Response>(method: Method<Request, Response>, request: Request, effect: Effect) {
-    return await (await this.client()).call(method, request, effect);
+  async call<Request, Response>(method: Method<Request, Response>, request: Request, kind: CallKind) {
+    return await (await this.client()).call(method, request, kind);
   }
 
   /** Creates a separate client. */

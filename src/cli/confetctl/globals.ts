@@ -3,8 +3,8 @@ import type { FlagValues } from '../../lib/flags/index.js';
 import { flag } from '../../lib/flags/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Dns } from '../../lib/io/index.js';
-import { srvEndpoints } from '../endpoints.js';
 import { EXIT, ExitError } from '../exit-error.js';
+import { srvEndpoints } from '../srv-discovery.js';
 import type { Ports } from './ports.js';
 
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */

@@ -1,11 +1,11 @@
 import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
 import type { Host, Probe, StartChild } from '../../render/service/index.js';
-import type { Output } from '../output/format.js';
+import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
 
 /** How a child process ended: an exit code, a signal, or why it couldn't start. */
-export type ChildEnd =
+export type ChildExit =
   | { readonly exitCode: number }
   | { readonly signal: string }
   | { readonly failure: string };
@@ -113,7 +113,7 @@ export interface Ports {
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
    * rejects.
    */
-  execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<ChildEnd>;
+  execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<ChildExit>;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer end the process by default. */
   interruption(): AbortSignal;
 }

@@ -2,7 +2,7 @@ import type { Method } from '../../client/index.js';
 import { codeOf } from '../../lib/index.js';
 import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { failure } from '../exit-error.js';
-import type { Message } from '../output/format.js';
+import type { Message } from '../output/printer.js';
 import type { Invocation } from './command.js';
 
 /** Makes a call that changes something, and prints its response, which is only a header. */

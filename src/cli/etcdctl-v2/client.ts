@@ -1,8 +1,8 @@
 import type { TlsOptions } from '../../client/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { goQuote } from '../output/go-text.js';
-import { exchange, type HttpResponse } from './exchange.js';
-import { badArguments, RequestError } from './exit.js';
+import { goQuote } from '../output/text.js';
+import { badArguments, RequestError } from './errors.js';
+import { exchange, type HttpResponse } from './http.js';
 
 const MAX_REDIRECTS = 10;
 

@@ -4,13 +4,13 @@ import { ask } from '../confetctl/access/password.js';
 import { tlsOf } from '../confetctl/globals.js';
 import { lineReader } from '../confetctl/lines.js';
 import type { Ports } from '../confetctl/ports.js';
-import { srvEndpoints } from '../endpoints.js';
 import { failure } from '../exit-error.js';
-import { membersOf } from './admin/members.js';
+import { srvEndpoints } from '../srv-discovery.js';
 import { V2Client } from './client.js';
-import { badArguments, EXIT, RequestError } from './exit.js';
+import { badArguments, EXIT, RequestError } from './errors.js';
 import type { Globals } from './globals.js';
-import type { KeysResponse } from './keys/keys.js';
+import type { KeysResponse } from './keys-api.js';
+import { membersOf } from './members-api.js';
 import { formatResponse } from './output.js';
 
 /** One run of one command. */

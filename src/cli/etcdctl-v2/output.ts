@@ -1,7 +1,7 @@
 import type { GoJson } from '../../lib/text/index.js';
-import { jsonLine } from '../output/go-json.js';
+import { jsonLine } from '../output/json-line.js';
 import type { Globals } from './globals.js';
-import type { KeyNode, KeysResponse } from './keys/keys.js';
+import type { KeyNode, KeysResponse } from './keys-api.js';
 
 /** Formats a response as etcdctl does with --output. */
 export function formatResponse(response: KeysResponse, format: Globals['output']): string {

@@ -1,13 +1,13 @@
 import { type CommandSet, type Entry, from } from '../command-set.js';
 import type { Invocation } from './command.js';
-import { badArguments } from './exit.js';
+import { badArguments } from './errors.js';
 import { GLOBAL_FLAGS } from './globals.js';
 
-const clusterHealth = () => import('./admin/cluster-health.js');
-const member = () => import('./admin/member.js');
-const read = () => import('./keys/read.js');
-const store = () => import('./keys/store.js');
-const watch = () => import('./keys/watch.js');
+const clusterHealth = () => import('./commands/cluster-health.js');
+const member = () => import('./commands/member.js');
+const read = () => import('./commands/read.js');
+const store = () => import('./commands/write.js');
+const watch = () => import('./commands/watch.js');
 
 /** The commands of etcd's API 2. Their modules are loaded when they run. */
 const COMMANDS: Readonly<Record<string, Entry<Invocation>>> = {

@@ -4,7 +4,7 @@ import type { Ports } from '../confetctl/ports.js';
 import { ExitError, failure } from '../exit-error.js';
 import { versionText } from '../version.js';
 import { Invocation } from './command.js';
-import { EXIT, RequestError } from './exit.js';
+import { EXIT, RequestError } from './errors.js';
 import { GLOBAL_FLAGS } from './globals.js';
 import { API_2 } from './registry.js';
 

@@ -1,9 +1,9 @@
 import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { alarmName, hexId } from './cells.js';
-import { type EndpointStatus, operation, type Printer, unsupported } from './format.js';
-import { asLines, goQuote } from './go-text.js';
+import { alarmName, hexId } from './columns.js';
+import { type EndpointStatus, operation, type Printer, unsupported } from './printer.js';
+import { asLines, goQuote } from './text.js';
 
 type Value = string | number | bigint | boolean;
 

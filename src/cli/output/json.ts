@@ -13,9 +13,9 @@ import type {
   StatusResponse,
   TxnResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import { hexId } from './cells.js';
-import type { Printer } from './format.js';
-import { jsonLine, omitEmpty, snakeCase } from './go-json.js';
+import { hexId } from './columns.js';
+import { jsonLine, omitEmpty, snakeCase } from './json-line.js';
+import type { Printer } from './printer.js';
 
 /** How an ID is written. */
 type IdForm = (id: bigint) => GoJson;

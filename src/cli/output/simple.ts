@@ -1,9 +1,9 @@
 import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.js';
-import { alarmName, type Columns, cellsOf, HASHES, hexId, hexLease, MEMBERS, STATUS } from './cells.js';
-import { type Output, operation, type Printer, type SimpleOptions } from './format.js';
-import { asLines, goQuote, hexBytes } from './go-text.js';
+import { alarmName, type Columns, cellsOf, HASHES, hexId, hexLease, MEMBERS, STATUS } from './columns.js';
+import { type Output, operation, type Printer, type SimpleOptions } from './printer.js';
+import { asLines, goQuote, hexBytes } from './text.js';
 
 /** The default format: keys and values on lines of their own, for people and shell loops. */
 export function simplePrinter(options: SimpleOptions): Printer {

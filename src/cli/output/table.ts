@@ -1,5 +1,5 @@
-import { type Columns, cellsOf, HASHES, HEALTHS, MEMBERS, STATUS } from './cells.js';
-import { type Printer, unsupported } from './format.js';
+import { type Columns, cellsOf, HASHES, HEALTHS, MEMBERS, STATUS } from './columns.js';
+import { type Printer, unsupported } from './printer.js';
 
 const no = unsupported('table');
 

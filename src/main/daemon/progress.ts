@@ -1,5 +1,5 @@
 import { basename, dirname, join, relative } from 'node:path';
-import { few, Progress, type StatusStream, waited } from '../../cli/index.js';
+import { abbreviateList, formatElapsed, Progress, type StatusStream } from '../../cli/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { SourceSpec } from '../../render/backends/index.js';
 import { placesOf } from '../wiring/source-spec.js';
@@ -23,14 +23,14 @@ export class DaemonProgress extends Progress {
 
   /** The data directory is being opened; other members may have to be queried. */
   starting(): void {
-    this.show((elapsedMs) => `starting the member for ${waited(elapsedMs)}`);
+    this.show((elapsedMs) => `starting the member for ${formatElapsed(elapsedMs)}`);
   }
 
   /** The member has registered with a discovery service and waits for others. */
   readonly discovering = (registered: number, size: number): void => {
     this.show(
       (elapsedMs) =>
-        `${registered} of ${size} members have registered; waiting for the others for ${waited(elapsedMs)}`,
+        `${registered} of ${size} members have registered; waiting for the others for ${formatElapsed(elapsedMs)}`,
     );
   };
 
@@ -38,7 +38,7 @@ export class DaemonProgress extends Progress {
   serving(member: Led | undefined, source: SourceSpec | undefined): void {
     this.#member = member;
     this.#isRendered = source === undefined;
-    if (source !== undefined && source.type !== 'embedded') this.#source = few(placesOf(source));
+    if (source !== undefined && source.type !== 'embedded') this.#source = abbreviateList(placesOf(source));
     this.show((elapsedMs) => this.#describe(elapsedMs));
   }
 
@@ -50,9 +50,9 @@ export class DaemonProgress extends Progress {
 
   #describe(elapsedMs: number): string | undefined {
     if (this.#endIfDone()) return undefined;
-    if (this.#member?.leader === 0n) return `waiting for a leader for ${waited(elapsedMs)}`;
-    if (this.#source === undefined) return `rendering for the first time for ${waited(elapsedMs)}`;
-    return `waiting for the keys from ${this.#source} for ${waited(elapsedMs)}`;
+    if (this.#member?.leader === 0n) return `waiting for a leader for ${formatElapsed(elapsedMs)}`;
+    if (this.#source === undefined) return `rendering for the first time for ${formatElapsed(elapsedMs)}`;
+    return `waiting for the keys from ${this.#source} for ${formatElapsed(elapsedMs)}`;
   }
 
   #endIfDone(): boolean {

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { few, Progress, type StatusStream, waited } from '../../cli/index.js';
+import { abbreviateList, formatElapsed, Progress, type StatusStream } from '../../cli/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { SourceSpec } from '../../render/backends/index.js';
 import type { Activity } from '../../render/index.js';
@@ -19,8 +19,8 @@ export class OnetimeProgress extends Progress {
   }
 
   loading(spec: SourceSpec): void {
-    const places = few(placesOf(spec));
-    this.show((elapsedMs) => `waiting for the backend at ${places} for ${waited(elapsedMs)}`);
+    const places = abbreviateList(placesOf(spec));
+    this.show((elapsedMs) => `waiting for the backend at ${places} for ${formatElapsed(elapsedMs)}`);
   }
 
   readonly take = (activity: Activity): void => {
@@ -37,8 +37,8 @@ export class OnetimeProgress extends Progress {
         return;
       }
       case 'command': {
-        const files = few(activity.dests.map(short));
-        this.show((elapsedMs) => `running ${activity.kind} of ${files} for ${waited(elapsedMs)}`);
+        const files = abbreviateList(activity.dests.map(short));
+        this.show((elapsedMs) => `running ${activity.kind} of ${files} for ${formatElapsed(elapsedMs)}`);
       }
     }
   };

@@ -1,4 +1,4 @@
-import type { Client, Watching } from '../../client/index.js';
+import type { Client, WatchHandle } from '../../client/index.js';
 import type { SlotPorts } from '../../fleet/index.js';
 import {
   currentProcess,
@@ -55,7 +55,7 @@ export function clientKeys(client: Client, clock: Clock): OwnKeys {
     ...remoteKeys(client),
     watch(prefix, changed) {
       const range = { key: bytesOf(prefix), rangeEnd: toBytes(prefixEnd(utf8ToByteString(prefix))) };
-      let watching: Watching | undefined;
+      let watching: WatchHandle | undefined;
       let timer: Timer | undefined;
       const watch = () => {
         watching = client.watch(

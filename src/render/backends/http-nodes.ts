@@ -1,7 +1,7 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
-import { type Login, tlsFault } from '../../client/index.js';
+import { diagnoseTlsFailure, type Login } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { exchange } from '../../lib/node/index.js';
@@ -143,7 +143,7 @@ export class HttpNodes {
     if (protocol !== 'https:' || systemCode(error) === 'ETIMEDOUT') return undefined;
     const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) };
     const tls = (await this.#options.tls?.()) ?? { names: { cert: '--client-cert', ca: '--client-ca-keys' } };
-    return await tlsFault(address, tls, this.#options.clock, 'http/1.1');
+    return await diagnoseTlsFailure(address, tls, this.#options.clock, 'http/1.1');
   }
 }
 

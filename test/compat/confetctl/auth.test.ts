@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confetctl, program, type Run } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
-import { confetctl, program, type Run } from '../../unit/cli/harness.js';
 import { normalised } from './normalised.js';
 
 /** Run in this order, with their standard input. */

@@ -2,16 +2,16 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
-import { confetctl, program, type Run, Running } from '../../unit/cli/harness.js';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () => {
   let etcd: RealEtcd;
   let directory: string;
   const env = () => ({ ETCDCTL_ENDPOINTS: etcd.endpoint });
   const stock = (...argv: string[]): Promise<Run> => program(peer('etcdctl') ?? '', argv, '', env());
-  const start = (...argv: string[]): Running => new Running(argv, env());
+  const start = (...argv: string[]): RunningCommand => new RunningCommand(argv, env());
   const run = (...argv: string[]): Promise<Run> => confetctl(argv, '', env());
   const revisionNow = async (): Promise<string> =>
     /"revision":(\d+)/.exec((await stock('get', 'x', '-w', 'json')).stdout)?.[1] ?? '1';
@@ -67,7 +67,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   });
 
   test('ETCDCTL_WATCH_KEY names the key', async () => {
-    const watch = new Running(['watch', '--rev', await revisionNow()], {
+    const watch = new RunningCommand(['watch', '--rev', await revisionNow()], {
       ...env(),
       ETCDCTL_WATCH_KEY: 'from-env',
     });
@@ -78,7 +78,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   test('watch -i: several watches, progress, and complaints, until standard input ends', async () => {
     const watch = start('watch', '-i');
     watch.write('watch i1\nwatch --prev-kv "i2" -- echo hello\nnonsense x\n\nwatch\nprogress\n');
-    await watch.complained('Invalid command watch (command type or key is not provided)');
+    await watch.printedOnStderr('Invalid command watch (command type or key is not provided)');
     await watch.printed('progress notify: ');
     await stock('put', 'i1', '1');
     await stock('put', 'i2', '2');

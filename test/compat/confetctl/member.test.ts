@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confetctl, program, type Run } from '../../support/confetctl.js';
 import { EtcdCluster } from '../../support/etcd-cluster.js';
 import { peer, peers } from '../../support/peers.js';
-import { confetctl, program, type Run } from '../../unit/cli/harness.js';
 import { Harness } from '../../unit/server/harness.js';
 
 const FORMATS = ['simple', 'json', 'fields', 'table'];

@@ -1,4 +1,4 @@
-import type { Run } from '../../unit/cli/harness.js';
+import type { Run } from '../../support/confetctl.js';
 
 /** Without what two runs can't share: revisions, raft indexes, times, lease IDs, and etcdctl's log lines. */
 export function normalised({ exitCode, stdout, stderr }: Run): Run {

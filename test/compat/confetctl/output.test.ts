@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { confetctl, printedBefore, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
-import { confetctl, printedBefore, program, type Run, Running } from '../../unit/cli/harness.js';
 import { normalised } from './normalised.js';
 
 const FORMATS = ['simple', 'fields', 'json', 'table'];
@@ -273,7 +273,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
           const words = [...line.split(' '), '--rev', start, '-w', format];
           // END as text, in base64 and in hex.
           const theirs = await printedBefore(/END|RU5E|\\x45\\x4e\\x44/, stock, words, variables());
-          const running = new Running(words, variables());
+          const running = new RunningCommand(words, variables());
           await running.printed(theirs);
           expect(running.stdout.slice(0, theirs.length)).toBe(theirs);
           expect(theirs.length).toBeGreaterThan(10);

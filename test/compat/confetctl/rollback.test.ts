@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { confetctl } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peers } from '../../support/peers.js';
-import { confetctl } from '../../unit/cli/harness.js';
 
 describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
   let etcd: RealEtcd;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { confetctl } from '../../support/confetctl.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { confetctl } from '../../unit/cli/harness.js';
 
 const directories = new Map<string, string>();
 let cluster: Cluster;

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { confetctl } from '../../support/confetctl.js';
 import { claimPort, eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
-import { confetctl } from '../../unit/cli/harness.js';
 
 const HEALTHY_FOR_MS = 500;
 const MEMBERS = ['m1', 'm2', 'm3'];

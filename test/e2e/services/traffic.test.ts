@@ -190,7 +190,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
         await eventually(
           async () => {
             const words = ['--endpoints', member.endpoint, 'render', 'status'];
-            const { confetctl } = await import('../../unit/cli/harness.js');
+            const { confetctl } = await import('../../support/confetctl.js');
             const { stdout } = await confetctl(words);
             expect(stdout.match(/^ok .* loaded by (?:nginx|haproxy)$/gm) ?? stdout).toHaveLength(2);
           },

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
-import { confetctl } from '../../unit/cli/harness.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
 
 useBrowser();

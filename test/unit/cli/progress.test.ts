@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { few, Progress, type StatusStream, waited } from '../../../src/cli/progress.js';
+import { abbreviateList, formatElapsed, Progress, type StatusStream } from '../../../src/cli/progress.js';
 import type { Log } from '../../../src/lib/io/log.js';
 import { ManualClock } from '../render/engine/rig.js';
 
@@ -38,7 +38,7 @@ function setup(options: { isTTY?: boolean; columns?: number; term?: string; want
   return { screen, clock, progress };
 }
 
-const waiting = (elapsedMs: number): string => `waiting for ${waited(elapsedMs)}`;
+const waiting = (elapsedMs: number): string => `waiting for ${formatElapsed(elapsedMs)}`;
 
 describe('the status line', () => {
   test('comes after half a second, tells how long it has been, and is gone at the end', () => {
@@ -149,7 +149,7 @@ describe('the status line', () => {
 });
 
 test('a few names', () => {
-  expect(few(['a', 'b', 'c'])).toBe('a, b, c');
-  expect(few(['a', 'b', 'c', 'd', 'e'])).toBe('a, b, c and 2 more');
-  expect(waited(125_900)).toBe('2 min 5 s');
+  expect(abbreviateList(['a', 'b', 'c'])).toBe('a, b, c');
+  expect(abbreviateList(['a', 'b', 'c', 'd', 'e'])).toBe('a, b, c and 2 more');
+  expect(formatElapsed(125_900)).toBe('2 min 5 s');
 });

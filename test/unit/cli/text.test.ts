@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareOf } from '../../../src/cli/confetctl/cluster/compare.js';
 import { linesOf } from '../../../src/cli/confetctl/lines.js';
-import { goUnquote, wordsOf } from '../../../src/cli/confetctl/words.js';
-import { jsonLine } from '../../../src/cli/output/go-json.js';
-import { goQuote, hexBytes } from '../../../src/cli/output/go-text.js';
+import { goUnquote, wordsOf } from '../../../src/cli/confetctl/tokenize.js';
+import { jsonLine } from '../../../src/cli/output/json-line.js';
 import { table } from '../../../src/cli/output/table.js';
+import { goQuote, hexBytes } from '../../../src/cli/output/text.js';
 import { humanBytes } from '../../../src/lib/text/human-bytes.js';
 
 describe('Go texts', () => {

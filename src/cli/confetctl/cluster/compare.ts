@@ -5,7 +5,7 @@ import {
   Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { goUnquote } from '../words.js';
+import { goUnquote } from '../tokenize.js';
 
 const RESULTS: Readonly<Record<string, Result>> = {
   '=': Result.Equal,

@@ -1,7 +1,7 @@
 import { flag } from '../../../lib/flags/index.js';
 import { codeOf, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
-import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/format.js';
+import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/printer.js';
 import { command, type Invocation } from '../command.js';
 
 export const CLUSTER = {

@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/index.js';
 import { MaintenanceService, type Member, type StatusResponse } from '../../../proto/generated/etcd_rpc.js';
-import { hexId } from '../../output/cells.js';
+import { hexId } from '../../output/columns.js';
 import { memberIdOf, onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { show } from '../request.js';

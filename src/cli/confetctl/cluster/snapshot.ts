@@ -3,7 +3,7 @@ import { type FlagSet, flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { jsonLine } from '../../output/go-json.js';
+import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../ports.js';

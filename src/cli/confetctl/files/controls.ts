@@ -3,7 +3,7 @@ import { formatDuration } from '../../../lib/index.js';
 import { RenderService } from '../../../proto/generated/render.js';
 import { badArguments, command } from '../command.js';
 import { askRenderer, destOf } from './dest.js';
-import { shownPath } from './rendered-files.js';
+import { shownPath } from './renderer.js';
 
 export const renderAccept = command({
   synopsis: 'DEST | --all',

@@ -7,7 +7,7 @@ import type {
   ResourceStatus,
   ServiceStatus,
 } from '../../../proto/generated/render.js';
-import { shownError, shownPath } from './rendered-files.js';
+import { shownError, shownPath } from './renderer.js';
 import { ago, sourceLine } from './words.js';
 
 /** Fixed width: the text is often pasted into tickets and mails, where longer lines break in the wrong places. */

@@ -3,14 +3,14 @@ import { codeOf, messageOf } from '../../../lib/index.js';
 import type { GoJson } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
-import type { Columns } from '../../output/cells.js';
-import { jsonLine, snakeCase } from '../../output/go-json.js';
-import { goQuote } from '../../output/go-text.js';
+import type { Columns } from '../../output/columns.js';
+import { jsonLine, snakeCase } from '../../output/json-line.js';
 import { listed } from '../../output/table.js';
-import { few } from '../../progress.js';
+import { goQuote } from '../../output/text.js';
+import { abbreviateList } from '../../progress.js';
 import { command, type Invocation } from '../command.js';
 import { askRenderer, NO_RENDERER } from './dest.js';
-import { shownPath } from './rendered-files.js';
+import { shownPath } from './renderer.js';
 import { ASCII, isUnicode, type Marks, SIGNS, statusText, withoutStatus } from './status-text.js';
 import { ago, commandJson, instant, oneLine, serviceJson, sourceLine, timeJson } from './words.js';
 
@@ -43,7 +43,7 @@ function filesIn({ args }: Invocation, response: RenderStatusResponse): RenderSt
   const named = args.map((name) => {
     const found = response.resources.filter((one) => one.dest === resolve(name) || one.name === name);
     if (found.length > 0) return found;
-    const there = few(response.resources.map(({ dest }) => shownPath(dest)));
+    const there = abbreviateList(response.resources.map(({ dest }) => shownPath(dest)));
     const known = there === '' ? ': conf.d declares none' : `; there are: ${there}`;
     throw failure(`no resource has dest ${name}${known}`);
   });

@@ -6,20 +6,13 @@ import type {
   ResourceStatus,
 } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/go-json.js';
-import { few } from '../../progress.js';
+import { jsonLine } from '../../output/json-line.js';
+import { abbreviateList } from '../../progress.js';
 import { revisionOf } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { ifImplemented } from '../request.js';
 import { askRenderer } from './dest.js';
-import {
-  awaitRender,
-  type ChangedFile,
-  fileLines,
-  filesJson,
-  shownError,
-  shownPath,
-} from './rendered-files.js';
+import { awaitRender, type ChangedFile, fileLines, filesJson, shownError, shownPath } from './renderer.js';
 import { textOrJson } from './words.js';
 
 export const renderWait = command({
@@ -113,7 +106,7 @@ const NO_STORE =
   'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION';
 
 function late({ revision, pending, seen }: Waited, timeoutMs: number): string {
-  const files = pending.length === 0 ? '' : `, still pending: ${few(pending.map(shownPath))}`;
+  const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shownPath))}`;
   const keys = seen < revision ? `, the renderer has the keys of revision ${seen}` : '';
   return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}: see confetctl render status`;
 }

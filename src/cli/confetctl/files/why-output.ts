@@ -8,7 +8,7 @@ import type {
   ServiceStatus,
   ServiceStep,
 } from '../../../proto/generated/render.js';
-import { jsonLine, snakeCase } from '../../output/go-json.js';
+import { jsonLine, snakeCase } from '../../output/json-line.js';
 import { ago, commandJson, instant, oneLine, serviceJson, timeJson } from './words.js';
 
 /** Text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */

@@ -2,7 +2,7 @@ import { formatDuration } from '../../../lib/index.js';
 import type { GoJson } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ServiceStatus } from '../../../proto/generated/render.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { snakeCase } from '../../output/go-json.js';
+import { snakeCase } from '../../output/json-line.js';
 
 /** Formats the time since `unixMs`, such as `3m2s`. */
 export function ago(unixMs: number, nowMs: number): string {

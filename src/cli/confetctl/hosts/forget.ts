@@ -2,7 +2,7 @@ import { FILES_PREFIX, HOSTS_PREFIX } from '../../../fleet/index.js';
 import { failure } from '../../exit-error.js';
 import { onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
-import { readHosts } from './hosts.js';
+import { readHosts } from './reports.js';
 
 export const fleetForget = command({
   synopsis: 'HOST',

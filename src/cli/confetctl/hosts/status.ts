@@ -3,11 +3,11 @@ import { NewestChanges } from '../../../fleet/index.js';
 import { withTimeout } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine, snakeCase } from '../../output/go-json.js';
+import { jsonLine, snakeCase } from '../../output/json-line.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { ASCII, isUnicode, type Marks, SIGNS, withText, wrapped } from '../files/status-text.js';
 import { textOrJson } from '../files/words.js';
-import { NO_HOSTS, readHosts } from './hosts.js';
+import { NO_HOSTS, readHosts } from './reports.js';
 
 /** How long the history is searched for changes that a host lacks. */
 const SEARCH_MS = 3_000;

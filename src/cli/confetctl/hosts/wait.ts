@@ -5,11 +5,11 @@ import { formatDuration } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
-import { few, waited } from '../../progress.js';
+import { abbreviateList, formatElapsed } from '../../progress.js';
 import { revisionOf } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
 import { withText } from '../files/status-text.js';
-import { explainDenial, NO_HOSTS, readHosts } from './hosts.js';
+import { explainDenial, NO_HOSTS, readHosts } from './reports.js';
 
 const POLL_MS = 300;
 /** A host that has just been started is silent for about this long. */
@@ -46,7 +46,7 @@ export async function awaitHosts(
   const beganMs = clock.monotonicMs();
   const progress = invocation.progress();
   let waitingFor: readonly string[] = [];
-  progress.show((elapsedMs) => `waiting for ${few(waitingFor)} for ${waited(elapsedMs)}`);
+  progress.show((elapsedMs) => `waiting for ${abbreviateList(waitingFor)} for ${formatElapsed(elapsedMs)}`);
   let found: readonly Found[];
   try {
     for (;;) {

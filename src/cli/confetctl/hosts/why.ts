@@ -1,11 +1,11 @@
 import { type FleetHost, type FleetProblem, groupProblems } from '../../../fleet/index.js';
 import { printableLine, shellOperand } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/go-json.js';
-import { few } from '../../progress.js';
+import { jsonLine } from '../../output/json-line.js';
+import { abbreviateList } from '../../progress.js';
 import { badArguments, command } from '../command.js';
 import { textOrJson } from '../files/words.js';
-import { NO_HOSTS, readHosts } from './hosts.js';
+import { NO_HOSTS, readHosts } from './reports.js';
 
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
@@ -53,18 +53,18 @@ function describe(trouble: FleetProblem): string {
   const { dest, state, reason, hosts } = trouble;
   const what = dest === undefined ? 'the configuration has an error' : `${dest} ${HAPPENED[state]}`;
   const lines = reason.split('\n').map((line) => `    ${line}`);
-  return [`${what} on ${few(hosts)}`, ...lines, `  ${advice(trouble)}`, ...commands(trouble)]
+  return [`${what} on ${abbreviateList(hosts)}`, ...lines, `  ${advice(trouble)}`, ...commands(trouble)]
     .map((line) => `${printableLine(line)}\n`)
     .join('');
 }
 
 function advice({ dest, state, hosts, others }: FleetProblem): string {
   const [host = ''] = hosts;
-  if (dest === undefined) return `to do: correct conf.d or the template on ${few(hosts)}`;
+  if (dest === undefined) return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
   if (state === 'waiting') return 'to do: `confetctl fleet wait` returns when it is applied';
   if (state === 'held') return `to do: \`confetctl render status\` on ${host} says how to release it`;
   if (others > 0)
-    return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${few(hosts)}`;
+    return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${abbreviateList(hosts)}`;
   return 'to do: no host accepts the change, so correct or undo it: see `confetctl history` and `confetctl rollback`';
 }
 
@@ -73,7 +73,7 @@ function commands({ dest, state, hosts }: FleetProblem): readonly string[] {
   if (dest === undefined || state === 'waiting') return [];
   const verbs = state === 'failed' ? ['why', 'retry'] : ['why'];
   return [
-    `  run on ${few(hosts)}:`,
+    `  run on ${abbreviateList(hosts)}:`,
     ...verbs.map((verb) => `    confetctl render ${verb} ${shellOperand(dest)}`),
   ];
 }

@@ -2,11 +2,11 @@ import type { FlagValues } from '../../../lib/flags/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.js';
-import { goQuote } from '../../output/go-text.js';
+import { goQuote } from '../../output/text.js';
 import { RANGE_FLAGS, selection, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { ANY_KEY } from '../files/rendered-files.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
+import { ANY_KEY } from '../files/renderer.js';
+import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
 
 /** How long a range is not deleted yet, as in etcdctl: a forgotten --prefix often looks like one. */
 const SECOND_THOUGHTS_MS = 2_000;

@@ -1,9 +1,9 @@
 import { authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import { type ChangeOrigin, type KeyChange, KeyChange_Kind } from '../../../proto/generated/history.js';
-import { hexId } from '../../output/cells.js';
-import { jsonLine } from '../../output/go-json.js';
-import { asLines, goQuote, hexBytes } from '../../output/go-text.js';
+import { hexId } from '../../output/columns.js';
+import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
+import { asLines, goQuote, hexBytes } from '../../output/text.js';
 
 export interface ChangeOptions {
   readonly hex: boolean;

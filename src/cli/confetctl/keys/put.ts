@@ -4,7 +4,7 @@ import { flag } from '../../../lib/flags/index.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
 import { leaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
+import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {

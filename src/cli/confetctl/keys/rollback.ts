@@ -3,13 +3,13 @@ import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/go-json.js';
+import { jsonLine } from '../../output/json-line.js';
 import { onlyArgument, prefixRange, type Selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { ANY_KEY } from '../files/rendered-files.js';
+import { ANY_KEY } from '../files/renderer.js';
 import { pagesOf, transactionsOf } from './bulk.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
 import { type Restoration, restorations } from './restorations.js';
+import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
 
 const MAX_KEYS = 1_000_000;
 

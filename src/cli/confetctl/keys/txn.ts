@@ -3,13 +3,13 @@ import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { compareOf } from '../cluster/compare.js';
 import { badArguments, command } from '../command.js';
-import { ANY_KEY } from '../files/rendered-files.js';
+import { ANY_KEY } from '../files/renderer.js';
 import { linesOf } from '../lines.js';
-import { parseWords, wordsOf } from '../words.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './change-wait.js';
+import { parseWords, wordsOf } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
 import { PUT_FLAGS, putRequest } from './put.js';
+import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',

@@ -1,16 +1,16 @@
-import type { Client, WatchEnd, Watching, WatchOptions } from '../../../client/index.js';
+import type { Client, WatchEnd, WatchHandle, WatchOptions } from '../../../client/index.js';
 import type { FlagValues } from '../../../lib/flags/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
-import type { Printer } from '../../output/format.js';
-import { goQuote } from '../../output/go-text.js';
+import type { Printer } from '../../output/printer.js';
+import { goQuote } from '../../output/text.js';
 import { selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { linesOf } from '../lines.js';
-import type { ChildEnd, Ports } from '../ports.js';
-import { parseWords, wordsOf } from '../words.js';
+import type { ChildExit, Ports } from '../ports.js';
+import { parseWords, wordsOf } from '../tokenize.js';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
@@ -76,14 +76,14 @@ function wantedOf(
 }
 
 interface Followed {
-  readonly watching: Watching;
+  readonly watching: WatchHandle;
   readonly ended: Promise<WatchEnd>;
 }
 
 /** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
 function follow(client: Client, wanted: Wanted, printer: Printer, ports: Ports): Followed {
   let queue: Promise<void> = Promise.resolve();
-  let watching!: Watching;
+  let watching!: WatchHandle;
   const ended = new Promise<WatchEnd>((resolve, reject) => {
     const next = (task: () => Promise<void>): Promise<void> => {
       queue = queue.then(task);
@@ -132,7 +132,7 @@ function environmentOf({ type, kv }: Event, revision: number): Record<string, st
   };
 }
 
-export function failureOf(end: ChildEnd): string {
+export function failureOf(end: ChildExit): string {
   if ('failure' in end) return end.failure;
   return 'signal' in end ? `signal: ${end.signal}` : `exit status ${end.exitCode}`;
 }

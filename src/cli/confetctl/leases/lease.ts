@@ -2,7 +2,7 @@ import { flag, parseInteger } from '../../../lib/flags/index.js';
 import { etcdMessage, messageOf } from '../../../lib/index.js';
 import { LeaseService } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
-import { hexLease } from '../../output/cells.js';
+import { hexLease } from '../../output/columns.js';
 import { leaseId, onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { show } from '../request.js';

@@ -12,8 +12,8 @@ import {
 } from '../../../proto/generated/etcd_rpc.js';
 import { createdAt, putOp, rangeOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { hexId } from '../../output/cells.js';
-import { waited } from '../../progress.js';
+import { hexId } from '../../output/columns.js';
+import { formatElapsed } from '../../progress.js';
 import { prefixRange } from '../arguments.js';
 import type { Invocation } from '../command.js';
 
@@ -61,7 +61,7 @@ export async function inTurn(
   });
   gone.catch(() => {});
   const progress = invocation.progress();
-  progress.show((elapsedMs) => `waiting for ${awaited} for ${waited(elapsedMs)}`);
+  progress.show((elapsedMs) => `waiting for ${awaited} for ${formatElapsed(elapsedMs)}`);
   try {
     const prefix = Buffer.from(`${name}/`, 'utf8');
     const key = Buffer.from(`${name}/${hexId(lease)}`, 'utf8');

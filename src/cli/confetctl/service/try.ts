@@ -13,12 +13,12 @@ import {
   probe,
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/go-json.js';
+import { jsonLine } from '../../output/json-line.js';
 import { badArguments, command } from '../command.js';
 import { ASCII, isUnicode, SIGNS } from '../files/status-text.js';
 import { oneLine, textOrJson } from '../files/words.js';
 import type { Ports } from '../ports.js';
-import { CONFDIR, nameIn, recipesIn } from './service.js';
+import { CONFDIR, nameIn, recipesIn } from './recipes.js';
 
 const COMMAND_TIMEOUT_MS = 30_000;
 /** Of the output of a check that fails. */

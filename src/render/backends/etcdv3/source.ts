@@ -3,7 +3,7 @@ import {
   type ClientOptions,
   type Login,
   type WatchEnd,
-  type Watching,
+  type WatchHandle,
 } from '../../../client/index.js';
 import {
   backoffMs,
@@ -226,7 +226,7 @@ async function follow(
     const position = new WatchPosition(subtrees, snapshot, listener);
     onWatch(position);
     const { key, end } = spanningRange(subtrees);
-    let watching: Watching | undefined;
+    let watching: WatchHandle | undefined;
     const ended = new Promise<WatchEnd>((resolve) => {
       watching = client.watch(
         {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { confetctl } from '../harness.js';
+import { confetctl } from '../../../support/confetctl.js';
 import { event, serveV2 } from './fake-server.js';
 
 const NOBODY = 'http://127.0.0.1:1';

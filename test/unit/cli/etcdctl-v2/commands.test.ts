@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { confetctl, Running } from '../harness.js';
+import { confetctl, RunningCommand } from '../../../support/confetctl.js';
 import { event, serveV2 } from './fake-server.js';
 
 const API_2 = { ETCDCTL_API: '2' };
@@ -144,7 +144,7 @@ test('watch prints the first change to a key, or all until it is interrupted', a
   expect(server.requests).toEqual([wait(10), wait(12), wait(12)]);
 
   next = 2;
-  const running = new Running(['watch', 'k', '--forever', '--endpoints', server.url], API_2);
+  const running = new RunningCommand(['watch', 'k', '--forever', '--endpoints', server.url], API_2);
   await running.printed('one\nPrevNode.Value: one\n');
   running.interrupt();
   expect(await running.result).toMatchObject(ok);
@@ -161,7 +161,7 @@ test('exec-watch runs a command for each change', async () => {
     if (change !== undefined) response.end(change);
   });
   const script = 'echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE $ETCD_WATCH_MODIFIED_INDEX"';
-  const running = new Running(['exec-watch', 'k', '-C', server.url, '--', 'sh', '-c', script], API_2);
+  const running = new RunningCommand(['exec-watch', 'k', '-C', server.url, '--', 'sh', '-c', script], API_2);
   await running.printed('set /k a "b" 12\n');
   await running.printed('expire /k  13\n');
   running.interrupt();

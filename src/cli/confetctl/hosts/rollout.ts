@@ -1,0 +1,92 @@
+import {
+  controlRollout,
+  parseRollouts,
+  type Rollout,
+  type RolloutAction,
+  type RolloutRecord,
+  registrationStore,
+  remoteKeys,
+} from '../../../fleet/index.js';
+import { printableLine } from '../../../lib/text/index.js';
+import { failure } from '../../exit-error.js';
+import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { onlyArgument } from '../arguments.js';
+import { badArguments, command } from '../command.js';
+import { withText, wrapped } from '../files/status-text.js';
+import { textOrJson } from '../files/words.js';
+import { RESERVED } from './reports.js';
+
+export const rolloutStatus = command({
+  description:
+    'Shows the rollouts of the cluster: which revision is rolled out, which hosts are changing now, and why a rollout was\n' +
+    'halted. `fleet status` shows which hosts have the change.',
+  async run(invocation) {
+    if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
+    const format = textOrJson(invocation.globals['write-out'], text, json);
+    const { kvs } = await (await invocation.client()).range(RESERVED);
+    const values = new Map(kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')]));
+    await invocation.print(format(parseRollouts(values)));
+  },
+});
+
+const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
+  running: 'running',
+  halted: 'HALTED',
+  paused: 'paused',
+  open: 'all hosts at once',
+};
+
+function text(rollouts: readonly Rollout[]): string {
+  if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
+  const lines = rollouts.flatMap(({ name, revision, state, reason, holders }) => [
+    ...withText(`${name}  rev ${revision}`, activity(state, holders)),
+    ...wrapped(reason, '    '),
+  ]);
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
+/** Nothing records the end of a rollout, because a host that was down may still need its turn. */
+function activity(state: RolloutRecord['state'], holders: readonly string[]): string {
+  if (holders.length > 0) return `${STATES[state]}, changing now: ${holders.join(', ')}`;
+  return state === 'running' ? 'no host is changing' : STATES[state];
+}
+
+function json(rollouts: readonly Rollout[]): string {
+  return jsonLine({
+    rollouts: rollouts.map((rollout) => ({
+      ...snakeCase(rollout, 'name', 'revision', 'state', 'reason'),
+      changing: rollout.holders,
+    })),
+  });
+}
+
+export const rolloutPause = change('pause', 'Lets no further host change until `rollout resume`.');
+
+export const rolloutResume = change(
+  'resume',
+  'Continues a rollout that is paused, or that was halted because a host refused the change.',
+);
+
+export const rolloutAbort = change(
+  'abort',
+  'Halts a rollout: hosts that don’t have the change yet keep their files until a newer change, or `rollout resume`.',
+);
+
+export const rolloutNow = change(
+  'now',
+  'Lets all hosts change immediately. The next change is rolled out one host after another again.',
+);
+
+function change(verb: RolloutAction, description: string) {
+  return command({
+    synopsis: 'NAME',
+    description,
+    async run(invocation) {
+      const name = onlyArgument(invocation, `rollout ${verb} takes the name of a rollout`);
+      const store = registrationStore(remoteKeys(await invocation.client()));
+      const found = await controlRollout(store, name, verb);
+      if (found === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
+      await invocation.print(`${name}  rev ${found.revision}  ${STATES[found.state]}\n`);
+    },
+  });
+}

@@ -1,0 +1,64 @@
+import { flag } from '../../../lib/flags/index.js';
+import type { Recipe, RecipeOrError, Recipes } from '../../../render/confdir/index.js';
+import { defaultDirectory, formatProblem, readCustomRecipes } from '../../../render/confdir/index.js';
+import { jsonLine } from '../../output/json-line.js';
+import { badArguments, command, type Invocation } from '../command.js';
+import { textOrJson } from '../files/words.js';
+
+export const CONFDIR = {
+  confdir: flag.string(
+    'directory that contains conf.d/ and services/; default /etc/confetd, or /etc/confd if only that has resources',
+  ),
+};
+
+export const serviceList = command({
+  description: 'Lists the names that `service = "NAME"` can have in conf.d, besides those of systemd units.',
+  flags: CONFDIR,
+  async run(invocation, { confdir }) {
+    if (invocation.args.length > 0) throw badArguments('too many arguments');
+    const recipes = await recipesIn(confdir, invocation);
+    const found = recipes.names.map((name) => recipes.find(name)).filter(isRecipe);
+    const width = Math.max(...found.map(({ name }) => name.length));
+    const lines = found.map(({ name, title, tested }) => {
+      const versions = tested.length === 0 ? '' : ` (tested with ${tested.join(', ')})`;
+      return `${name.padEnd(width)}  ${title}${versions}\n`;
+    });
+    const json = found.map(({ name, title, tested }) => ({ name, title, tested }));
+    await invocation.print(textOrJson(invocation.globals['write-out'], lines.join(''), jsonLine(json)));
+  },
+});
+
+export const serviceShow = command({
+  synopsis: 'NAME',
+  description: 'Shows how confetd checks, reloads and proves a service: the files of its recipe.',
+  flags: CONFDIR,
+  async run(invocation, { confdir }) {
+    const name = nameIn(invocation);
+    const recipes = await recipesIn(confdir, invocation);
+    const recipe = recipes.find(name);
+    if ('error' in recipe) throw badArguments(recipe.error);
+    const { ports } = invocation;
+    const texts = recipe.files.map(async (file) => `# ${file}\n${String(await ports.readFile(file))}`);
+    await invocation.print((await Promise.all(texts)).join('\n'));
+  },
+});
+
+export function nameIn({ args }: Invocation): string {
+  const [name, ...others] = args;
+  if (name === undefined) throw badArguments('expected the name of a service: see `confetctl service list`');
+  if (others.length > 0) throw badArguments('too many arguments');
+  return name;
+}
+
+/** Warns of the recipes that have an error. */
+export async function recipesIn(confdir: string, { ports }: Invocation): Promise<Recipes> {
+  const { directory, warnings } = confdir === '' ? defaultDirectory() : { directory: confdir, warnings: [] };
+  const { recipes, problems } = await readCustomRecipes(directory, []);
+  for (const warning of [...warnings, ...problems.map(formatProblem)])
+    await ports.stderr(`warning: ${warning}\n`);
+  return recipes;
+}
+
+function isRecipe(found: RecipeOrError): found is Recipe {
+  return !('error' in found);
+}

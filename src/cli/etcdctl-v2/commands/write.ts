@@ -1,0 +1,118 @@
+import { buffer } from 'node:stream/consumers';
+import { flag } from '../../../lib/flags/index.js';
+import type { Parameters } from '../client.js';
+import { type Command, command, type Invocation, keyOf } from '../command.js';
+import { badArguments } from '../errors.js';
+import { type KeysRequest, keysRequest } from '../keys-api.js';
+
+/** The flag of commands that can set a TTL. */
+const TTL = {
+  ttl: flag.integer('time to live in seconds; 0 means that it does not expire'),
+};
+
+export const set = command({
+  synopsis: '[flags] <key> [value]',
+  description:
+    'Without <value>, it is read from standard input. A value that looks like a flag must follow --.',
+  flags: {
+    ...TTL,
+    'swap-with-value': flag.string('store only if this is the current value'),
+    'swap-with-index': flag.integer('store only if this is the current modified index', { min: 0 }),
+  },
+  run(invocation, { ttl, 'swap-with-value': value, 'swap-with-index': index }) {
+    const query = { prevValue: compared(value), prevIndex: compared(index) };
+    return store(invocation, ttl, { query });
+  },
+});
+
+export const mk = command({
+  synopsis: '[flags] <key> [value]',
+  description: 'Fails if the key exists. Without <value>, it is read from standard input.',
+  flags: {
+    'in-order': flag.boolean('create a key in the directory <key>, with a name that sorts after all others'),
+    ...TTL,
+  },
+  run: (invocation, { ttl, 'in-order': inOrder }) =>
+    store(invocation, ttl, inOrder ? { method: 'POST' } : { query: { prevExist: 'false' }, once: true }),
+});
+
+export const update = command({
+  synopsis: '[flags] <key> [value]',
+  description: 'Fails if the key doesn’t exist. Without <value>, it is read from standard input.',
+  flags: TTL,
+  run: (invocation, { ttl }) => store(invocation, ttl, { query: { prevExist: 'true' } }),
+});
+
+/** Stores the value that the second argument or standard input holds, and prints the response. */
+async function store(invocation: Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
+  const key = keyOf(invocation);
+  const [, given] = invocation.args;
+  const value = given ?? (await buffer(invocation.ports.stdin));
+  if (given === undefined && value.length === 0) throw badArguments('value required');
+  const form = { value, ttl: ttlOf(ttl) };
+  const client = await invocation.client();
+  await invocation.print(await keysRequest(client, { method: 'PUT', key, form, ...request }));
+}
+
+export const mkdir = directoryCommand('false', 'Fails if there is a key or a directory of that name.');
+export const setdir = directoryCommand(undefined, 'Fails if the directory exists.');
+export const updatedir = directoryCommand('true', 'Without --ttl, it no longer expires.');
+
+function directoryCommand(prevExist: string | undefined, description: string): Command {
+  return command({
+    synopsis: '[flags] <directory>',
+    description,
+    flags: TTL,
+    async run(invocation, flags) {
+      const key = keyOf(invocation);
+      const response = await keysRequest(await invocation.client(), {
+        method: 'PUT',
+        key,
+        query: { dir: 'true', prevExist },
+        form: { ttl: ttlOf(flags.ttl) },
+        once: prevExist === 'false',
+      });
+      if (invocation.globals.output !== 'simple') await invocation.print(response);
+    },
+  });
+}
+
+export const rm = command({
+  synopsis: '[flags] <key>',
+  flags: {
+    dir: flag.boolean('also delete an empty directory'),
+    recursive: flag.boolean('also delete a directory and everything in it', { short: 'r' }),
+    'with-value': flag.string('delete only if this is the current value'),
+    'with-index': flag.integer('delete only if this is the current modified index', { min: 0 }),
+  },
+  run: (invocation, flags) =>
+    remove(invocation, {
+      prevValue: compared(flags['with-value']),
+      prevIndex: compared(flags['with-index']),
+      dir: flags.dir ? 'true' : undefined,
+      recursive: flags.recursive ? 'true' : undefined,
+    }),
+});
+
+export const rmdir = command({
+  synopsis: '<directory>',
+  description: 'Also deletes a key, as in etcdctl.',
+  run: (invocation) => remove(invocation, { dir: 'true' }),
+});
+
+async function remove(invocation: Invocation, query: Parameters): Promise<void> {
+  const key = keyOf(invocation);
+  const client = await invocation.client();
+  const response = await keysRequest(client, { method: 'DELETE', key, query, once: true });
+  if (response.node.dir !== true || invocation.globals.output !== 'simple') await invocation.print(response);
+}
+
+/** The form's value for --ttl. */
+function ttlOf(ttl: number): string | undefined {
+  return ttl > 0 ? String(ttl) : undefined;
+}
+
+/** The query's value of a flag that compares; undefined if it isn't set. */
+function compared(flag: string | number): string | undefined {
+  return flag === '' || flag === 0 ? undefined : String(flag);
+}

@@ -1,0 +1,122 @@
+import type { sendUnaryData } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import {
+  RenderService,
+  RenderStatusResponse,
+  ResourceStatus,
+} from '../../../../../src/proto/generated/render.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { type FakeServer, NOBODY, serve } from '../../../client/servers.js';
+
+/** A daemon with a source that was seen 90 s ago, and has been as it is for 30 s. */
+async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer> {
+  const now = Date.now();
+  const status = RenderStatusResponse.fromPartial({
+    source: 'etcdv3',
+    sourceRevision: 57,
+    sourceRevisionAt: now - 90_000,
+    sourceSince: now - 30_000,
+    sourceWhere: 'h1:2379',
+    ...source,
+  });
+  return await serve([
+    [
+      RenderService,
+      {
+        status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) => callback(null, status),
+        wait: () => {},
+      },
+    ],
+  ]);
+}
+
+/** What `render status` prints of a source. */
+async function printed(source: Partial<RenderStatusResponse>, ...args: readonly string[]): Promise<string> {
+  const server = await daemon(source);
+  try {
+    const { stdout, stderr } = await confetctl(['render', 'status', ...args, '--endpoints', server.endpoint]);
+    expect(stderr).toBe('');
+    return stdout;
+  } finally {
+    server.stop();
+  }
+}
+
+const cutOff = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
+
+test('says where keys come from, how new they are, and since when none came', async () => {
+  expect(await printed({ sourceState: 'connected' }, '-w', 'table')).toMatch(
+    /^source etcdv3 at revision 57, seen 1m3\ds ago: connected to h1:2379\n/,
+  );
+  expect(await printed(cutOff, '-w', 'table')).toMatch(
+    /^source etcdv3 at revision 57, seen 1m3\ds ago: lost since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ \(3\ds\): cut off; from the leader\n/,
+  );
+  expect(
+    await printed({ sourceState: 'connecting', sourceRevision: 0, sourceRevisionAt: 0 }, '-w', 'table'),
+  ).toMatch(/^source etcdv3 at revision 0: connecting since \S+ \(3\ds\)\n/);
+});
+
+test('says that nothing is followed where no resource wants a key', async () => {
+  expect(await printed({ sourceState: 'idle' })).toMatch(/^source etcdv3: no keys are needed\n/);
+});
+
+test('the same as JSON and as fields', async () => {
+  const time = expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/);
+  expect(JSON.parse(await printed(cutOff, '-w', 'json'))).toMatchObject({
+    source: 'etcdv3',
+    source_revision: 57,
+    source_seen: time,
+    source_state: 'lost',
+    source_since: time,
+    source_where: 'h1:2379',
+    source_error: 'cut off\nfrom the leader',
+  });
+  expect(JSON.parse(await printed({ sourceRevisionAt: 0 }, '-w', 'json'))).toMatchObject({
+    source_seen: null,
+  });
+  const fields = await printed(cutOff, '-w', 'fields');
+  expect(fields).toContain('"SourceState" : "lost"\n');
+  expect(fields).toMatch(/"SourceSince" : "\d{4}-.*Z"\n/);
+  expect(fields).toContain('"SourceWhere" : "h1:2379"\n');
+});
+
+test('shows only the files that are named, by path or resource, and says which there are', async () => {
+  const resources = ['/etc/a', '/etc/b', '/etc/c'].map((dest) =>
+    ResourceStatus.fromPartial({ dest, name: dest.slice(-1), state: 'in_sync', appliedRevision: 3 }),
+  );
+  const source = { source: 'embedded', resources };
+  expect(await printed(source, '/etc/a', 'c')).toBe('ok      /etc/a  rev 3\nok      /etc/c  rev 3\n');
+  const server = await daemon(source);
+  const run = await confetctl(['render', 'status', '/etc/x', '--endpoints', server.endpoint]);
+  server.stop();
+  expect(run).toMatchObject({
+    exitCode: 1,
+    stderr: 'Error: no resource has dest /etc/x; there are: /etc/a, /etc/b, /etc/c\n',
+  });
+});
+
+test('shows every host in --endpoints, and fails if one doesn’t answer', async () => {
+  const servers = [await daemon({ sourceRevision: 3 }), await daemon({ sourceRevision: 4 }), await serve([])];
+  const [a = '', b = '', etcd = ''] = servers.map(({ endpoint }) => endpoint);
+  const status = (...args: readonly string[]) =>
+    confetctl(['render', 'status', '--endpoints', [a, NOBODY, b, etcd].join(), ...args]);
+  try {
+    const { exitCode, stdout } = await status();
+    expect(stdout).toMatch(
+      new RegExp(
+        `^${a}\nsource etcdv3 at revision 3,.*\n\n${NOBODY}\n.*ECONNREFUSED.*\n\n${b}\nsource etcdv3 at revision 4,.*\n\n${etcd}\nthis server renders no files: .*\n$`,
+        's',
+      ),
+    );
+    expect(exitCode).toBe(1);
+    expect(JSON.parse((await status('-w', 'json')).stdout)).toEqual([
+      expect.objectContaining({ endpoint: a, source_revision: 3 }),
+      { endpoint: NOBODY, error: expect.stringContaining('ECONNREFUSED') },
+      expect.objectContaining({ endpoint: b, source_revision: 4 }),
+      { endpoint: etcd, error: expect.stringContaining('renders no files') },
+    ]);
+    expect((await confetctl(['render', 'status', '--endpoints', `${a},${b},${etcd}`])).exitCode).toBe(0);
+  } finally {
+    for (const server of servers) server.stop();
+  }
+});

@@ -1,0 +1,184 @@
+import type { sendUnaryData } from '@grpc/grpc-js';
+import { describe, expect, test } from 'vitest';
+import {
+  RenderService,
+  type RenderWhyRequest,
+  RenderWhyResponse,
+  ResourceStatus,
+  ServiceStatus,
+} from '../../../../../src/proto/generated/render.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { serve } from '../../../client/servers.js';
+
+const NOW = Date.now();
+
+/** An answer as it comes over the wire: what isn't given is left out. */
+const held = ResourceStatus.fromPartial({
+  name: 'web',
+  src: 'w.hbs',
+  dest: '/etc/web',
+  state: 'held',
+  appliedRevision: 5,
+  wantedRevision: 7,
+});
+const answer = RenderWhyResponse.fromPartial({
+  file: '/c/conf.d/web.toml',
+  line: 3,
+  templateFiles: ['/c/templates/w.hbs'],
+  known: true,
+  hasRevisions: true,
+});
+
+async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[]) {
+  const asked: RenderWhyRequest[] = [];
+  const server = await serve([
+    [
+      RenderService,
+      {
+        why: (call: { request: RenderWhyRequest }, callback: sendUnaryData<RenderWhyResponse>) => {
+          asked.push(call.request);
+          callback(null, { ...answer, status: held, ...more });
+        },
+      },
+    ],
+  ]);
+  try {
+    const run = await confetctl(['render', 'why', ...args, '--endpoints', server.endpoint]);
+    return { ...run, asked };
+  } finally {
+    server.stop();
+  }
+}
+
+describe('render why', () => {
+  test('asks for a path from this directory, and for a name', async () => {
+    const { asked } = await why({}, 'web', '--limit', '7');
+    expect(asked).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
+  });
+
+  test('says why a file is held, and how far it is behind', async () => {
+    const status = { ...held, lastError: 'paused\nby hand', pending: 'render' };
+    const { stdout } = await why({ status }, 'web');
+    expect(stdout).toContain(
+      '/etc/web: held at revision 5, the keys are at 7\n  because     paused; by hand\n  to do       render\n',
+    );
+  });
+
+  test('tells each step of a service, and what it said', async () => {
+    const reload = { type: 'reload', ok: true, text: 'SIGHUP to 12', durationMs: 1 };
+    const proof = { type: 'proof', ok: false, text: 'no new workers', durationMs: 3001 };
+    const service = ServiceStatus.fromPartial({
+      name: 'nginx',
+      at: NOW - 12_000,
+      status: 'rejected',
+      reason: 'no new workers after 3 s',
+      output: 'bind() failed\nstill could not bind()',
+      steps: [reload, proof],
+      restored: { name: 'nginx', status: 'active', reason: '2 new workers', steps: [reload] },
+    });
+    const { stdout } = await why(
+      { status: { ...held, service, lines: { added: 2, removed: 0, revision: 7 } } },
+      'web',
+    );
+    expect(stdout).toContain(
+      [
+        '    reload    SIGHUP to 12, took 1.0 ms',
+        '    proof     no new workers (failed), took 3.0 s',
+        '  it said     bind() failed',
+        '              still could not bind()',
+        '  restored    nginx uses the file: 2 new workers',
+        '    reload    SIGHUP to 12, took 1.0 ms',
+        '',
+      ].join('\n'),
+    );
+    expect(stdout).toMatch(/^ {2}nginx {7}refused the file, 1\ds ago: no new workers after 3 s$/m);
+  });
+
+  test('keeps attempts of different revisions apart, and names the commands', async () => {
+    const run = { at: NOW - 12_000, ok: true, outcome: 'exit 0', durationMs: 2 };
+    const service = {
+      name: 'nginx',
+      at: NOW - 12_000,
+      status: 'active',
+      reason: '2 new workers',
+      revision: 5,
+    };
+    const status = ResourceStatus.fromPartial({
+      ...held,
+      check: { ...run, outcome: 'exit 1', command: 'nginx -t -c /etc/web', revision: 7 },
+      service,
+      lines: { added: 2, removed: 0, revision: 7 },
+    });
+    const pass = { at: NOW, durationMs: 1, trigger: 'change', outcome: 'failed', reason: '', times: 1 };
+    const caused = { ...pass, revision: 7, cause: undefined };
+    const cause = { revision: 7, at: NOW, count: 0, keys: [] };
+    const verify = { ...run, command: 'test -f a', revision: 5 };
+    const { stdout } = await why({ status, verify, cause, caused }, 'web');
+    expect(stdout).toMatch(
+      new RegExp(
+        [
+          ' {2}then {8}failed at revision 7, .*',
+          ' {2}lines {7}2 added, 0 removed',
+          ' {2}check {7}nginx -t -c /etc/web: exit 1, 1\\ds ago, took 2.0 ms',
+          'before that, at revision 5:',
+          ' {2}verify {6}test -f a: exit 0, 1\\ds ago, took 2.0 ms',
+          ' {2}nginx {7}uses the file, 1\\ds ago: 2 new workers',
+        ].join('\n'),
+      ),
+    );
+  });
+
+  test('counts what is left out of lists and causes', async () => {
+    const { stdout } = await why(
+      {
+        keys: { count: 100_000, list: [{ key: '/a', exists: true, revision: 3 }] },
+        cause: {
+          revision: 7,
+          at: NOW - 90_000,
+          count: 12,
+          keys: [
+            {
+              key: '/a',
+              revision: 7,
+              deleted: false,
+              author: 'alice through m1',
+              changedAt: 1_798_000_327_000,
+            },
+          ],
+        },
+      },
+      'web',
+    );
+    expect(stdout).toContain('keys: 100000\n  /a  revision 3\n  and 99999 more (--limit)\n');
+    expect(stdout).toMatch(
+      /last change: revision 7, \S+ \(1m3\ds ago\)\n {2}put {9}\/a {2}revision 7, by alice through m1 at 2026-12-23T04:32:07Z\n {14}and 11 more\n/,
+    );
+  });
+
+  test('lets no name steer the terminal', async () => {
+    const key = '/\u001b[2J\nkeys: 0';
+    const { stdout } = await why({ keys: { count: 1, list: [{ key, exists: false, revision: 0 }] } }, 'web');
+    expect(Buffer.from(stdout, 'latin1').toString('utf8')).toContain(
+      "  /\u{fffd}[2J\u{fffd}keys: 0  doesn't exist\n",
+    );
+  });
+
+  test('says so where no render has told what the file depends on', async () => {
+    const { stdout } = await why({ known: false, subtrees: ['/app', ''] }, 'web');
+    expect(stdout).toContain('not rendered yet: every key of /app/, / counts\n');
+  });
+
+  test('leaves revisions out where the source has none', async () => {
+    const keys = { count: 1, list: [{ key: '/a', exists: true, revision: 0 }] };
+    const globs = { count: 1, list: [{ glob: '/b/*', matches: 2, revision: 0 }] };
+    const { stdout } = await why({ hasRevisions: false, keys, globs }, 'web');
+    expect(stdout).toContain('keys: 1\n  /a\n');
+    expect(stdout).toContain('globs: 1\n  /b/*  2 keys\n');
+  });
+
+  test('refuses a missing path, a second one, and formats that it does not have', async () => {
+    expect((await why({})).stderr).toContain('render why needs the path of a file');
+    expect((await why({}, 'a', 'b')).stderr).toContain('render why takes one file');
+    expect((await why({}, 'a', '-w', 'fields')).stderr).toContain('fields not supported as output format');
+  });
+});

@@ -1,0 +1,197 @@
+import { type sendUnaryData, status } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import type { HostReport } from '../../../../../src/fleet/report.js';
+import { KVService, PutResponse, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
+import {
+  type ChangesRequest,
+  ChangesResponse,
+  HistoryService,
+  KeyChange,
+} from '../../../../../src/proto/generated/history.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { serve } from '../../../client/servers.js';
+
+const REVISION = 57;
+/** The revision of the newest change below /old. */
+const OLD = 50;
+const WELL: HostReport = {
+  revision: REVISION,
+  total: 4,
+  subtrees: ['/web'],
+  files: [],
+  troubled: 0,
+  waiting: [],
+  pending: 0,
+  errors: [],
+};
+
+/**
+ * Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of a silent one.
+ * The host `restarted` is back at the second look.
+ */
+async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...args: readonly string[]) {
+  let reads = 0;
+  const keys = Object.entries(hosts).flatMap(([host, report]) => {
+    const name = host.replace('!', '');
+    return [
+      [`/_confetd/hosts/${name}`, JSON.stringify({ ...WELL, ...report })],
+      ...(host === name ? [[`/_confetd/alive/${name}`, '1']] : []),
+    ];
+  });
+  const kvs = keys.map(([key = '', value = '']) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
+  const range = (_call: unknown, done: sendUnaryData<RangeResponse>): void => {
+    if (++reads === 2) kvs.push({ key: Buffer.from('/_confetd/alive/restarted'), value: Buffer.from('1') });
+    done(null, RangeResponse.fromPartial({ header: { revision: REVISION }, kvs }));
+  };
+  const put = (_call: unknown, done: sendUnaryData<PutResponse>): void =>
+    done(null, PutResponse.fromPartial({ header: { revision: REVISION } }));
+  const changes = (
+    { request }: { readonly request: ChangesRequest },
+    done: sendUnaryData<ChangesResponse>,
+  ): void => {
+    const revision = request.key.toString().startsWith('/old') ? OLD : REVISION;
+    done(null, ChangesResponse.fromPartial({ changes: [KeyChange.fromPartial({ revision })] }));
+  };
+  const server = await serve([
+    [KVService, { range, put }],
+    [HistoryService, { changes }],
+  ]);
+  try {
+    return await confetctl([...args, '--endpoints', server.endpoint]);
+  } finally {
+    server.stop();
+  }
+}
+
+test('fleet wait: a problem of many lines, with control characters, takes one line', async () => {
+  const errors = ['/etc/confetd/conf.d/a.toml:1:1: \u001b[2Jbad\n1 | bad'];
+  const { stdout, exitCode } = await fleet({ m1: {}, m2: { errors } }, 'fleet', 'wait');
+  expect(exitCode).toBe(1);
+  expect(Buffer.from(stdout, 'latin1').toString()).toBe(
+    'm1  applied\nm2  failed: /etc/confetd/conf.d/a.toml:1:1: \ufffd[2Jbad\n',
+  );
+});
+
+test('fleet wait: if hosts are still working, no problem is looked for', async () => {
+  const { stderr } = await fleet({ m1: {}, m2: { revision: 3 } }, 'fleet', 'wait', '--timeout', '0s');
+  expect(stderr).toContain('see `confetctl rollout status`');
+});
+
+test('fleet status: a host that lacks a change of its keys is pending, and all others show the same revision', async () => {
+  const hosts = { m1: {}, m2: { revision: OLD }, m3: { revision: OLD, subtrees: ['/old'] } };
+  expect((await fleet(hosts, 'fleet', 'status')).stdout).toBe(
+    'pending m2  4 files, rev 50, wanted 57\nok      m1  4 files, rev 57\nok      m3  4 files, rev 57\n',
+  );
+});
+
+test('files that wait are named with their reason, also if their host has reported the revision before', async () => {
+  const reason = 'waits for its turn in the rollout of web';
+  const late = { waiting: [{ dest: '/a', revision: 40, reason }], pending: 1 };
+  const hosts = { m1: {}, m2: late, m3: late };
+  expect((await fleet(hosts, 'fleet', 'status')).stdout).toContain(
+    `pending m2  1 of 4 files not in sync, rev 57\n    /a, rev 40: ${reason}\n`,
+  );
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toContain(`/a is waiting on m2, m3\n    ${reason}\n`);
+  expect(await fleet(hosts, 'fleet', 'wait', '--timeout', '0s')).toMatchObject({
+    exitCode: 1,
+    stdout: `m1  applied\nm2  /a: ${reason}\nm3  /a: ${reason}\n`,
+  });
+});
+
+test('put --wait --fleet waits for the first report of a host that has just been started', async () => {
+  expect(await fleet({ 'restarted!': {} }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
+    exitCode: 0,
+    stdout: 'OK\nrestarted  applied\n',
+  });
+});
+
+test('put --wait --fleet: a file that failed earlier is no failure of another key', async () => {
+  const failed = {
+    dest: '/old.conf',
+    state: 'failed',
+    revision: 40,
+    reason: 'bad',
+    subtrees: ['/old'],
+  } as const;
+  const m1 = { subtrees: ['/old', '/web'], files: [failed], troubled: 1 };
+  expect(await fleet({ m1 }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
+    exitCode: 0,
+    stdout: 'OK\nm1  applied\n',
+  });
+  expect(await fleet({ m1 }, 'fleet', 'wait')).toMatchObject({
+    exitCode: 1,
+    stdout: 'm1  failed: /old.conf\n',
+  });
+});
+
+test.each([
+  ['status', 'fleet', 'status'],
+  ['wait', 'fleet', 'wait', '--timeout', '0s'],
+])('fleet %s fits on 80 columns', async (_name, ...args) => {
+  const { stdout } = await fleet(
+    { 'web-17.frontend.eu-west-1.example.com!': { revision: 3, troubled: 2 } },
+    ...args,
+  );
+  expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
+  expect(stdout).toContain('not running, or cut off');
+});
+
+test('put --wait --fleet: a user who may not see other hosts is told what is missing', async () => {
+  const server = await serve([
+    [
+      KVService,
+      {
+        put: (_call: unknown, done: sendUnaryData<PutResponse>) =>
+          done(null, PutResponse.fromPartial({ header: { revision: REVISION } })),
+        range: (_call: unknown, done: sendUnaryData<RangeResponse>) =>
+          done({ code: status.PERMISSION_DENIED, details: 'etcdserver: permission denied' }),
+      },
+    ],
+  ]);
+  const { stdout, stderr, exitCode } = await confetctl([
+    'put',
+    '--wait',
+    '--fleet',
+    '/web/a',
+    '1',
+    '--endpoints',
+    server.endpoint,
+  ]);
+  server.stop();
+  expect(exitCode).toBe(1);
+  expect(stdout).toBe('OK\n');
+  expect(stderr).toContain('this user may not see what other hosts have applied');
+});
+
+test('a host that keeps its file because a rollout was halted has not failed, and comes after the one that has', async () => {
+  const file = { dest: '/a', revision: 40, subtrees: ['/web'] };
+  const reason = 'the rollout was halted at m2; `confetctl rollout resume web` continues it';
+  const hosts = {
+    m1: { files: [{ ...file, state: 'held', reason }], troubled: 1 },
+    m2: { files: [{ ...file, state: 'failed', reason: 'bad' }], troubled: 1 },
+  } as const;
+  expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  held: /a\nm2  failed: /a\n');
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
+});
+
+test('fleet why prints the commands to run on the host of a file, with names quoted for a shell', async () => {
+  const file = {
+    dest: '/a b;$(touch marker)',
+    state: 'failed',
+    revision: 1,
+    reason: 'bad',
+    subtrees: [],
+  } as const;
+  const { stdout } = await fleet({ m1: { files: [file], troubled: 1 }, '--m 2!': {} }, 'fleet', 'why');
+  expect(stdout).toContain(
+    "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
+  );
+  expect(stdout).toContain("`confetctl fleet forget -- '--m 2'`");
+});
+
+test('fleet wait: a host that can’t get the change says why', async () => {
+  const m2 = { revision: 0, errors: ['permission denied'] };
+  const { stdout, stderr } = await fleet({ m1: {}, m2 }, 'fleet', 'wait', '--timeout', '0s');
+  expect(stdout).toBe('m1  applied\nm2  still at revision 0: permission denied\n');
+  expect(stderr).toContain('see `confetctl fleet why`');
+});

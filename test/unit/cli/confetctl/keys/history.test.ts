@@ -1,0 +1,125 @@
+import type { sendUnaryData } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import {
+  ChangeOrigin,
+  type ChangesRequest,
+  ChangesResponse,
+  HistoryService,
+  KeyChange,
+  KeyChange_Kind,
+} from '../../../../../src/proto/generated/history.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { serve } from '../../../client/servers.js';
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const origin = ChangeOrigin.fromPartial({
+  timeMs: new Date(2026, 11, 23, 3, 12, 7).getTime(),
+  member: 0xabcn,
+  memberName: 'm1',
+});
+const put = KeyChange.fromPartial({ key: bytes('/a'), revision: 7, value: bytes('new'), origin });
+
+/** Runs the command against a server that returns these pages, one after the other. */
+async function history(pages: readonly Partial<ChangesResponse>[], ...args: readonly string[]) {
+  const asked: ChangesRequest[] = [];
+  const answer = (call: { request: ChangesRequest }, done: sendUnaryData<ChangesResponse>): void => {
+    const page = pages[asked.length] ?? {};
+    asked.push(call.request);
+    done(null, { ...ChangesResponse.fromPartial({}), ...page });
+  };
+  const server = await serve([[HistoryService, { changes: answer }]]);
+  try {
+    const { stdout } = await confetctl(['history', ...args, '--endpoints', server.endpoint]);
+    return { stdout: Buffer.from(stdout, 'latin1').toString(), asked };
+  } finally {
+    server.stop();
+  }
+}
+
+test('shows who did what, and when', async () => {
+  const changes = [
+    { ...put, previousValue: bytes('old'), origin: { ...origin, user: 'alice', certificate: 'web-1' } },
+    { ...put, revision: 6, origin: { ...origin, certificate: 'web-1' } },
+    { ...put, kind: KeyChange_Kind.LEASE_END, revision: 5, value: undefined, previousValue: bytes('x') },
+    { ...put, kind: KeyChange_Kind.DELETE, revision: 4, value: undefined, origin: undefined },
+  ];
+  if (changes[2]?.origin)
+    changes[2] = { ...changes[2], origin: { ...origin, byMember: true, memberName: '' } };
+  const { stdout, asked } = await history([{ changes, compactRevision: 3 }], '/a', '--rev', '9');
+  expect(stdout).toBe(
+    [
+      '7  2026-12-23 03:12:07  alice through m1              "old" → "new"',
+      '6  2026-12-23 03:12:07  certificate web-1 through m1  created: "new"',
+      '5  2026-12-23 03:12:07  member abc itself             deleted (lease ended): "x"',
+      '4  unknown time         unknown author                deleted',
+      'older changes were compacted at revision 3',
+      '',
+    ].join('\n'),
+  );
+  expect(asked).toMatchObject([{ key: bytes('/a'), rangeEnd: bytes(''), revision: 9, limit: 100 }]);
+});
+
+test('reads page after page, up to the limit', async () => {
+  const pages = [8, 7, 6].map((revision) => ({
+    changes: [{ ...put, revision }],
+    next: { revision, sub: 0 },
+  }));
+  const { stdout, asked } = await history(pages, '/a', '--prefix', '--limit', '2');
+  expect(stdout.split('\n')).toEqual([
+    '8  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
+    '7  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
+    'there are older changes: --limit 0 shows all',
+    '',
+  ]);
+  expect(asked).toMatchObject([
+    { rangeEnd: bytes('/b'), limit: 2 },
+    { limit: 1, next: { revision: 8 } },
+  ]);
+});
+
+test('reads all pages without a limit', async () => {
+  const next = { revision: 7, sub: 0 };
+  const pages = [{ changes: [put], next }, { changes: [put], next }, { changes: [put] }];
+  const { stdout, asked } = await history(pages, '/a', '--limit', '0');
+  expect(stdout.split('\n')).toHaveLength(4);
+  expect(asked.map(({ limit }) => limit)).toEqual([0, 0, 0]);
+});
+
+test('shows where long values differ', async () => {
+  const same = 'ä'.repeat(1_000);
+  const change = { ...put, previousValue: bytes(`${same}1`), value: bytes(`${same}2${same}`) };
+  const { stdout } = await history([{ changes: [change] }], '/a');
+  expect(stdout).toContain(
+    `…"${'ä'.repeat(8)}1" (2001 bytes) → …"${'ä'.repeat(8)}2${'ä'.repeat(21)}"… (4001 bytes)`,
+  );
+});
+
+test('has all values in JSON', async () => {
+  const { stdout } = await history([{ changes: [put], compactRevision: 3 }], '/a', '-w', 'json');
+  expect(JSON.parse(stdout)).toEqual({
+    changes: [
+      {
+        revision: 7,
+        type: 'put',
+        key: 'L2E=',
+        value: 'bmV3',
+        time: new Date(origin.timeMs).toISOString(),
+        user: '',
+        certificate: '',
+        member: 'abc',
+        member_name: 'm1',
+        by_member: false,
+      },
+    ],
+    more: false,
+    compact_revision: 3,
+  });
+});
+
+test('says what etcd lacks', async () => {
+  const server = await serve([]);
+  const { stderr, exitCode } = await confetctl(['history', '/a', '--endpoints', server.endpoint]);
+  server.stop();
+  expect(exitCode).toBe(1);
+  expect(stderr).toMatch(/^Error: this server records no authors of changes: it is etcd; .*\n$/);
+});

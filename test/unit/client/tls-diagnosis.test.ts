@@ -1,0 +1,67 @@
+import { readFile } from 'node:fs/promises';
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import tls from 'node:tls';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { diagnoseTlsFailure } from '../../../src/client/tls-diagnosis.js';
+import type { TlsOptions } from '../../../src/client/tls-options.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { Certificates, type Pair } from '../server/certificates.js';
+
+const names = { cert: '--cert c.crt', ca: '--cacert ca.crt' };
+let files: Certificates;
+let ca: Pair;
+let good: Pair;
+let server: Server | undefined;
+
+beforeAll(async () => {
+  files = await Certificates.create();
+  ca = await files.authority('ca');
+  good = await files.issue('good', ca, 'IP:127.0.0.1');
+});
+afterEach(() => server?.close());
+afterAll(() => files.remove());
+
+async function fault(serving: Pair | undefined, own?: Pair, more: Partial<TlsOptions> = {}) {
+  const context = serving && {
+    cert: await readFile(serving.certFile),
+    key: await readFile(serving.keyFile),
+    ca: await readFile(ca.certFile),
+    ALPNProtocols: ['h2'],
+    requestCert: true,
+  };
+  server =
+    context === undefined
+      ? createServer((socket) => socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n'))
+      : tls.createServer(context, (socket) => socket.on('error', () => {}));
+  const listening = server;
+  await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve));
+  const { port } = listening.address() as AddressInfo;
+  const pair = own && { cert: await readFile(own.certFile), key: await readFile(own.keyFile) };
+  const options = { ca: await readFile(ca.certFile), names, ...pair, ...more };
+  return await diagnoseTlsFailure({ host: '127.0.0.1', port }, options, new NodeClock());
+}
+
+test('what is wrong with the server’s certificate, and what would be right', async () => {
+  const other = await files.authority('other');
+  expect(await fault(await files.issue('a', other, 'IP:127.0.0.1'))).toBe(
+    "the server's certificate is not signed by a trusted CA, but by CN=other: --cacert ca.crt must contain its certificate",
+  );
+  expect(await fault(await files.issue('b', ca, 'DNS:db.example'))).toContain(
+    "the server's certificate is for DNS:db.example, not for 127.0.0.1",
+  );
+  expect(await fault(await files.issue('c', ca, 'IP:127.0.0.1', true))).toMatch(
+    /has expired \(valid until Jan/,
+  );
+});
+
+test('what is wrong with the client’s certificate', async () => {
+  expect(await fault(good)).toBe('the server requires a client certificate: set --cert c.crt and its key');
+  expect(await fault(good, await files.issue('d', ca, 'DNS:d', true))).toMatch(/^--cert c.crt has expired/);
+  const foreign = await files.issue('e', await files.authority('third'), 'DNS:e');
+  expect(await fault(good, foreign)).toMatch(/^the server refuses --cert c.crt: .* CN=third/);
+});
+
+test('a server without TLS, and one with which nothing is wrong', async () => {
+  expect(await fault(undefined)).toContain('the server does not use TLS');
+  expect(await fault(good, good)).toBeUndefined();
+});
