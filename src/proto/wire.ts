@@ -22,21 +22,21 @@ const LONG = new DataView(new ArrayBuffer(8));
 export class BinaryReader {
   pos = 0;
   readonly len: number;
-  /** Number of messages around the next field. */
+  /** The nesting depth of the next field. */
   depth = 0;
   readonly #bytes: Buffer;
-  readonly #shares: boolean;
+  readonly #isZeroCopy: boolean;
   #low = 0;
   #high = 0;
 
-  /** With `shares`, fields of type bytes are views of `bytes`, which then must not change; otherwise they are copies. */
-  constructor(bytes: Uint8Array, shares = false) {
+  /** With `isZeroCopy`, fields of type bytes are views of `bytes`, which then must not change; otherwise they are copies. */
+  constructor(bytes: Uint8Array, isZeroCopy = false) {
     this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     this.len = bytes.length;
-    this.#shares = shares;
+    this.#isZeroCopy = isZeroCopy;
   }
 
-  /** A tag, a length or a number. Its lower half alone would make another message of damaged bytes. */
+  /** Reads a tag, a length or a number. Throws above 32 bits: truncating would turn damaged bytes into a valid message. */
   uint32(): number {
     // Most values, including all tags of fields up to 15, have one byte.
     const byte = this.#bytes[this.pos];
@@ -73,7 +73,7 @@ export class BinaryReader {
     return BigInt.asUintN(64, this.int64());
   }
 
-  /** The nearest safe integer: the checks behind it then refuse the number, and the call doesn't fail here. */
+  /** Clamps to the nearest safe integer, so that the request's own validation rejects the number with a useful error. */
   int64Number(): number {
     this.#readLong();
     const number = (this.#high | 0) * TWO_32 + this.#low;
@@ -86,20 +86,20 @@ export class BinaryReader {
   }
 
   double(): number {
-    return this.#bytes.readDoubleLE(this.#pass(8));
+    return this.#bytes.readDoubleLE(this.#advance(8));
   }
 
   string(): string {
     const length = this.uint32();
-    const start = this.#pass(length);
+    const start = this.#advance(length);
     return this.#bytes.toString('utf8', start, start + length);
   }
 
   bytes(): Buffer {
     const length = this.uint32();
-    const start = this.#pass(length);
+    const start = this.#advance(length);
     const view = this.#bytes.subarray(start, start + length);
-    return this.#shares ? view : Buffer.from(view);
+    return this.#isZeroCopy ? view : Buffer.from(view);
   }
 
   /** Must be called after the last field of a message: a field may not be longer than its message. */
@@ -115,13 +115,13 @@ export class BinaryReader {
         this.#readLong();
         break;
       case WireType.Bit64:
-        this.#pass(8);
+        this.#advance(8);
         break;
       case WireType.Bit32:
-        this.#pass(4);
+        this.#advance(4);
         break;
       case WireType.LengthDelimited:
-        this.#pass(this.uint32());
+        this.#advance(this.uint32());
         break;
       case WireType.StartGroup:
         this.#skipGroup();
@@ -137,8 +137,8 @@ export class BinaryReader {
     this.depth--;
   }
 
-  /** Returns the position before the bytes that were passed. */
-  #pass(bytes: number): number {
+  /** Skips `bytes` bytes, and returns the position before them. */
+  #advance(bytes: number): number {
     const start = this.pos;
     if (bytes > this.len - start) throw new RangeError('premature EOF');
     this.pos = start + bytes;
@@ -173,11 +173,11 @@ export function wrongWireType(tag: number): Error {
 /** Short messages stay where they are written, one after the other in a buffer of this size. */
 const SHARED_BYTES = 8 * 1024;
 const SHORT_BYTES = SHARED_BYTES / 4;
-/** Long ones are written in a buffer that is used again, unless it is larger than this. */
-const KEPT_BYTES = 4 * 1024 * 1024;
+/** Long messages are written to a reused buffer, unless it is larger than this. */
+const MAX_REUSED_BYTES = 4 * 1024 * 1024;
 
 let shared = EMPTY;
-/** Where the next short message begins. */
+/** The offset of the next short message in `shared`. */
 let sharedFrom = 0;
 let spare = EMPTY;
 
@@ -186,7 +186,7 @@ export class BinaryWriter {
   #bytes = shared;
   #from = sharedFrom;
   #length = sharedFrom;
-  /** Where the messages begin that aren't complete, counted from the beginning of the outermost one. */
+  /** The offsets of the unfinished nested messages, relative to the outermost one. */
   readonly #starts: number[] = [];
 
   constructor() {
@@ -195,14 +195,14 @@ export class BinaryWriter {
     sharedFrom = 0;
   }
 
-  /** The message. The writer can't be used any more. */
+  /** Returns the message. The writer can't be used afterwards. */
   finish(): Buffer {
     const bytes = this.#bytes;
     const message = bytes.subarray(this.#from, this.#length);
     if (bytes.length === SHARED_BYTES) {
       shared = bytes;
       sharedFrom = this.#length;
-    } else if (bytes.length > 0 && bytes.length <= KEPT_BYTES) {
+    } else if (bytes.length > 0 && bytes.length <= MAX_REUSED_BYTES) {
       spare = bytes;
       return Buffer.from(message);
     }

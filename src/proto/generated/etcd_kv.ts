@@ -11,18 +11,18 @@ export const protobufPackage = "mvccpb";
 
 export const protobufFileName = "etcd_kv.proto";
 
-/** The two records every etcd v3 client knows: a stored key and what happened to one. */
+/** The basic records of etcd's v3 API: a key-value pair, and an event. */
 
 export interface KeyValue {
   key: Buffer;
-  /** Revision of the put that began this key's current life. */
+  /** Revision of the put that created the key. */
   createRevision: number;
   /** Revision of the last put. */
   modRevision: number;
-  /** Puts since the key's creation; a delete starts it over. */
+  /** Puts since the key's creation; a delete resets it. */
   version: number;
   value: Buffer;
-  /** The lease whose end deletes the key; 0 for none. */
+  /** The lease that the key is attached to; 0 for none. */
   lease: bigint;
 }
 
@@ -32,7 +32,7 @@ export interface Event {
   kv:
     | KeyValue
     | undefined;
-  /** The pair just before the event, where the watcher asked for it and it isn't compacted. */
+  /** The pair just before the event, if the watcher requested it and it isn't compacted. */
   prevKv: KeyValue | undefined;
 }
 

@@ -32,7 +32,7 @@ export enum AlarmType {
   Corrupt = 2,
 }
 
-/** Sent with every answer: who answered, at which store revision and raft term. */
+/** Sent with every response: the responding member, its store revision and its raft term. */
 export interface ResponseHeader {
   clusterId: bigint;
   memberId: bigint;
@@ -159,7 +159,7 @@ export enum Compare_CompareTarget {
   Lease = 4,
 }
 
-/** All compares hold: success runs, else failure; every write in it shares one revision. */
+/** Runs `success` if all comparisons are true, otherwise `failure`. All writes share one revision. */
 export interface TxnRequest {
   compare: Compare[];
   success: RequestOp[];
@@ -172,7 +172,7 @@ export interface TxnResponse {
   responses: ResponseOp[];
 }
 
-/** Forgets history before revision; physical answers only when it is gone from the disk too. */
+/** Discards the history before `revision`. With `physical`, the response waits until it is deleted from the disk. */
 export interface CompactionRequest {
   revision: number;
   physical: boolean;
@@ -440,7 +440,7 @@ export interface DowngradeResponse {
 export interface StatusRequest {
 }
 
-/** Of this member alone; leader 0 means none is known. */
+/** The status of this member; `leader` is 0 if none is known. */
 export interface StatusResponse {
   header: ResponseHeader | undefined;
   version: string;

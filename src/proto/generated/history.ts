@@ -13,7 +13,7 @@ export const protobufPackage = "confetdpb";
 
 export const protobufFileName = "history.proto";
 
-/** Our own service beside etcd's: who changed which keys, and when. */
+/** confetd's addition to etcd's API: the changes of keys, with their authors and times. */
 
 export interface ChangesRequest {
   /** One key, or a range of keys, as in etcd's RangeRequest. */
@@ -23,7 +23,7 @@ export interface ChangesRequest {
   revision: number;
   /** 0: as many as the response can hold. */
   limit: number;
-  /** Answer from the state of this member, without asking the others. */
+  /** Read from this member's state, without confirming with the leader that it is current. */
   serializable: boolean;
   /** The `next` of the previous response, to continue after it. `revision` is ignored then. */
   next: ChangePlace | undefined;
@@ -72,7 +72,7 @@ export enum KeyChange_Kind {
   LEASE_END = 2,
 }
 
-/** Who made a revision, and when. */
+/** The author and time of a revision. */
 export interface ChangeOrigin {
   /** When it was proposed: Unix time in milliseconds, by the clock of that member. */
   timeMs: number;
@@ -83,7 +83,7 @@ export interface ChangeOrigin {
   /** The member that proposed it. The name is empty if that member is no longer in the cluster. */
   member: bigint;
   memberName: string;
-  /** The member did it by itself, such as expiring a lease. */
+  /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
 }
 

@@ -34,10 +34,10 @@ export const protobufPackage = "memberpb";
 
 export const protobufFileName = "member.proto";
 
-/** What a member proposes: the data of a normal raft entry. Field numbers are never used again. */
+/** The proposals of a member: the data of a normal raft entry. Field numbers are never reused. */
 
 export interface Request {
-  /** Names the proposal to the proposer waiting for it: member ID, boot counter and sequence, so that it is never reused. */
+  /** Lets the proposer match the applied entry to its waiting request. Never reused. */
   id: RequestId | undefined;
   kind:
     | { $case: "range"; value: RangeRequest }
@@ -56,12 +56,11 @@ export interface Request {
     /** ENABLE with a version such as 3.5.0, or CANCEL. */
     { $case: "downgrade"; value: DowngradeRequest }
     | undefined;
-  /** Absent in entries of versions that didn't record it. */
   origin: Origin | undefined;
 }
 
 /**
- * Who asked for a change, and when. Members judge the permissions again when they apply it, if users or roles have
+ * The author and time of a change. Members authorize it again when they apply it, if users or roles have
  * changed since.
  */
 export interface Origin {
@@ -73,7 +72,7 @@ export interface Origin {
   certificate: string;
   /** The revision of the users and roles that permitted the request; 0 if authentication was off. */
   authRevision: number;
-  /** The member did it by itself, such as expiring a lease. */
+  /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
 }
 
@@ -93,7 +92,7 @@ export interface AuthChange {
     | { $case: "roleRevokePermission"; value: AuthRoleRevokePermissionRequest }
     | { $case: "tokenGrant"; value: TokenGrant }
     | //
-    /** The hash of a new password for the user root. He is created if necessary, and gets the role root. */
+    /** The hash of a new password for the user root. The user is created if necessary, and gets the role root. */
     { $case: "rootPassword"; value: string }
     | undefined;
 }
@@ -113,7 +112,7 @@ export interface RequestId {
   sequence: number;
 }
 
-/** How a started member makes itself known. */
+/** The attributes that a member publishes after it has started. */
 export interface MemberAttributes {
   member: bigint;
   name: string;
@@ -124,16 +123,16 @@ export interface ClusterVersion {
   version: string;
 }
 
-/** What goes with a raft configuration change: the context of its entry. */
+/** The context of a raft configuration change. */
 export interface MemberChange {
-  /** As a Request's. Absent in the first entries of a new cluster. */
+  /** As in Request. Absent in the first entries of a new cluster. */
   id: RequestId | undefined;
   kind: MemberChange_Kind;
-  /** REMOVE and PROMOTE look at its ID only, UPDATE at its ID and peer URLs. */
+  /** REMOVE and PROMOTE use only its ID, UPDATE its ID and peer URLs. */
   member:
     | StoredMember
     | undefined;
-  /** Absent if no client asked for the change. */
+  /** Absent if no client requested the change. */
   requester: Requester | undefined;
 }
 
@@ -146,16 +145,16 @@ export enum MemberChange_Kind {
   PROMOTE = 3,
 }
 
-/** The client that asked for a change of the membership. */
+/** The client that requested a change of the membership. */
 export interface Requester {
   /** As in Origin. */
   user: string;
   certificate: string;
-  /** The member that took the request. */
+  /** The member that received the request. */
   member: bigint;
 }
 
-/** A change through etcd's v2 API. Whether its conditions hold is decided when it is applied. */
+/** A change through etcd's v2 API. Its conditions are evaluated when it is applied. */
 export interface V2Request {
   kind: V2Request_Kind;
   /** A clean path. */
@@ -188,7 +187,7 @@ export enum V2Request_Kind {
 export interface V2Ttl {
   /** 0: the node expires after a second. */
   seconds: number;
-  /** The end by the proposer's wall clock, for display only: Unix time in milliseconds. */
+  /** The expiry time by the proposer's wall clock, for display only: Unix time in milliseconds. */
   expiresAtMs: number;
 }
 

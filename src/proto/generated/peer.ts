@@ -28,7 +28,7 @@ export const protobufPackage = "peerpb";
 
 export const protobufFileName = "peer.proto";
 
-/** What members say to each other on their peer ports. Field numbers are never used again. */
+/** The protocol between members, on their peer ports. Field numbers are never reused. */
 
 export enum Refusal {
   ADMITTED = 0,
@@ -37,45 +37,45 @@ export enum Refusal {
   REMOVED = 3,
   /** OTHER_INSTANCE - The caller's ID is known with another data directory: it must stop, because it might vote twice. */
   OTHER_INSTANCE = 4,
-  /** OTHER_MEMBER - Who was called isn't who the caller means. */
+  /** OTHER_MEMBER - The callee isn't the member that the caller wanted to reach. */
   OTHER_MEMBER = 5,
   OTHER_PROTOCOL = 6,
-  /** STARTING - Not yet started; to be tried again. */
+  /** STARTING - The callee hasn't started yet; the caller should retry. */
   STARTING = 7,
-  /** OLDER_COPY - The callee has met a later start of the caller's data directory: this one is an older copy of it. It must stop. */
+  /** OLDER_COPY - The callee has seen a later start of the caller's data directory: this one is an older copy of it. It must stop. */
   OLDER_COPY = 8,
-  /** DUPLICATE - Another daemon with the caller's ID is connected and answers: the caller is a copy of it, and must stop. */
+  /** DUPLICATE - Another daemon with the caller's ID is connected and responds: the caller is a copy of it, and must stop. */
   DUPLICATE = 9,
   /** OLDER_VERSION - The caller can't apply all kinds of entries that the callee may write. */
   OLDER_VERSION = 10,
-  /** UNKNOWN_MEMBER - The callee knows no member with the caller's ID; to be tried again, because it may be behind. */
+  /** UNKNOWN_MEMBER - The callee knows no member with the caller's ID; the caller should retry, because the callee may be behind. */
   UNKNOWN_MEMBER = 11,
   /** ALONE - The callee is the only member of its cluster. */
   ALONE = 12,
 }
 
-/** Who calls, checked at the start of each stream and with each call. */
+/** The identity of the caller, checked at the start of each stream and with each call. */
 export interface Hello {
-  /** 0: it wants to join and doesn't know yet. */
+  /** 0 if the caller is joining and doesn't know the ID yet. */
   clusterId: bigint;
   memberId: bigint;
   /**
-   * Drawn when the data directory was made: a member that lost its directory comes back with another one. It is
-   * also what tells a member from a stranger who knows its ID, so only other members may learn it.
+   * The random ID of the data directory: a member that lost its directory restarts with a different one. It also
+   * authenticates the member, whose member ID is public, so only other members may learn it.
    */
   instance: bigint;
-  /** Where it can be reached, for a receiver that hasn't applied its addition yet. */
+  /** The caller's peer URLs, for a receiver that hasn't applied its addition yet. */
   peerUrls: string[];
-  /** What it speaks; a receiver refuses a larger one. */
+  /** The protocol version; a receiver rejects a newer one. */
   protocol: number;
   /** Counts the starts of the data directory. */
   boot: number;
-  /** Drawn at each start: tells two starts with the same count apart, of a directory and of its copy. */
+  /** Random for each start. Distinguishes a data directory from a copy with the same boot count. */
   bootId: bigint;
-  /** The newest version of the log that it can apply; a receiver refuses a smaller one than its own. */
+  /** The newest version of the log that it can apply; a receiver rejects an older one than its own. */
   logVersion: number;
   /**
-   * The instances of the members that it has met. Only members learn instances, so they show a receiver that hasn't
+   * The instances of the members that it has been connected to. Only members learn instances, so they show a receiver that hasn't
    * applied the caller's addition yet that the caller belongs to the cluster.
    */
   references: bigint[];
@@ -83,11 +83,11 @@ export interface Hello {
 
 export interface Welcome {
   refusal: Refusal;
-  /** The callee's own. */
+  /** The callee's identity. */
   hello:
     | Hello
     | undefined;
-  /** Names this stream when the caller opens a connection that carries only its batches, without HTTP/2. */
+  /** Identifies this stream when the caller opens a connection that carries only its batches, without HTTP/2. */
   ticket: string;
 }
 
@@ -96,7 +96,7 @@ export interface MessageBatch {
   hello:
     | Hello
     | undefined;
-  /** Whom the caller means to reach; on the first batch only. */
+  /** The ID of the intended recipient; on the first batch only. */
   to: bigint;
   messages: Message[];
 }
@@ -119,7 +119,7 @@ export interface PeerRequest {
   hello:
     | Hello
     | undefined;
-  /** 0: whoever listens there. */
+  /** The ID of the intended recipient; 0 for any member. */
   to: bigint;
   kind:
     | { $case: "describe"; value: DescribeRequest }
@@ -133,7 +133,7 @@ export interface PeerRequest {
 
 export interface PeerResponse {
   refusal: Refusal;
-  /** The request failed; code and sentence are a ConfetdError's. */
+  /** The request failed; code and message are a ConfetdError's. */
   error: PeerError | undefined;
   kind:
     | { $case: "description"; value: Description }
@@ -149,31 +149,31 @@ export interface PeerError {
   message: string;
 }
 
-/** Who are you, and what do you know of member `about`? Answered whatever the hello says, but not by a lone member. */
+/** Requests the callee's view of the cluster and of the member `about`. Served for any Hello, except by a single member. */
 export interface DescribeRequest {
   about: bigint;
 }
 
-/** Another daemon has called with the ID of this one, and was refused. The answer is empty. */
+/** Tells a member that another daemon has connected with its ID, and was rejected. The response is empty. */
 export interface DuplicateNotice {
-  /** Where that one says that it can be reached. */
+  /** The peer URLs that the other daemon advertised. */
   peerUrls: string[];
 }
 
 export interface Description {
   clusterId: bigint;
   memberId: bigint;
-  /** Those that haven't started yet have the ID 0, unless the caller has the peer URLs of one of them. */
+  /** Members that haven't started yet have the ID 0, unless the caller has the peer URLs of one of them. */
   members: StoredMember[];
-  /** `about` was met with another data directory than the caller's. */
+  /** `about` is known with another data directory than the caller's. */
   otherInstance: boolean;
   /** `about` was removed from the cluster. */
   removed: boolean;
-  /** What the member reports to its clients, such as 3.6.17. */
+  /** The version that the member reports to its clients, such as 3.6.17. */
   version: string;
-  /** SHA-256 of the token that the cluster was made with; only for a member that joins. */
+  /** SHA-256 of the token that the cluster was created with; only for a member that joins. */
   tokenDigest: Buffer;
-  /** Index of the last entry of the log that this answer knows of. */
+  /** The index of the last log entry that this response reflects. */
   applied: number;
 }
 
@@ -1282,9 +1282,9 @@ export const MembersChanged: MessageFns<MembersChanged> = {
 export type PeerService = typeof PeerService;
 export const PeerService = {
   /**
-   * Raft messages from the caller to the callee, many a batch; the callee's own go over a stream that it opens. The
-   * first batch holds a hello and nothing else; the callee answers it with its Welcome, and nothing after. Further batches
-   * may come over a connection of their own: see Welcome.ticket.
+   * Batches of raft messages from the caller to the callee; the other direction has its own stream. The first batch has
+   * only a Hello, to which the callee responds with a Welcome, its only message. Further batches may use a separate
+   * connection: see Welcome.ticket.
    */
   messages: {
     path: "/peerpb.Peer/Messages" as const,
@@ -1305,7 +1305,7 @@ export const PeerService = {
     responseSerialize: (value: SnapshotReceipt): Buffer => SnapshotReceipt.encode(value).finish(),
     responseDeserialize: (value: Buffer): SnapshotReceipt => SnapshotReceipt.decode(value),
   },
-  /** Everything that has one answer. */
+  /** All unary requests. */
   call: {
     path: "/peerpb.Peer/Call" as const,
     requestStream: false as const,
@@ -1319,14 +1319,14 @@ export const PeerService = {
 
 export interface PeerServer extends UntypedServiceImplementation {
   /**
-   * Raft messages from the caller to the callee, many a batch; the callee's own go over a stream that it opens. The
-   * first batch holds a hello and nothing else; the callee answers it with its Welcome, and nothing after. Further batches
-   * may come over a connection of their own: see Welcome.ticket.
+   * Batches of raft messages from the caller to the callee; the other direction has its own stream. The first batch has
+   * only a Hello, to which the callee responds with a Welcome, its only message. Further batches may use a separate
+   * connection: see Welcome.ticket.
    */
   messages: handleBidiStreamingCall<MessageBatch, Welcome>;
   /** The state of the leader, for a member whose log is too far behind. */
   installSnapshot: handleClientStreamingCall<SnapshotPart, SnapshotReceipt>;
-  /** Everything that has one answer. */
+  /** All unary requests. */
   call: handleUnaryCall<PeerRequest, PeerResponse>;
 }
 

@@ -55,7 +55,7 @@ export interface Entry {
   data: Buffer;
 }
 
-/** What must be durable before any message that depends on it leaves (Raft paper, figure 2). */
+/** The state that must be durable before any message that depends on it is sent (Raft paper, figure 2). */
 export interface HardState {
   term: number;
   vote: bigint;
@@ -82,7 +82,7 @@ export interface ConfChange {
   id: bigint;
   type: ConfChangeType;
   nodeId: bigint;
-  /** The cluster.Member that goes with it, as bytes: raft doesn't look inside. */
+  /** An encoded memberpb.MemberChange, which is opaque to raft. */
   context: Buffer;
 }
 
@@ -99,7 +99,7 @@ export interface Message {
   reject: boolean;
   rejectHint: number;
   context: Buffer;
-  /** An append without entries that only tells a new commit index: the follower needn't confirm it. */
+  /** An append without entries that only announces a new commit index: the follower needn't acknowledge it. */
   unanswered: boolean;
 }
 

@@ -11,9 +11,9 @@ export const protobufPackage = "storepb";
 
 export const protobufFileName = "store.proto";
 
-/** Records of the state on disk (LMDB). Field numbers are never used again; readers skip fields they don't know. */
+/** Records of the state on disk (LMDB). Field numbers are never reused; readers skip fields they don't know. */
 
-/** One change of a revision, in the order of its sub-revision. Values live beside the key's versions, not here. */
+/** One change of a revision, in the order of its sub-revision. Values are stored with the key's versions. */
 export interface StoredEvent {
   kind: StoredEvent_Kind;
   /** Empty if the revision changed no key: only API v2 sees it. */
@@ -26,7 +26,7 @@ export interface StoredEvent {
     | undefined;
   /**
    * On the first event of a revision: when it was proposed, in Unix milliseconds, and the number of its author. Time 0:
-   * neither is known, because the revision comes from an etcd snapshot or from a version that didn't record them.
+   * neither is known, because the revision comes from an etcd snapshot.
    */
   timeMs: number;
   author: number;
@@ -35,18 +35,18 @@ export interface StoredEvent {
 export enum StoredEvent_Kind {
   PUT = 0,
   DELETE = 1,
-  /** EXPIRE - A DELETE because the key's lease ended. */
+  /** EXPIRE - A DELETE because the key's lease expired or was revoked. */
   EXPIRE = 2,
 }
 
-/** Who made a revision, and through which member. */
+/** The author of a revision, and the member that proposed it. */
 export interface StoredAuthor {
   /** Empty if authentication was off. */
   user: string;
   /** The common name in the client's certificate; empty if it had none. */
   certificate: string;
   member: bigint;
-  /** The member did it by itself, such as expiring a lease. */
+  /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
 }
 

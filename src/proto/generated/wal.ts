@@ -21,7 +21,7 @@ export interface Record {
   data: Buffer;
 }
 
-/** The first record's data: whose log this is. A later version adds fields; a reader refuses a larger format. */
+/** The first record's data: the owner of the log. Later versions may add fields; a reader rejects a newer format. */
 export interface Metadata {
   nodeId: bigint;
   clusterId: bigint;
