@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { certificateFiles } from '../../src/main/certificates/files.js';
+import { certificateFiles } from '../../src/cli/confetctl/certificates/files.js';
 import { makeDirectory, removeDirectory } from '../children.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS } from '../messages.js';

@@ -1,5 +1,9 @@
 /** TODO: what it is, what it guarantees, where to start reading. */
 
+export { Registrations } from './daemon/registrations.js';
+export { FleetReports } from './daemon/reports.js';
+export { FleetTurns, nameOfHost } from './daemon/rollout-slots.js';
+export { type LocalMember, OwnStore } from './daemon/store.js';
 export {
   type FleetHost,
   type FleetProblem,
@@ -10,11 +14,11 @@ export {
 } from './hosts.js';
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
 export { NewestChanges } from './newest-change.js';
+export { checks } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
 export { Registration } from './registration/registration.js';
-export { RegistrationSet } from './registration/registration-set.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';
-export { type KeysAndLeases, registrationStore, remoteKeys } from './registration/store.js';
+export { registrationStore, remoteKeys } from './registration/store.js';
 export type { HealthCheck } from './registration/types.js';
 export {
   buildReport,
@@ -25,7 +29,6 @@ export {
   type ProblemFile,
   type ReportedStatus,
 } from './report.js';
-export { FleetReporter } from './reporter.js';
 export {
   controlRollout,
   parseRollouts,
@@ -35,5 +38,3 @@ export {
   type RolloutRecord,
   type RolloutStore,
 } from './rollout/record.js';
-export { SlotCoordinator, type SlotPorts } from './rollout/slot-coordinator.js';
-export { type SlotStore, slotStore } from './rollout/slot-store.js';

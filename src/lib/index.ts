@@ -42,6 +42,7 @@ export { etcdError, etcdMessage } from './etcd-errors.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
 export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';
+export { isLoopback } from './loopback.js';
 export { PACKAGE_ROOT } from './package-root.js';
 export { compileGlob, type Glob } from './path-match.js';
 export { Prng } from './prng.js';

@@ -26,8 +26,7 @@ const ports: Ports = {
   snapshots: async () => (await import('./snapshots/files.js')).snapshotFiles,
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
-  certificates: async () => (await import('./certificates/files.js')).certificateFiles,
-  services: async () => (await import('./registering/service-ports.js')).servicePorts,
+  services: async () => (await import('./adapters/service-ports.js')).servicePorts,
   execute,
   interruption,
 };

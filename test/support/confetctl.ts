@@ -101,9 +101,8 @@ export class RunningCommand {
       isTerminal: false,
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
       snapshots: async () => (await import('../../src/main/snapshots/files.js')).snapshotFiles,
-      certificates: async () => (await import('../../src/main/certificates/files.js')).certificateFiles,
       services: async () => {
-        const { servicePorts } = await import('../../src/main/registering/service-ports.js');
+        const { servicePorts } = await import('../../src/main/adapters/service-ports.js');
         const onSignal = (listener: (signal: NodeJS.Signals) => void): void => {
           this.#signalled = listener;
         };

@@ -46,32 +46,6 @@ export interface SnapshotFiles {
   identity(settings: string): MemberIdentity;
 }
 
-/** A host with its names and addresses, of which others use the first one. */
-export interface CertifiedHost {
-  readonly name: string;
-  readonly addresses: readonly string[];
-}
-
-/** Certificates on this machine. Errors name the file. */
-export interface CertificateFiles {
-  /** Creates what is missing. `joins`: whether there were hosts before, so that the added ones join their cluster. */
-  create(
-    directory: string,
-    hosts: readonly CertifiedHost[],
-    nowMs: number,
-  ): Promise<{
-    readonly added: readonly { readonly name: string; readonly peerUrl: string }[];
-    readonly joins: boolean;
-    readonly validToMs: number;
-  }>;
-  /** Creates the certificate of a user, and a file with the variables that confetctl and etcdctl need. */
-  createUser(directory: string, name: string, nowMs: number): Promise<{ readonly validToMs: number }>;
-  renew(
-    directory: string,
-    nowMs: number,
-  ): Promise<{ readonly names: readonly string[]; readonly validToMs: number }>;
-}
-
 /** What it takes to run a service, and to see whether it is well. */
 export interface ServicePorts {
   /** Starts a command that ends with this process. */
@@ -105,7 +79,6 @@ export interface Ports {
   readFile(path: string): Promise<Buffer>;
   /** These modules are loaded on first use. */
   snapshots(): Promise<SnapshotFiles>;
-  certificates(): Promise<CertificateFiles>;
   services(): Promise<ServicePorts>;
   /** The host on which `service try` looks for a service. */
   serviceHost(): Promise<Host>;

@@ -1,4 +1,4 @@
-import { createPublicKey, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Extension } from '@peculiar/x509';
 
@@ -71,4 +71,14 @@ export async function createCertificate(options: CertificateOptions): Promise<st
 /** 16 bytes; the first one makes the number positive. */
 function randomSerial(): string {
   return `01${randomBytes(15).toString('hex')}`;
+}
+
+/** Generates a private key on the curve P-256. */
+export function generatePrivateKey(): KeyObject {
+  return generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
+}
+
+/** Encodes a private key as PKCS #8 in PEM format. */
+export function privateKeyPem(key: KeyObject): string {
+  return key.export({ type: 'pkcs8', format: 'pem' }).toString();
 }

@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
-import { hostname } from 'node:os';
-import type { BrowserPolicy } from '../../server/index.js';
-import { listedHosts, ownHosts } from '../../server/index.js';
+import type { BrowserPolicy, ConfiguredAddress } from '../../server/index.js';
+import { Exposure, listedHosts, metricsAddresses, ownHosts, parseListenUrl } from '../../server/index.js';
+import { requiresPeerCertificate } from '../flags/client-tls-flags.js';
+import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
 export interface BrowserPolicies {
@@ -30,12 +30,24 @@ export function browserPolicies(flags: DaemonFlags, hostNames: readonly string[]
   };
 }
 
-/** This host's name, and those that /etc/hosts lists beside it, such as the fully qualified one. DNS isn't asked. */
-export async function readHostNames(): Promise<readonly string[]> {
-  const name = hostname();
-  const lines = (await readFile('/etc/hosts', 'utf8').catch(() => '')).split('\n');
-  const entries = lines
-    .filter((line) => line.includes(name))
-    .map((line) => line.replace(/#.*/, '').trim().split(/\s+/).slice(1));
-  return [name, ...entries.filter((names) => names.includes(name)).flat()];
+/** All addresses that this daemon will listen on. Fails with `usage` if one is malformed. */
+export function wantedAddresses({ flags, listens }: Config, isProxy: boolean): ConfiguredAddress[] {
+  const of = (flag: 'listen-client-urls' | 'listen-peer-urls') =>
+    flags[flag].map((url) => ({ flag: `--${flag}`, ...parseListenUrl(url) }));
+  const isMember = flags.backend === 'embedded' && !isProxy;
+  const [address, urls] = [flags['metrics-addr'], flags['listen-metrics-urls'].filter((url) => url !== '')];
+  return [
+    ...(isMember ? of('listen-peer-urls') : []),
+    ...(isMember || isProxy || listens ? of('listen-client-urls') : []),
+    ...metricsAddresses(address, urls),
+  ];
+}
+
+export function createExposure(flags: DaemonFlags, isAuthEnabled: () => boolean): Exposure {
+  return new Exposure({
+    insecureListen: flags['insecure-listen'],
+    requiresClientCertificate: flags['trusted-ca-file'] !== '',
+    requiresPeerCertificate: requiresPeerCertificate(flags),
+    isAuthEnabled,
+  });
 }

@@ -1,6 +1,7 @@
 import { closeSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { isatty } from 'node:tty';
+import { FleetReports, FleetTurns, nameOfHost, OwnStore, Registrations } from '../../fleet/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { Log, LogLevel } from '../../lib/io/index.js';
 import {
@@ -12,31 +13,31 @@ import {
   nodeDns,
 } from '../../lib/node/index.js';
 import { terminal } from '../../render/index.js';
-import type { ListenerTls } from '../../server/index.js';
-import { RenderApi } from '../../server/index.js';
+import type { ListenerTls, MetricsListener, MetricsSubjects } from '../../server/index.js';
+import {
+  openListeners,
+  probeAddress,
+  RenderApi,
+  readHostNames,
+  waitForAddresses,
+} from '../../server/index.js';
 import { formatId } from '../../store/cluster/index.js';
+import { memberKeys } from '../adapters/member-keys.js';
 import type { Config } from '../flags/config.js';
 import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
-import { FleetReports } from '../registering/fleet-reports.js';
-import { FleetTurns, nameOfHost } from '../registering/fleet-turns.js';
-import { OwnStore } from '../registering/own-store.js';
-import { Registrations } from '../registering/registrations.js';
+import { daemonTextLog } from '../flags/logs.js';
 import { Rendering } from '../rendering/rendering.js';
 import { lmdbStates } from '../wiring/lmdb-states.js';
 import { announceSource, logsIn, sourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
-import { daemonTextLog } from '../wiring/text-log.js';
-import { browserPolicies, readHostNames } from './browser-policy.js';
+import { browserPolicies, createExposure, wantedAddresses } from './browser-policy.js';
 import { clusterIsFull, discoverMember } from './discovery.js';
 import { Ending } from './ending.js';
 import { abandonedMember, contradictions, replaceUnusedMember } from './existing-member.js';
-import { Exposure } from './exposure.js';
-import { probeAddress, waitForAddresses, wantedAddresses } from './late-addresses.js';
 import { adminGroupOf, warnIfOpenToRoot } from './local-accounts.js';
 import { dataDirectory, memberConfig } from './member-config.js';
 import { memberFeed } from './member-feed.js';
 import { type HostPorts, type MemberHost, startMemberHost } from './member-host.js';
-import type { MetricsListener, MetricsSubjects } from './metrics-listener.js';
 import { commandWithOtherPorts } from './other-ports.js';
 import { ownDirectoryWarnings } from './own-directories.js';
 import { DaemonProgress, demoHint } from './progress.js';
@@ -97,7 +98,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
   let renderApi: RenderApi | undefined;
   let metrics: readonly MetricsListener[] = [];
   try {
-    const exposure = new Exposure(flags, () => host?.member.rules.isEnabled === true);
+    const exposure = createExposure(flags, () => host?.member.rules.isEnabled === true);
     const adminGroup = await adminGroupOf(flags, clock);
     const browsers = browserPolicies(flags, await readHostNames());
     const network = {
@@ -110,7 +111,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
       dns: nodeDns,
       http: httpClient,
     };
-    const addresses = await wantedAddresses(config, asProxy !== undefined);
+    const addresses = wantedAddresses(config, asProxy !== undefined);
     const stopped = await unlessStopped(ending, (signal) =>
       waitForAddresses(addresses, { clock, log, probe: probeAddress }, signal),
     );
@@ -142,13 +143,14 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
       const show = person
         ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
         : () => undefined;
-      ownStore = new OwnStore({ member: host?.member, source: sourceSpec(renderFlags), clock, log });
+      const local = host && memberKeys(host.member);
+      ownStore = new OwnStore({ member: local, source: sourceSpec(renderFlags), clock, log });
       registrations = new Registrations({
         store: ownStore,
         runsService: config.exec !== undefined,
         log,
       });
-      const name = nameOfHost(flags);
+      const name = nameOfHost(flags.name);
       // A proxy can follow a cluster with users only if it logs in.
       const hasUsers = () => host?.member.rules.isEnabled ?? logsIn(flags);
       const warnOnce = warnIfOpenToRoot(flags, { uid: process.geteuid?.(), hasUsers, log });
@@ -181,7 +183,7 @@ export async function daemon(given: Config, takesSignals: () => void): Promise<n
         },
       });
       if (flags.report)
-        reports = new FleetReports({ name, store: ownStore, member: host?.member, render: rendering, log });
+        reports = new FleetReports({ name, store: ownStore, member: local, render: rendering, log });
     }
     const server = host ?? proxy;
     // Where this daemon keeps what it needs after a restart.
@@ -249,7 +251,7 @@ async function logOf({ flags }: Config, level: LogLevel): Promise<Log> {
   return createLog(level, person && flags['log-format'] === '' ? 'terminal' : outputs);
 }
 
-/** Opens the listeners for --metrics-addr and --listen-metrics-urls; their module is loaded only if there are any. */
+/** Opens the listeners for --metrics-addr and --listen-metrics-urls. */
 async function openMetrics(
   flags: DaemonFlags,
   subjects: Omit<MetricsSubjects, 'logsIn'>,
@@ -258,7 +260,6 @@ async function openMetrics(
   const address = flags['metrics-addr'];
   const urls = flags['listen-metrics-urls'].filter((url) => url !== '');
   if (address === '' && urls.length === 0) return [];
-  const { openListeners } = await import('./metrics-listener.js');
   const hasAdminGroup = flags['admin-group'] !== '';
   return await openListeners(address, urls, { ...subjects, logsIn: logsIn(flags), hasAdminGroup }, tls);
 }

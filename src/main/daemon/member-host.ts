@@ -7,9 +7,12 @@ import type { AdminGroup, ListenerTls, RenderControl } from '../../server/index.
 import {
   apiVersions,
   ClientApi,
+  type Exposure,
   GrpcNetwork,
   type MemberMeters,
   PeerApi,
+  peerListenerOf,
+  readPage,
   registerCertificateMetrics,
   registerMetrics,
   registerPeerTraffic,
@@ -18,21 +21,18 @@ import {
 } from '../../server/index.js';
 import { Passwords } from '../../store/auth/index.js';
 import type { Member } from '../../store/index.js';
-import { prepareDirectory, startMember } from '../../store/index.js';
+import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsPorts, Snapshots } from '../../store/snapshot/index.js';
+import { readRootPassword, tokensOf } from '../flags/auth-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { BcryptWorker } from '../passwords/bcrypt-worker.js';
 import { exportInWorker } from '../snapshots/export.js';
 import { lmdbStates } from '../wiring/lmdb-states.js';
 import type { BrowserPolicies } from './browser-policy.js';
-import type { Exposure } from './exposure.js';
 import type { MemberConfig } from './member-config.js';
 import { commandWithOtherPorts } from './other-ports.js';
-import { readPage } from './page.js';
-import { readRootPassword, setRootPassword } from './root-password.js';
 import { clientTls } from './tls/client-tls.js';
-import { peerListenerOf, peerTls } from './tls/peer-tls.js';
-import { tokensOf } from './tokens.js';
+import { peerTls } from './tls/peer-tls.js';
 
 const MiB = 1024 * 1024;
 

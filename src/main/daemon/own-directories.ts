@@ -1,6 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { codeOf, messageOf, systemCode } from '../../lib/index.js';
-import { describeWriter, withEntry, writersOf } from '../../lib/node/index.js';
+import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from './member-config.js';
 
@@ -20,21 +19,7 @@ export function ownDirectoryWarnings(flags: DaemonFlags): readonly string[] {
     ...logs.map((output) => ['--log-outputs', dirname(output)] as const),
   ] as const;
   return directories.flatMap(([flag, directory]) => {
-    const problem = directory === '' ? undefined : problemOf(resolve(directory));
+    const problem = directory === '' ? undefined : untrustedDirectoryWarning(resolve(directory));
     return problem === undefined ? [] : [`${flag}: ${problem}`];
   });
-}
-
-function problemOf(directory: string): string | undefined {
-  try {
-    const [writer] = withEntry(`${directory}/.`, { follow: true }, (entry) => writersOf(entry.directory));
-    return (
-      writer &&
-      `${describeWriter(writer)} can write to ${writer.directory}, and so take over confetd, which runs as root: use a directory that only root can change, or run confetd as that account`
-    );
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return problemOf(dirname(directory));
-    // Other errors are reported where the directory is used.
-    return codeOf(error) === 'config' ? messageOf(error) : undefined;
-  }
 }

@@ -8,10 +8,10 @@ import { load, logProblems } from '../../render/confdir/index.js';
 import type { OnceFile, OnceOptions, OnceResult } from '../../render/index.js';
 import { usesColor } from '../../render/index.js';
 import { type Config, confdirOptions, passOptions } from '../flags/config.js';
+import { plainLog } from '../flags/logs.js';
 import { openForCommand } from '../wiring/open-source.js';
 import { announceSource, onetimeSourceSpec } from '../wiring/source-spec.js';
 import { withSrvNodes } from '../wiring/srv.js';
-import { plainLog } from '../wiring/text-log.js';
 import { OnetimeProgress } from './progress.js';
 
 /**

@@ -1,8 +1,8 @@
 import type { FlagSet } from '../../lib/flags/index.js';
 import { type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import type { Config } from '../flags/config.js';
+import { plainLog } from '../flags/logs.js';
 import { type PreviewLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../flags/preview-flags.js';
-import { plainLog } from '../wiring/text-log.js';
 import { type Environment, toleratesClosedPipe } from './preview-command.js';
 import { render } from './render-command.js';
 import { validate } from './validate-command.js';

@@ -2,8 +2,8 @@ import type { Log, LogLevel } from '../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../render/backends/index.js';
 import type { LoadOptions, Problem, Register } from '../../render/confdir/index.js';
 import type { PassOptions, RenderEvent, RolloutSlots } from '../../render/index.js';
+import type { QuarantineData } from '../../render/template/index.js';
 import type { RenderControl } from '../../server/index.js';
-import type { QuarantineData } from './quarantine.js';
 
 /** The settings of a renderer's worker. Plain data, so that the worker could become a separate process. */
 export interface WorkerSettings extends Omit<LoadOptions, 'env'> {

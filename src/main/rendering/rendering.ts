@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import type { Registrations } from '../../fleet/index.js';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { LogLevel, Timer } from '../../lib/io/index.js';
 import { byteText } from '../../lib/text/index.js';
@@ -9,17 +10,16 @@ import type {
   RenderStatusResponse,
 } from '../../proto/generated/render.js';
 import { formatProblem } from '../../render/confdir/index.js';
+import { CurrentTemplate } from '../../render/template/index.js';
 import type { RenderControl } from '../../server/index.js';
 import { confdirOptions, passOptions } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { Previews } from '../preview/previews.js';
-import type { Registrations } from '../registering/registrations.js';
 import { sourceSpec } from '../wiring/source-spec.js';
 import type { Thread } from './calls.js';
 import { heapLimit } from './heap-limit.js';
 import { RenderHost, type RenderHostOptions } from './host.js';
 import type { WorkerSettings } from './messages.js';
-import { CurrentTemplate } from './quarantine.js';
 
 /** Delay before a renderer that exited is restarted; it doubles with each consecutive failure, up to the limit. */
 const FIRST_RESTART_MS = 1_000;

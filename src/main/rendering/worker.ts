@@ -18,9 +18,9 @@ import {
 import { HookSet } from '../../render/hooks/index.js';
 import type { RenderPorts, RolloutSlots } from '../../render/index.js';
 import { Renderer } from '../../render/index.js';
+import { CurrentTemplate, Quarantine } from '../../render/template/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls, WorkerSettings } from './messages.js';
-import { CurrentTemplate, Quarantine } from './quarantine.js';
 
 /** Delay before the configuration is read again after a failure; it doubles up to the limit. */
 const FIRST_RETRY_MS = 1_000;

@@ -9,8 +9,8 @@ import type {
   TlsFiles,
   VaultLogin,
 } from '../../render/backends/index.js';
+import { consulVariables, vaultVariables } from '../../render/backends/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../flags/flags.js';
-import { consulVariables, vaultVariables } from './hashicorp-variables.js';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,8 +1,7 @@
-import { ConfetdError, FROM_KEY_END, utf8ToByteString } from '../../lib/index.js';
+import { ConfetdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import { ANONYMOUS, type Author, type KeyAccess } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { isLoopback } from '../listener/listen-url.js';
 import { type MemberGate, method } from '../methods/method.js';
 import type { RenderAuthorizer } from '../methods/render.js';
 import { denyIfRestricted } from './restricted-callers.js';

@@ -1,5 +1,7 @@
+import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import type { TLSSocket } from 'node:tls';
 import { hasBody } from './body.js';
 import { isMonitoring } from './public-paths.js';
@@ -106,4 +108,14 @@ export function refusedHost(
   const authority = ABSOLUTE_TARGET.exec(url)?.[1] ?? headers.host ?? '';
   const host = (HOST.exec(authority)?.[1] ?? authority).toLowerCase();
   return allows(host) ? undefined : host;
+}
+
+/** This host's name, and those that /etc/hosts lists beside it, such as the fully qualified one. DNS isn't asked. */
+export async function readHostNames(): Promise<readonly string[]> {
+  const name = hostname();
+  const lines = (await readFile('/etc/hosts', 'utf8').catch(() => '')).split('\n');
+  const entries = lines
+    .filter((line) => line.includes(name))
+    .map((line) => line.replace(/#.*/, '').trim().split(/\s+/).slice(1));
+  return [name, ...entries.filter((names) => names.includes(name)).flat()];
 }

@@ -42,11 +42,6 @@ export function hostPort({ host, port }: { host: string; port: number }): string
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Whether a bound address is reachable only from this machine. */
-export function isLoopback(address: string): boolean {
-  return address === '::1' || /^(?:::ffff:)?127\./.test(address);
-}
-
 /** The meaning of an error code of `listen` that may pass once the network is configured; undefined for other codes. */
 export function unavailableAddressReason(code: string | undefined): string | undefined {
   if (code === 'EADDRNOTAVAIL') return 'no network interface has this address';

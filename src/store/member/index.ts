@@ -12,6 +12,7 @@ export { Member } from './member.js';
 export type { FollowerStatistics, MemberService, MemberStatistics, StoredCluster } from './member-service.js';
 export type { CompactionPolicy, MemberOptions } from './options.js';
 export { peerListenerRequiredError } from './peers/peer-listener.js';
+export { setRootPassword } from './root-password.js';
 export { parsePeerUrls } from './services/membership.js';
 export { startMember } from './start.js';
 export { CLUSTER_VERSION } from './tasks/attribute-publisher.js';

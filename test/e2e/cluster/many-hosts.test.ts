@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
+import { clientKeys } from '../../../src/fleet/daemon/store.js';
 import { parseHosts } from '../../../src/fleet/hosts.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { registrationStore, remoteKeys } from '../../../src/fleet/registration/store.js';
@@ -10,7 +11,6 @@ import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/lib/prng.js';
-import { clientKeys } from '../../../src/main/registering/own-keys.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { Daemon, eventually } from '../../support/daemon.js';
 import { Rig, resource, sourceOf } from '../../unit/render/engine/rig.js';

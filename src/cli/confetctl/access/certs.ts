@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { flag } from '../../../lib/flags/index.js';
+import type { CertifiedHost } from '../certificates/host.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import type { CertifiedHost } from '../ports.js';
 
 const DIRECTORY = {
   dir: flag.string('directory of the CA and the certificates', { default: 'certs' }),
@@ -23,7 +23,7 @@ export const certsInit = command({
     const twice = hosts.find(({ name }, at) => hosts.findIndex((each) => each.name === name) !== at);
     if (twice !== undefined) throw badArguments(`${twice.name} is given twice`);
     const { ports } = invocation;
-    const files = await ports.certificates();
+    const { certificateFiles: files } = await import('../certificates/files.js');
     const { added, joins, validToMs } = await files.create(dir, hosts, ports.clock.wallMs());
     if (added.length === 0) {
       await invocation.print(`${dir} has certificates for these hosts already; nothing was changed\n`);
@@ -72,7 +72,7 @@ export const certsUser = command({
     }
     refuseReserved('user', name);
     const { ports } = invocation;
-    const files = await ports.certificates();
+    const { certificateFiles: files } = await import('../certificates/files.js');
     const { validToMs } = await files.createUser(dir, name, ports.clock.wallMs());
     await invocation.print(
       `Created ${dir}/${name}, valid until ${day(validToMs)}. Copy it to where ${name} works. There, confetctl and etcdctl use it after:\n` +
@@ -89,7 +89,7 @@ export const certsRenew = command({
   async run(invocation, { dir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
     const { ports } = invocation;
-    const files = await ports.certificates();
+    const { certificateFiles: files } = await import('../certificates/files.js');
     const { names, validToMs } = await files.renew(dir, ports.clock.wallMs());
     await invocation.print(
       `Renewed the certificates of ${names.join(', ')} in ${dir}, valid until ${day(validToMs)}.\n` +

@@ -1,9 +1,14 @@
 import { nodeTlsOptions, openTls } from '../../../render/backends/index.js';
-import { type ListenerTls, parseListenUrl, renewableTls, type TlsPorts } from '../../../server/index.js';
+import {
+  type ListenerTls,
+  parseListenUrl,
+  renewableTls,
+  selfSignedCertificate,
+  type TlsPorts,
+} from '../../../server/index.js';
 import type { PeerTls } from '../../../store/transport/index.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { tlsProtocol } from '../../flags/tls-protocol.js';
-import { selfSignedCertificate } from './self-signed.js';
 
 /**
  * The certificates for https:// URLs for clients and metrics; undefined if there is no such URL. With --auto-tls and no
@@ -18,7 +23,13 @@ export async function clientTls(
   const trustedCaFile = flags['trusted-ca-file'];
   const own =
     flags['cert-file'] === ''
-      ? await selfSignedCertificate('client', directory, hostsOf(flags), flags, ports.clock)
+      ? await selfSignedCertificate(
+          'client',
+          directory,
+          hostsOf(flags),
+          flags['self-signed-cert-validity'],
+          ports.clock,
+        )
       : { certFile: flags['cert-file'], keyFile: flags['key-file'] };
   const files = {
     ...own,

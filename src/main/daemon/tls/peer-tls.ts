@@ -1,19 +1,16 @@
-import { X509Certificate } from 'node:crypto';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { openTls } from '../../../render/backends/index.js';
 import {
-  certificateRejection,
+  identityError,
   type ListenerTls,
   parseListenUrl,
   renewableTls,
+  selfSignedCertificate,
   type TlsPorts,
 } from '../../../server/index.js';
-import type { MemberOptions } from '../../../store/index.js';
 import type { PeerTls } from '../../../store/transport/index.js';
 import { requiresPeerCertificate } from '../../flags/client-tls-flags.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { tlsProtocol } from '../../flags/tls-protocol.js';
-import { selfSignedCertificate } from './self-signed.js';
 
 export interface MemberTls {
   readonly listening: () => Promise<ListenerTls>;
@@ -31,7 +28,13 @@ export async function peerTls(
 ): Promise<MemberTls | undefined> {
   const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
   const own = selfSigned
-    ? await selfSignedCertificate('peer', directory, peerHosts(flags), flags, ports.clock)
+    ? await selfSignedCertificate(
+        'peer',
+        directory,
+        peerHosts(flags),
+        flags['self-signed-cert-validity'],
+        ports.clock,
+      )
     : { certFile: flags['peer-cert-file'], keyFile: flags['peer-key-file'] };
   const protocol = tlsProtocol(flags);
   const files = {
@@ -64,32 +67,12 @@ export async function peerTls(
   };
 }
 
-/** Who can connect to a member that listens for peers on `urls`, given the TLS settings of both of its ports. */
-export function peerListenerOf(
-  urls: readonly string[],
-  peers: ListenerTls | undefined,
-  clients: ListenerTls | undefined,
-): MemberOptions['peerListener'] {
-  if (urls.length === 0) return 'none';
-  if (peers?.ca === undefined || urls.some((url) => !url.startsWith('https://'))) return 'open';
-  const { commonNames = [], hosts = [] } = peers.allowed ?? {};
-  // With one CA for both ports, only the names in the certificates tell members from clients.
-  const admitsClients = clients?.ca?.equals(peers.ca) === true && commonNames.length + hosts.length === 0;
-  return admitsClients ? 'open' : 'authenticated';
-}
-
 /** --peer-client-cert-file, if it is set. */
 async function presentedToPeers(flags: DaemonFlags, ports: TlsPorts) {
   const certFile = flags['peer-client-cert-file'];
   if (certFile === '') return undefined;
   const names = { cert: 'peer-client-cert-file', key: 'peer-client-key-file', ca: 'peer-trusted-ca-file' };
   return await openTls({ certFile, keyFile: flags['peer-client-key-file'] }, ports, names);
-}
-
-/** A member accepts the same certificates from those it connects to as from those who connect to it. */
-function identityError(host: string, certificate: PeerCertificate, tls: ListenerTls): Error | undefined {
-  const refusal = certificateRejection(new X509Certificate(certificate.raw), tls, "the member's");
-  return refusal === undefined ? checkServerIdentity(host, certificate) : new Error(refusal);
 }
 
 function peerHosts(flags: DaemonFlags): readonly string[] {

@@ -5,8 +5,7 @@ import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { httpClient } from '../../../../src/lib/node/http.js';
-import { createCertificate } from '../../../../src/lib/node/x509.js';
-import { newKey, pemOf } from '../../../../src/main/certificates/authority.js';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../../src/lib/node/x509.js';
 
 const servers: http.Server[] = [];
 afterEach(() => {
@@ -97,7 +96,7 @@ test('a request for the headers alone follows no redirect and reads no body', as
 });
 
 test('a request for an https URL goes through the tunnel of the proxy', async () => {
-  const key = newKey();
+  const key = generatePrivateKey();
   const cert = Buffer.from(
     await createCertificate({
       subject: 'far',
@@ -109,7 +108,7 @@ test('a request for an https URL goes through the tunnel of the proxy', async ()
       validToMs: Date.now() + 3_600_000,
     }),
   );
-  const far = https.createServer({ cert, key: pemOf(key) }, ({ headers }, response) =>
+  const far = https.createServer({ cert, key: privateKeyPem(key) }, ({ headers }, response) =>
     response.end(headers.host),
   );
   const proxy = await serve(() => {});

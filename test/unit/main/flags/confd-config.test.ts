@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { rfc3339, textLog } from '../../../../src/lib/node/text-log.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
 import { withSrvNodes } from '../../../../src/main/wiring/srv.js';
-import { rfc3339, textLog } from '../../../../src/main/wiring/text-log.js';
 
 let directory: string;
 beforeAll(() => {

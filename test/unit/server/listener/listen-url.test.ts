@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { hostPort, isLoopback, parseListenUrl } from '../../../../src/server/listener/listen-url.js';
+import { isLoopback } from '../../../../src/lib/loopback.js';
+import { hostPort, parseListenUrl } from '../../../../src/server/listener/listen-url.js';
 
 describe('listen URLs', () => {
   it.each([

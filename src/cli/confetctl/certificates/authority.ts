@@ -1,0 +1,131 @@
+import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import {
+  type CertificateOptions,
+  createCertificate,
+  generatePrivateKey,
+  privateKeyPem,
+} from '../../../lib/node/index.js';
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const CA_DAYS = 3650;
+const CERTIFICATE_DAYS = 730;
+
+export type Terms = Pick<CertificateOptions, 'subject' | 'hosts' | 'usages'>;
+
+/** A CA whose certificate and key are in a directory of their own. */
+export class Authority {
+  /** PEM. */
+  readonly certificate: string;
+  readonly #key: KeyObject;
+  readonly #nowMs: number;
+
+  private constructor(certificate: string, key: KeyObject, nowMs: number) {
+    this.certificate = certificate;
+    this.#key = key;
+    this.#nowMs = nowMs;
+  }
+
+  /** Undefined if the directory doesn't exist. Fails with `usage` if its files can't be used. */
+  static async open(directory: string, nowMs: number): Promise<Authority | undefined> {
+    const [certFile, keyFile] = [join(directory, 'ca.crt'), join(directory, 'ca.key')];
+    let certificate: string;
+    try {
+      certificate = await readFile(certFile, 'utf8');
+    } catch (error) {
+      if (systemCode(error) === 'ENOENT') return undefined;
+      throw new ConfetdError('usage', `${certFile}: ${messageOf(error)}`, { cause: error });
+    }
+    try {
+      const key = createPrivateKey(await readFile(keyFile));
+      const parsed = new X509Certificate(certificate);
+      if (!parsed.checkPrivateKey(key)) throw new Error(`it is not the key of ${certFile}`);
+      if (Date.parse(parsed.validTo) < nowMs + DAY_MS) {
+        const remedy = 'make a new CA in another directory, with --dir';
+        throw new ConfetdError('usage', `${certFile} is valid until ${parsed.validTo}: ${remedy}`);
+      }
+      return new Authority(certificate, key, nowMs);
+    } catch (error) {
+      if (error instanceof ConfetdError) throw error;
+      throw new ConfetdError('usage', `${keyFile}: ${messageOf(error)}`, { cause: error });
+    }
+  }
+
+  /** Also returns the files from which {@link open} reads it again. */
+  static async create(
+    nowMs: number,
+  ): Promise<{ readonly authority: Authority; readonly files: Readonly<Record<string, string>> }> {
+    const key = generatePrivateKey();
+    // Error messages name the CA, so each has a name of its own.
+    const name = `confetd CA ${randomBytes(3).toString('hex')}`;
+    const certificate = await createCertificate({
+      subject: name,
+      issuer: name,
+      publicKey: createPublicKey(key),
+      signer: key,
+      ca: true,
+      validFromMs: nowMs - DAY_MS,
+      validToMs: nowMs + CA_DAYS * DAY_MS,
+    });
+    return {
+      authority: new Authority(certificate, key, nowMs),
+      files: { 'ca.crt': certificate, 'ca.key': privateKeyPem(key) },
+    };
+  }
+
+  /** The end of the certificates that it issues now. */
+  get validToMs(): number {
+    const endMs = Date.parse(new X509Certificate(this.certificate).validTo);
+    return Math.min(endMs, this.#nowMs + CERTIFICATE_DAYS * DAY_MS);
+  }
+
+  /** A certificate in PEM format. */
+  issue(key: KeyObject, terms: Terms): Promise<string> {
+    return createCertificate({
+      ...terms,
+      issuer: new X509Certificate(this.certificate).subject.replace(/^CN=/, ''),
+      publicKey: createPublicKey(key),
+      signer: this.#key,
+      // The clocks of other hosts may be slow.
+      validFromMs: this.#nowMs - DAY_MS,
+      validToMs: this.validToMs,
+    });
+  }
+}
+
+/** Marks the name of a directory that isn't complete. Names of hosts don't contain it. */
+export const DRAFT = '~';
+
+/**
+ * Creates a directory with these files, which only its owner can read: completely or not at all. The names of the files
+ * may contain directories.
+ */
+export async function createDirectory(
+  directory: string,
+  files: Readonly<Record<string, string>>,
+): Promise<void> {
+  const parent = dirname(directory);
+  try {
+    await mkdir(parent, { recursive: true, mode: 0o700 });
+    const draft = await mkdtemp(join(parent, `${basename(directory)}${DRAFT}`));
+    try {
+      for (const [name, text] of Object.entries(files)) {
+        const path = join(draft, name);
+        await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+        await writeFile(path, text, { mode: 0o600, flush: true });
+      }
+      // Fails if the directory exists and isn't empty.
+      await rename(draft, directory);
+    } catch (error) {
+      await rm(draft, { recursive: true, force: true });
+      throw error;
+    }
+  } catch (error) {
+    // It has files, or is the working directory or a mount point.
+    const isThere = ['ENOTEMPTY', 'EEXIST', 'EBUSY', 'EXDEV'].includes(systemCode(error) ?? '');
+    const why = isThere ? "expected a directory that doesn't exist yet" : messageOf(error);
+    throw new ConfetdError('usage', `can't create ${directory}: ${why}`, { cause: error });
+  }
+}

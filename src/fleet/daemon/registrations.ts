@@ -1,0 +1,67 @@
+import type { Log } from '../../lib/io/index.js';
+import type { RegistrationStatus } from '../../proto/generated/render.js';
+import type { Register } from '../../render/confdir/index.js';
+import { checks } from '../registration/probe-check.js';
+import { RegistrationSet } from '../registration/registration-set.js';
+import { describeRegistration } from '../registration/state.js';
+import type { OwnStore } from './store.js';
+
+export interface RegistrationsOptions {
+  readonly store: OwnStore;
+  /** Whether the daemon runs the service, which then ends with it. */
+  readonly runsService: boolean;
+  readonly log: Log;
+}
+
+/**
+ * The daemon's registrations. They run on the main thread, because a slow template in the renderer's thread must not
+ * cost a healthy service its lease.
+ */
+export class Registrations {
+  readonly #options: RegistrationsOptions;
+  #wanted: readonly Register[] = [];
+  #opening: Promise<void> | undefined;
+  #running: RegistrationSet | undefined;
+  #closed = false;
+
+  constructor(options: RegistrationsOptions) {
+    this.#options = options;
+  }
+
+  /** Applies the `[[register]]`s of conf.d. */
+  set(registers: readonly Register[]): void {
+    if (registers.length === 0 && this.#opening === undefined) return;
+    this.#wanted = registers;
+    this.#opening ??= this.#open();
+    this.#running?.set(registers);
+  }
+
+  status(): RegistrationStatus[] {
+    return (this.#running?.states() ?? []).map((state) => ({
+      key: state.key,
+      state: state.status,
+      text: describeRegistration(state),
+    }));
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#running?.close(this.#options.runsService ? 'remove' : 'leave');
+  }
+
+  async #open(): Promise<void> {
+    const { log, store } = this.#options;
+    const { unsuitable } = store;
+    if (unsuitable !== undefined) {
+      log.error(
+        {},
+        `[[register]] needs a store with etcd's API, so it is ignored with --backend ${unsuitable}`,
+      );
+      return;
+    }
+    const ports = await store.open();
+    if (ports === undefined || this.#closed) return;
+    this.#running = new RegistrationSet({ ...ports, log, check: checks(ports.clock) });
+    this.#running.set(this.#wanted);
+  }
+}

@@ -1,0 +1,78 @@
+import { prefixEnd, toBytes } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { RenderEvent } from '../../render/index.js';
+import { ALIVE_PREFIX } from '../keys.js';
+import { FleetReporter } from '../reporter.js';
+import type { LocalMember, OwnStore } from './store.js';
+
+export interface FleetReportsOptions {
+  /** See {@link nameOfHost}. */
+  readonly name: string;
+  readonly store: OwnStore;
+  readonly member: LocalMember | undefined;
+  readonly render: { status(): Promise<RenderStatusResponse> };
+  readonly log: Log;
+}
+
+/** Reports to the other hosts what this host's renderer has done. */
+export class FleetReports {
+  readonly #options: FleetReportsOptions;
+  #isOpen = false;
+  #reporter: FleetReporter | undefined;
+  #revision = 0;
+  #closed = false;
+
+  constructor(options: FleetReportsOptions) {
+    this.#options = options;
+  }
+
+  /** The name under which this host reports. */
+  get name(): string {
+    return this.#reporter?.name ?? this.#options.name;
+  }
+
+  /** See {@link FleetReporter.reportedAs}. */
+  get reportedAs(): string {
+    return this.#reporter?.reportedAs ?? '';
+  }
+
+  take(event: RenderEvent): void {
+    if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
+    if (!this.#isOpen) void this.#open();
+    if (event.type === 'unsettled') this.#reporter?.expectChange();
+    else this.#reporter?.changed(this.#revision);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#reporter?.close();
+  }
+
+  async #open(): Promise<void> {
+    this.#isOpen = true;
+    const { store, name, member, render, log } = this.#options;
+    const ports = await store.open();
+    if (ports === undefined || this.#closed) return;
+    this.#reporter = new FleetReporter(name, {
+      ...ports,
+      status: () => render.status(),
+      isAlone: async () => member !== undefined && (await isAlone(member)),
+      log,
+    });
+    this.#reporter.changed(this.#revision);
+  }
+}
+
+/** Whether this is the only member of its cluster, and no other host reports to it. */
+async function isAlone(member: LocalMember): Promise<boolean> {
+  if ((await member.clusterSize()) > 1) return false;
+  const request = {
+    key: toBytes(ALIVE_PREFIX),
+    rangeEnd: toBytes(prefixEnd(ALIVE_PREFIX)),
+    serializable: true,
+    countOnly: true,
+  };
+  return (await member.range(RangeRequest.fromPartial(request))).count === 0;
+}

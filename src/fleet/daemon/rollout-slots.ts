@@ -1,0 +1,74 @@
+import { hostname } from 'node:os';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
+import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
+import { SlotCoordinator } from '../rollout/slot-coordinator.js';
+import type { OwnStore } from './store.js';
+
+export interface FleetTurnsOptions {
+  /** The name under which this host reports, or else {@link nameOfHost}. */
+  readonly name: () => string;
+  readonly store: OwnStore;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const RETRY_MS = 1_000;
+
+/** This host's name for the others. Only members must have a --name. */
+export function nameOfHost(name: string): string {
+  return name === 'default' ? hostname() : name;
+}
+
+/** This host's turns in rollouts. The store is opened when a resource with a rollout has changed. */
+export class FleetTurns implements RolloutSlots {
+  readonly #options: FleetTurnsOptions;
+  #opening: Promise<SlotCoordinator | undefined> | undefined;
+  #turns: SlotCoordinator | undefined;
+  #listener: (rollout: string) => void = () => {};
+
+  constructor(options: FleetTurnsOptions) {
+    this.#options = options;
+  }
+
+  async acquire(request: SlotRequest): Promise<SlotDecision> {
+    const { store, clock } = this.#options;
+    const turns = this.#turns ?? (await withTimeout(clock, RETRY_MS, this.#open()));
+    if (store.unsuitable !== undefined) return { status: 'granted', revision: 0 };
+    return (
+      turns?.acquire(request) ?? { status: 'pending', reason: 'the store isn’t open yet', retryMs: RETRY_MS }
+    );
+  }
+
+  async release(rollout: string, failure: string | undefined): Promise<void> {
+    // The turn may be older than this process, so that nothing has been asked yet.
+    await (await this.#open())?.release(rollout, failure);
+  }
+
+  onAvailable(listener: (rollout: string) => void): void {
+    this.#listener = listener;
+  }
+
+  async close(): Promise<void> {
+    await this.#turns?.close();
+  }
+
+  #open(): Promise<SlotCoordinator | undefined> {
+    this.#opening ??= this.#openNow();
+    return this.#opening;
+  }
+
+  async #openNow(): Promise<SlotCoordinator | undefined> {
+    const { name, store, log } = this.#options;
+    if (store.unsuitable !== undefined) {
+      const message = `rollout needs a store with etcd's API, so it has no effect with --backend ${store.unsuitable}`;
+      log.error({}, message);
+      return undefined;
+    }
+    const ports = await store.open();
+    if (ports === undefined) return undefined;
+    this.#turns = new SlotCoordinator(name, ports);
+    this.#turns.onAvailable((rollout) => this.#listener(rollout));
+    return this.#turns;
+  }
+}

@@ -1,0 +1,151 @@
+import type { WatchHandle } from '../../client/index.js';
+import { Client } from '../../client/index.js';
+import { backoffMs, messageOf, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
+import type { Log, Timer } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
+import { bytesOf, byteText } from '../../lib/text/index.js';
+import { Event_EventType } from '../../proto/generated/etcd_kv.js';
+import type { SourceSpec } from '../../render/backends/index.js';
+import { openTls } from '../../render/backends/index.js';
+import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
+import type { KeysAndLeases } from '../registration/store.js';
+import { remoteKeys } from '../registration/store.js';
+import type { SlotPorts } from '../rollout/slot-coordinator.js';
+import type { SlotStore } from '../rollout/slot-store.js';
+import { slotStore } from '../rollout/slot-store.js';
+
+/** Short enough that a lease can be renewed through another endpoint before it expires. */
+const REQUEST_MS = 2_000;
+/** Delays before a store that couldn't be opened is tried again. */
+const FIRST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 30_000;
+
+/** What the daemon's own keys need from the store. */
+export type OwnKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
+
+/** The member in this process. */
+export interface LocalMember extends OwnKeys {
+  /** The number of members in its cluster, as far as this member knows. */
+  clusterSize(): Promise<number>;
+}
+
+export interface OwnStoreOptions {
+  /** This process's own member, if it has one. */
+  readonly member: LocalMember | undefined;
+  /** Otherwise, the store that the renderer reads. */
+  readonly source: SourceSpec;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** The store that the daemon's own keys are in: its registrations and reports. It is opened when it is first needed. */
+export class OwnStore {
+  readonly #options: OwnStoreOptions;
+  readonly #random = new NodeRandom();
+  readonly #stop = new AbortController();
+  #opening: Promise<SlotPorts | undefined> | undefined;
+  #client: Client | undefined;
+
+  constructor(options: OwnStoreOptions) {
+    this.#options = options;
+  }
+
+  /** The type of the renderer's source, if it isn't a store with etcd's API, so that nothing can be written there. */
+  get unsuitable(): string | undefined {
+    const { member, source } = this.#options;
+    return member !== undefined || source.type === 'etcdv3' ? undefined : source.type;
+  }
+
+  /**
+   * Opens the store, and tries again if that fails, for example because a certificate can't be read yet. Resolves with
+   * undefined if there is none, or if it is closed before.
+   */
+  open(): Promise<SlotPorts | undefined> {
+    this.#opening ??= this.#open();
+    return this.#opening;
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort();
+    await this.#opening;
+    this.#client?.close();
+  }
+
+  async #open(): Promise<SlotPorts | undefined> {
+    const { member, source, clock, log } = this.#options;
+    const { signal } = this.#stop;
+    if (member !== undefined) return ownPorts(member, clock);
+    if (source.type !== 'etcdv3') return undefined;
+    let told = '';
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        const { endpoints, login, tls } = source;
+        this.#client = new Client({
+          endpoints,
+          clock,
+          random: this.#random,
+          requestTimeoutMs: REQUEST_MS,
+          ...(login === undefined ? {} : { login }),
+          ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
+        });
+        return ownPorts(clientKeys(this.#client, clock), clock);
+      } catch (error) {
+        const message = messageOf(error);
+        if (message !== told)
+          log.error({}, `the store for this host's own keys can't be opened: ${message}; trying again`);
+        told = message;
+        await sleep(
+          clock,
+          backoffMs(failures, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, this.#random),
+          signal,
+        );
+      }
+    }
+    return undefined;
+  }
+}
+
+/** Delay before a watch that was refused is tried again. */
+const WATCH_RETRY_MS = 30_000;
+
+export function clientKeys(client: Client, clock: Clock): OwnKeys {
+  return {
+    ...remoteKeys(client),
+    watch(prefix, changed) {
+      const range = { key: bytesOf(prefix), rangeEnd: toBytes(prefixEnd(utf8ToByteString(prefix))) };
+      let watching: WatchHandle | undefined;
+      let timer: Timer | undefined;
+      const watch = () => {
+        watching = client.watch(
+          { ...range, startRevision: 0 },
+          {
+            events({ events }) {
+              for (const { type, kv } of events)
+                if (type === Event_EventType.PUT && kv !== undefined)
+                  changed(byteText(kv.key), byteText(kv.value));
+              return undefined;
+            },
+            ended: () => {
+              timer = clock.schedule(WATCH_RETRY_MS, watch);
+            },
+          },
+        );
+      };
+      watch();
+      return {
+        close: () => {
+          timer?.cancel();
+          watching?.close();
+        },
+      };
+    },
+  };
+}
+
+/** What registrations, reports and rollouts all work with. */
+function ownPorts(keys: OwnKeys, clock: Clock): SlotPorts {
+  const random = new NodeRandom();
+  const leases = new ProcessLeases(currentProcess(), random.uint32());
+  return { store: slotStore(keys), leases, clock, random };
+}

@@ -1,0 +1,14 @@
+import type { Clock } from '../../lib/io/index.js';
+import type { Probe } from '../../render/service/index.js';
+import { linuxHost, probe } from '../../render/service/index.js';
+import type { HealthCheck } from './types.js';
+
+/** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
+export function checks(clock: Clock): (spec: Probe) => HealthCheck {
+  const host = linuxHost(clock);
+  const { signal } = new AbortController();
+  return (spec) => async () => {
+    const { ok, text } = await probe(spec, host, signal, 1);
+    return ok ? undefined : text;
+  };
+}

@@ -1,0 +1,36 @@
+import type { LocalMember } from '../../fleet/index.js';
+import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../lib/index.js';
+import { byteText } from '../../lib/text/index.js';
+import { MemberListRequest } from '../../proto/generated/etcd_rpc.js';
+import { BY_MEMBER } from '../../store/auth/index.js';
+import type { MemberService } from '../../store/index.js';
+import type { Watcher } from '../../store/mvcc/index.js';
+
+/** The member itself is the author, so this needs no user if authentication is on. */
+export function memberKeys(member: MemberService): LocalMember {
+  return {
+    clusterSize: async () =>
+      (await member.memberList(MemberListRequest.fromPartial({ linearizable: false }))).members.length,
+    range: (request) => member.range(request, BY_MEMBER),
+    txn: async (request) => await member.txn(request, BY_MEMBER),
+    leaseGrant: (request) => member.leaseGrant(request, BY_MEMBER),
+    leaseRevoke: (request) => member.leaseRevoke(request, BY_MEMBER),
+    leaseKeepAlive: (id) => member.leaseKeepAlive(id),
+    watch(prefix, changed) {
+      const key = utf8ToByteString(prefix);
+      const spec = { key, end: prefixEnd(key), startRevision: 0, noPut: false, noDelete: true };
+      let watcher: Watcher | undefined;
+      const watch = () => {
+        watcher = member.watch(spec, {
+          deliver: ({ events }) => {
+            for (const { kv } of events) changed(byteStringToUtf8(kv.key), byteText(kv.value));
+            return true;
+          },
+          compacted: () => queueMicrotask(watch),
+        });
+      };
+      watch();
+      return { close: () => watcher?.cancel() };
+    },
+  };
+}

@@ -1,0 +1,81 @@
+import { isLoopback } from '../../lib/index.js';
+import { hostPort } from './listen-url.js';
+
+/** What anyone who can connect to a port without authentication is able to do. */
+const RISKS = {
+  clients: 'read and change all keys, and so the files made from them',
+  /** It doesn't know whether its cluster has users. */
+  proxy: 'reach the cluster, and read and change all keys unless it has authentication enabled',
+  /** A daemon without a member. */
+  render: 'see what is rendered',
+  peers: 'act as a member and change all keys',
+} as const;
+
+type Service = keyof typeof RISKS;
+
+const LOCAL = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
+const PROTECTED = 'if a firewall protects this port, --insecure-listen ends this warning';
+
+interface Port {
+  readonly service: Service;
+  readonly address: string;
+  readonly encrypted: boolean;
+}
+
+export interface ExposureOptions {
+  /** --insecure-listen: suppresses all warnings. */
+  readonly insecureListen: boolean;
+  /** Whether https:// client ports require a client certificate. */
+  readonly requiresClientCertificate: boolean;
+  /** Whether https:// peer ports require a client certificate. */
+  readonly requiresPeerCertificate: boolean;
+  readonly isAuthEnabled: () => boolean;
+}
+
+/** The ports of this daemon that other machines can reach, and whether they are protected. */
+export class Exposure {
+  readonly #options: ExposureOptions;
+  readonly #ports: Port[] = [];
+
+  constructor(options: ExposureOptions) {
+    this.#options = options;
+  }
+
+  /** `url` is the one that was asked for. */
+  add(service: Service, url: string, bound: { host: string; port: number }): void {
+    if (isLoopback(bound.host)) return;
+    this.#ports.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
+  }
+
+  /** What the operator should change; nothing under --insecure-listen. */
+  readonly warnings = (): string[] => {
+    if (this.#options.insecureListen) return [];
+    const services = Object.keys(RISKS) as Service[];
+    return services.flatMap((service) => {
+      const ports = this.#ports.filter((port) => port.service === service);
+      const open = ports.filter((port) => !this.#authenticates(port));
+      const readable = ports.filter((port) => this.#authenticates(port) && !port.encrypted);
+      const remedy = `run \`confetctl certs init\` for TLS with certificates${service === 'peers' ? '' : LOCAL}; ${PROTECTED}`;
+      return [
+        ...about(
+          open,
+          `open to the network without ${service === 'proxy' ? 'TLS with client certificates' : 'authentication'}: whoever connects can ${RISKS[service]}; ${remedy}`,
+        ),
+        ...about(
+          readable,
+          `not encrypted: whoever can read the network traffic sees keys and passwords; ${remedy}`,
+        ),
+      ];
+    });
+  };
+
+  #authenticates({ service, encrypted }: Port): boolean {
+    if (service === 'peers') return encrypted && this.#options.requiresPeerCertificate;
+    const needsCertificate = encrypted && this.#options.requiresClientCertificate;
+    return needsCertificate || (service === 'clients' && this.#options.isAuthEnabled());
+  }
+}
+
+function about(ports: readonly Port[], sentence: string): string[] {
+  return ports.length === 0 ? [] : [`${ports.map(({ address }) => address).join(', ')}: ${sentence}`];
+}

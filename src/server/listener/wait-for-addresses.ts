@@ -1,0 +1,56 @@
+import { createServer } from 'node:net';
+import { ConfetdError, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.js';
+import { type ConfiguredAddress, hostPort, unavailableAddressReason } from './listen-url.js';
+
+const POLL_MS = 500;
+/** Not for ever: systemd holds back the rest of the boot while a unit is starting. It restarts one that has failed. */
+const MAX_WAIT_MS = 120_000;
+
+export interface AddressPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Resolves with the system's error code if nothing can listen on this host; see {@link probeAddress}. */
+  readonly probe: (host: string) => Promise<string | undefined>;
+}
+
+/**
+ * Waits until this host has all these addresses, which may come late at boot, or until the signal aborts. This comes before
+ * the member starts: leases would expire while their clients can't reach it. Fails with `unavailable` after two minutes.
+ */
+export async function waitForAddresses(
+  addresses: readonly ConfiguredAddress[],
+  { clock, log, probe }: AddressPorts,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + MAX_WAIT_MS;
+  for (const wanted of addresses) {
+    // All interfaces, or the default: these need no network.
+    if (['', '0.0.0.0', '127.0.0.1'].includes(wanted.host)) continue;
+    const address = hostPort(wanted);
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const reason = unavailableAddressReason(await probe(wanted.host));
+      if (reason === undefined) {
+        if (attempt > 0) log.info({ address }, 'the address to listen on is available now');
+        break;
+      }
+      const problem = `can't listen on ${address}: ${reason}`;
+      const remedy = `if it is not an address of this host, correct ${wanted.flag}`;
+      if (clock.monotonicMs() >= deadlineMs)
+        throw new ConfetdError('unavailable', `${problem}, even after ${MAX_WAIT_MS / 1000} s; ${remedy}`);
+      if (attempt === 0)
+        log.warn({}, `${problem}; waiting for it for up to ${MAX_WAIT_MS / 1000} s; ${remedy}`);
+      await sleep(clock, POLL_MS, signal);
+    }
+  }
+}
+
+/** Listens on a free port of `host` for a moment. Resolves with the system's error code if that fails. */
+export function probeAddress(host: string): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy());
+    server.on('error', (error) => resolve(systemCode(error)));
+    server.listen(0, host, () => server.close(() => resolve(undefined)));
+  });
+}

@@ -1,0 +1,279 @@
+import { once } from 'node:events';
+import http from 'node:http';
+import https from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { collectDefaultMetrics, Registry } from 'prom-client';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { MemberService } from '../../store/index.js';
+import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
+import { json, text } from '../http/response.js';
+import type { Route } from '../http/router.js';
+import { httpRouter } from '../http/router.js';
+import { type ConfiguredAddress, hostPort, unavailableAddressReason } from '../listener/listen-url.js';
+import type { ListenerTls } from '../listener/tls-files.js';
+import { HandshakeErrorLog, manageCertificates, tlsServerOptions } from '../listener/tls-server.js';
+import { checkPaths, memberHealth } from '../methods/health.js';
+import {
+  livez,
+  metrics,
+  type PathMethods,
+  type PathResults,
+  publicStatus,
+  renderReadiness,
+} from '../methods/http-paths.js';
+import { method } from '../methods/method.js';
+import type { RenderControl } from '../methods/render-control.js';
+import { registerRenderMetrics } from './render.js';
+
+/** What the listener reports on. */
+export interface MetricsSubjects {
+  /** Undefined if this daemon renders nothing. */
+  readonly render: RenderControl | undefined;
+  /** The member's metrics; undefined if there is no member. */
+  readonly registry: Registry | undefined;
+  readonly member?: MemberService | undefined;
+  /** Whether a daemon without a member needs credentials for its keys. */
+  readonly logsIn: boolean;
+  /** Whether --admin-group keeps some accounts from the keys. */
+  readonly hasAdminGroup?: boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** A renderer that is busy with a template responds late; after this time it is reported as not ready. */
+const PATIENCE_MS = 5_000;
+const MAX_BODY_BYTES = 64 * 1024;
+const MAX_CONNECTIONS = 256;
+const LIMITS = { headersTimeout: 10_000, requestTimeout: 30_000, maxHeaderSize: 16 * 1024 } as const;
+
+/**
+ * `--metrics-addr`, as in the active fork of confd: `/metrics`, `/health` (this process responds), `/ready` (the
+ * backend responds), `/ready/detailed`, and `/readyz/render` (every file matches its keys).
+ */
+export interface MetricsListener {
+  /** The bound address. */
+  readonly address: string;
+  /** Cuts off responses in progress: nobody needs the metrics of a daemon that has ended. */
+  close(): Promise<void>;
+}
+
+/**
+ * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails as
+ * {@link openListener} does, and then listens on none of them.
+ */
+export async function openListeners(
+  address: string,
+  urls: readonly string[],
+  subjects: MetricsSubjects,
+  tls?: () => Promise<ListenerTls>,
+): Promise<readonly MetricsListener[]> {
+  const opened: MetricsListener[] = [];
+  try {
+    if (address !== '') opened.push(await openListener(address, subjects));
+    for (const url of urls) {
+      const secure = url.startsWith('https://') ? tls : undefined;
+      opened.push(await openListener(addressOf(url), subjects, '--listen-metrics-urls', secure));
+    }
+    return opened;
+  } catch (error) {
+    await Promise.all(opened.map((listener) => listener.close()));
+    throw error;
+  }
+}
+
+/** The addresses that {@link openListeners} listens on. Fails with `usage`. */
+export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
+  return [
+    ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseAddress(address) }]),
+    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseAddress(addressOf(url)) })),
+  ];
+}
+
+/** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
+export async function openListener(
+  wanted: string,
+  subjects: MetricsSubjects,
+  flag = '--metrics-addr',
+  tls?: () => Promise<ListenerTls>,
+): Promise<MetricsListener> {
+  const { host, port } = parseAddress(wanted);
+  const { clock, log } = subjects;
+  const router = httpRouter(routesOf(subjects, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
+  const server =
+    tls === undefined
+      ? http.createServer(LIMITS, router)
+      : await secureServer(tls, router, new HandshakeErrorLog(clock, log));
+  server.maxConnections = MAX_CONNECTIONS;
+  server.listen({ port, ...(host === '' ? {} : { host }) });
+  await once(server, 'listening').catch((error) => {
+    throw refusal(`${flag} ${wanted}`, error);
+  });
+  server.on('error', (error) => log.error({ error: messageOf(error) }, 'the metrics listener failed'));
+  const bound = server.address() as AddressInfo;
+  const address = hostPort({ host: bound.address, port: bound.port });
+  log.info({ address }, `Starting metrics server on ${address}`);
+  const close = () =>
+    new Promise<void>((resolve) => {
+      server.close(() => resolve());
+      server.closeAllConnections();
+    });
+  return { address, close };
+}
+
+async function secureServer(
+  latest: () => Promise<ListenerTls>,
+  router: http.RequestListener,
+  refusals: HandshakeErrorLog,
+): Promise<https.Server> {
+  const tls = await latest();
+  const options = { ...LIMITS, ...tlsServerOptions(tls, LIMITS.headersTimeout), ALPNProtocols: ['http/1.1'] };
+  const server = https.createServer(options, router);
+  manageCertificates(server, tls, latest, refusals);
+  return server;
+}
+
+/**
+ * Parses `:9100`, `HOST:9100` or `[IPv6]:9100` as Go does; without a host it listens on all interfaces. Fails with
+ * `usage`.
+ */
+export function parseAddress(text: string): { readonly host: string; readonly port: number } {
+  const [, bracketed, plain = '', digits = ''] =
+    /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s/]*)):(\d{1,5})$/.exec(text) ?? [];
+  const port = Number(digits);
+  if (digits === '' || port > 65_535) {
+    throw new ConfetdError(
+      'usage',
+      `--metrics-addr ${text}: expected HOST:PORT or :PORT, such as 127.0.0.1:9100`,
+    );
+  }
+  return { host: bracketed ?? plain, port };
+}
+
+/** HOST:PORT of a URL. Fails with `usage`. */
+function addressOf(url: string): string {
+  const [, address] = /^https?:\/\/([^/]+:\d{1,5})\/?$/.exec(url) ?? [];
+  if (address !== undefined) return address;
+  throw new ConfetdError(
+    'usage',
+    `--listen-metrics-urls ${url}: expected http://HOST:PORT or https://HOST:PORT`,
+  );
+}
+
+/** `setting`: the flag and its value. */
+function refusal(setting: string, error: Error): ConfetdError {
+  const missing = unavailableAddressReason(systemCode(error));
+  if (missing !== undefined)
+    return new ConfetdError('unavailable', `${setting}: ${missing}`, { cause: error });
+  if (systemCode(error) !== 'EADDRINUSE')
+    return new ConfetdError('usage', `${setting}: ${messageOf(error)}`, { cause: error });
+  return new ConfetdError(
+    'port_in_use',
+    `${setting}: the port is in use: choose another port, or stop the process that uses it`,
+    { cause: error },
+  );
+}
+
+interface Answers extends Pick<PathResults, '/metrics' | '/readyz/render'> {
+  readonly '/health': unknown;
+  readonly '/ready': Health | undefined;
+  readonly '/ready/detailed': Health;
+}
+
+const WORDS: PathFormatters<Answers> = {
+  '/metrics': PATH_FORMATTERS['/metrics'],
+  '/health': () => text(200, 'ok'),
+  // If nothing is watched, there is no backend that could be unhealthy.
+  '/ready': (health) =>
+    health === undefined || health.healthy
+      ? text(200, 'ok')
+      : text(503, `backend unhealthy: ${health.message}`),
+  '/ready/detailed': (health) => json(health.healthy ? 200 : 503, { ...health }),
+  '/readyz/render': PATH_FORMATTERS['/readyz/render'],
+};
+
+/** As in etcd, --listen-metrics-urls also serves the probes that say whether the member serves reads and writes. */
+function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
+  const routes = pathRoutes(methodsOf(subjects), WORDS);
+  const { member, clock } = subjects;
+  if (flag === '--metrics-addr' || member === undefined) return routes;
+  const health = pathRoutes(
+    { '/health': memberHealth(member, clock), ...checkPaths(member, clock) },
+    PATH_FORMATTERS,
+  );
+  return [...routes.filter(({ path }) => path !== '/health'), ...health];
+}
+
+function methodsOf({
+  render,
+  registry,
+  clock,
+  member,
+  logsIn,
+  hasAdminGroup,
+}: MetricsSubjects): PathMethods<Answers> {
+  const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
+  if (render === undefined)
+    return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
+  const hidesReasons = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
+  const health = method({
+    permission: 'none',
+    run: () => healthOf(publicStatus(render, hidesReasons), clock),
+  });
+  return {
+    ...always,
+    '/ready': health,
+    '/ready/detailed': health,
+    '/readyz/render': renderReadiness(render, clock),
+  };
+}
+
+function registryOf(render: RenderControl | undefined, clock: Clock): Registry {
+  const registry = new Registry();
+  collectDefaultMetrics({ register: registry });
+  if (render !== undefined) registerRenderMetrics(registry, render, clock);
+  return registry;
+}
+
+/** The fork's field names. */
+interface Health {
+  readonly healthy: boolean;
+  readonly message: string;
+  readonly duration_ms: number;
+  readonly checked_at: string;
+  readonly details: Readonly<Record<string, string>>;
+}
+
+async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<Health> {
+  const beganMs = clock.monotonicMs();
+  const { status, message } = await answerOf(render, clock);
+  const source = status?.source ?? '';
+  // A source that no resource wants to watch counts as healthy.
+  const healthy = status !== undefined && ['connected', 'idle'].includes(status.sourceState);
+  return {
+    healthy,
+    message: healthy ? `${source} backend is healthy` : status?.sourceError || message || 'no response yet',
+    duration_ms: Math.round(clock.monotonicMs() - beganMs),
+    checked_at: new Date(clock.wallMs()).toISOString(),
+    details:
+      status === undefined
+        ? {}
+        : { backend: source, endpoint: status.sourceWhere, revision: String(status.sourceRevision) },
+  };
+}
+
+/** The renderer's status, or the reason why there is none. */
+async function answerOf(
+  render: Pick<RenderControl, 'status'>,
+  clock: Clock,
+): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
+  try {
+    const status = await withTimeout(clock, PATIENCE_MS, render.status());
+    if (status !== undefined) return { status, message: '' };
+    return { message: `the renderer did not respond within ${PATIENCE_MS / 1000} s` };
+  } catch (error) {
+    return { message: messageOf(error) };
+  }
+}

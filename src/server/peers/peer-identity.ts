@@ -1,0 +1,29 @@
+import { X509Certificate } from 'node:crypto';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import type { MemberOptions } from '../../store/index.js';
+import { certificateRejection } from '../listener/certificate-policy.js';
+import type { ListenerTls } from '../listener/tls-files.js';
+
+/** Who can connect to a member that listens for peers on `urls`, given the TLS settings of both of its ports. */
+export function peerListenerOf(
+  urls: readonly string[],
+  peers: ListenerTls | undefined,
+  clients: ListenerTls | undefined,
+): MemberOptions['peerListener'] {
+  if (urls.length === 0) return 'none';
+  if (peers?.ca === undefined || urls.some((url) => !url.startsWith('https://'))) return 'open';
+  const { commonNames = [], hosts = [] } = peers.allowed ?? {};
+  // With one CA for both ports, only the names in the certificates tell members from clients.
+  const admitsClients = clients?.ca?.equals(peers.ca) === true && commonNames.length + hosts.length === 0;
+  return admitsClients ? 'open' : 'authenticated';
+}
+
+/** A member accepts the same certificates from those it connects to as from those who connect to it. */
+export function identityError(
+  host: string,
+  certificate: PeerCertificate,
+  tls: ListenerTls,
+): Error | undefined {
+  const refusal = certificateRejection(new X509Certificate(certificate.raw), tls, "the member's");
+  return refusal === undefined ? checkServerIdentity(host, certificate) : new Error(refusal);
+}

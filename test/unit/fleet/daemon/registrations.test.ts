@@ -1,0 +1,47 @@
+import { copyFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Registrations } from '../../../../src/fleet/daemon/registrations.js';
+import { OwnStore } from '../../../../src/fleet/daemon/store.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { VirtualClock } from '../../../sim/clock.js';
+import { Certificates } from '../../server/certificates.js';
+
+/** For a busy host. */
+const PATIENCE = { timeout: 20_000 };
+
+test('a store that can’t be opened at first is tried again, without a line in the log each time', async () => {
+  const files = await Certificates.create();
+  onTestFinished(() => files.remove());
+  const authority = await files.authority('authority');
+  const caFile = join(authority.certFile, '../later.pem');
+  const clock = new VirtualClock();
+  const errors: string[] = [];
+  const log = { ...silentLog, error: (_fields: object, message: string) => errors.push(message) };
+  const source = { type: 'etcdv3', endpoints: ['127.0.0.1:1'], tls: { caFile } } as const;
+  const store = new OwnStore({ member: undefined, source, clock, log });
+  const registrations = new Registrations({ store, runsService: false, log });
+  const register = (key: string) => {
+    const position = { file: '/a.toml', line: 1, column: 1 };
+    return { name: 'a', position, key, value: '1', ttl: 10, probe: undefined, checkIntervalMs: 2_000 };
+  };
+  registrations.set([register('/a')]);
+  await expect
+    .poll(() => errors, PATIENCE)
+    .toEqual([
+      expect.stringMatching(
+        /^the store for this host's own keys can't be opened: .*later\.pem.*trying again$/,
+      ),
+    ]);
+  registrations.set([register('/b')]);
+  await copyFile(authority.certFile, caFile);
+  await expect
+    .poll(async () => {
+      await clock.advance(1_000);
+      return registrations.status().map(({ key }) => key);
+    }, PATIENCE)
+    .toEqual(['/b']);
+  expect(errors.length).toBe(1);
+  await clock.until(registrations.close());
+  await store.close();
+});

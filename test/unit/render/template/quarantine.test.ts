@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { CurrentTemplate, Quarantine } from '../../../../src/render/template/quarantine.js';
+import { renderContext } from '../../render/template/support.js';
+
+test('a template stays in quarantine until it is compiled again, and others record that they run', async () => {
+  const current = new CurrentTemplate();
+  const released: string[] = [];
+  const quarantine = new Quarantine({ current: current.shared, templates: ['/t/bad'] }, (path) =>
+    released.push(path),
+  );
+  const engine = quarantine.guard({
+    extension: '.tmpl',
+    compile: async (path) => ({ files: [path], render: () => ({ text: current.path, warnings: [] }) }),
+  });
+  const render = async (path: string): Promise<string> =>
+    (await engine.compile(path, '/t')).render(renderContext({})).text;
+
+  await expect(render('/t/bad')).rejects.toThrow("/t/bad exceeded the renderer's memory limit");
+  expect([await render('/t/größer'), current.path, released]).toEqual(['/t/größer', '', []]);
+  expect([await render('/t/bad'), released]).toEqual(['/t/bad', ['/t/bad']]);
+});
