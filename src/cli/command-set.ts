@@ -9,12 +9,14 @@ import {
 } from '../lib/flags/index.js';
 
 /** The commands of a program, by name (one or two words), and the flags that they share. */
-export interface CommandSet<Entry extends { readonly summary: string } = { readonly summary: string }> {
+export interface CommandSet<
+  CommandEntry extends { readonly summary: string } = { readonly summary: string },
+> {
   readonly flags: FlagSet;
-  readonly commands: Readonly<Record<string, Entry>>;
+  readonly commands: Readonly<Record<string, CommandEntry>>;
 }
 
-/** What the help of one command shows. */
+/** The parts of a command that its help shows. */
 type Help = Pick<Command<never>, 'synopsis' | 'description' | 'flags'>;
 
 /** A command that can be run. Its body gets an `Invocation`. */
@@ -44,21 +46,24 @@ export function commandsFor<Invocation>() {
 }
 
 /** A command that can be listed without loading its module. */
-export interface Entry<Invocation> {
+export interface CommandEntry<Invocation> {
   readonly summary: string;
   load(): Promise<Command<Invocation>>;
 }
 
-/** The command that a module exports under this name. */
-export function from<Name extends string, Invocation>(
+/** Creates the entry for the command that a module exports as `name`. */
+export function lazyCommand<Name extends string, Invocation>(
   load: () => Promise<Readonly<Record<Name, Command<Invocation>>>>,
   name: Name,
   summary: string,
-): Entry<Invocation> {
+): CommandEntry<Invocation> {
   return { summary, load: async () => (await load())[name] };
 }
 
-/** Parses the flags of a command. Prints its usage if that is wanted, and then returns undefined, or after an error. */
+/**
+ * Parses the flags of a command. For --help, prints the usage and returns undefined.
+ * @throws `usage` for an invalid flag, after printing the usage on standard error.
+ */
 export async function parseCommand(
   set: CommandSet,
   name: string,
@@ -78,17 +83,17 @@ export async function parseCommand(
   return undefined;
 }
 
-/** The first words of a command line that are neither flags nor values of global flags, and their positions. */
+/** Returns the first two words of a command line that are neither flags nor values of global flags, with their indexes. */
 export function leadingWords(
   argv: readonly string[],
   flags: FlagSet,
-): readonly { readonly text: string; readonly at: number }[] {
-  const words: { readonly text: string; readonly at: number }[] = [];
-  for (let at = 0; at < argv.length && words.length < 2; at++) {
-    const word = argv[at] ?? '';
+): readonly { readonly text: string; readonly index: number }[] {
+  const words: { readonly text: string; readonly index: number }[] = [];
+  for (let index = 0; index < argv.length && words.length < 2; index++) {
+    const word = argv[index] ?? '';
     if (word === '--') break;
-    if (!word.startsWith('-') || word === '-') words.push({ text: word, at });
-    else if (takesNextWord(word, flags)) at++;
+    if (!word.startsWith('-') || word === '-') words.push({ text: word, index });
+    else if (takesNextWord(word, flags)) index++;
   }
   return words;
 }
@@ -100,25 +105,30 @@ function takesNextWord(word: string, flags: FlagSet): boolean {
 
 /**
  * Finds the command's name, of one or two words, between the global flags, and returns it with the remaining arguments.
+ * If there is no such command, `name` is undefined and `words` holds what was typed in its place.
  */
 export function findCommand({ flags, commands }: CommandSet, argv: readonly string[]) {
   const words = leadingWords(argv, flags);
   for (const count of [2, 1]) {
-    const some = words.slice(0, count);
-    const name = some.map(({ text }) => text).join(' ');
-    if (some.length === count && Object.hasOwn(commands, name)) {
-      return { name, words: [], rest: argv.filter((_, at) => some.every((word) => word.at !== at)) };
+    const candidate = words.slice(0, count);
+    const name = candidate.map(({ text }) => text).join(' ');
+    if (candidate.length === count && Object.hasOwn(commands, name)) {
+      return {
+        name,
+        words: [],
+        rest: argv.filter((_, index) => candidate.every((word) => word.index !== index)),
+      };
     }
   }
   return { name: undefined, words: words.map(({ text }) => text), rest: argv };
 }
 
 /** Whether a command, or a group of them, has this name. */
-export function hasName({ commands }: CommandSet, name: string): boolean {
-  return Object.keys(commands).some((each) => each === name || each.startsWith(`${name} `));
+export function hasCommandOrGroup({ commands }: CommandSet, name: string): boolean {
+  return Object.keys(commands).some((command) => command === name || command.startsWith(`${name} `));
 }
 
-/** The commands with their summaries, one per line, optionally only those of one group. */
+/** Lists the commands with their summaries, one per line, optionally only those of one group. */
 export function summaryLines({ commands }: CommandSet, group?: string): string {
   const names = Object.entries(commands).filter(
     ([name]) => group === undefined || name.startsWith(`${group} `),

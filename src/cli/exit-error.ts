@@ -1,4 +1,4 @@
-/** etcdctl's exit codes. */
+/** The exit codes of etcdctl's API 3. */
 export const EXIT = {
   ok: 0,
   error: 1,
@@ -9,7 +9,7 @@ export const EXIT = {
   badArguments: 128,
 } as const;
 
-/** Ends a command with an exit code and a line on standard error. */
+/** Makes the program exit with this code, after printing the message on standard error. */
 export class ExitError extends Error {
   override readonly name = 'ExitError';
   readonly exitCode: number;
@@ -20,7 +20,7 @@ export class ExitError extends Error {
   }
 }
 
-/** Ends a command with exit code 1. Without a message, nothing more is printed. */
+/** Creates an error for exit code 1. An empty message isn't printed. */
 export function failure(message = ''): ExitError {
   return new ExitError(EXIT.error, message);
 }

@@ -1,6 +1,16 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * confetctl: the commands of etcdctl's API 3 and API 2, and confetd's own for rendered files, hosts and services.
+ *
+ * - Commands that etcdctl has keep its flags, output and exit codes, so that scripts work with both programs.
+ * - Terminal, clock and signals are passed in as `Ports`, so tests run commands in their own process.
+ * - Control characters in messages are replaced before they reach a terminal; keys and values are printed as they are.
+ * - A command's module is loaded only when the command runs.
+ *
+ * Start with `runConfetctl` in confetctl/run.ts; confetctl/registry.ts lists the commands. etcdctl-v2/ has those of API 2,
+ * and output/ the formats of --write-out. The daemon uses only the status line (progress.ts) and the versions.
+ */
 
-export type { ChildExit, MemberIdentity, Ports, ServicePorts, SnapshotFiles } from './confetctl/ports.js';
+export type { CommandExit, MemberIdentity, Ports, ServicePorts, SnapshotFiles } from './confetctl/ports.js';
 export { runConfetctl } from './confetctl/run.js';
 export type { Output } from './output/printer.js';
 export { abbreviateList, formatElapsed, Progress, type StatusStream } from './progress.js';

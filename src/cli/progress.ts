@@ -32,7 +32,7 @@ const REDRAW_MS = 100;
 const CLEAR = '\r\u001b[2K';
 
 /**
- * A status line at the end of a terminal's output that says what takes so long. It appears after half a second, shows
+ * A status line at the end of a terminal's output that describes a slow operation. It appears after half a second, shows
  * the elapsed time and is cleared before any other output. On a pipe nothing is shown.
  */
 export class Progress {
@@ -98,7 +98,7 @@ export class Progress {
     });
   }
 
-  /** Also called directly by work that keeps timers from running for a while. */
+  /** `show` calls this directly, because work that blocks the event loop keeps the timer from firing. */
   #drawIfDue(): void {
     if (this.#clock.monotonicMs() >= this.#notBeforeMs) this.#draw();
   }
@@ -106,7 +106,7 @@ export class Progress {
   #draw(): void {
     const nowMs = this.#clock.monotonicMs();
     const text = this.#describe?.(nowMs - this.#sinceMs) ?? '';
-    const line = truncated(text, (this.#stream.columns || DEFAULT_COLUMNS) - 1);
+    const line = truncateToWidth(text, (this.#stream.columns || DEFAULT_COLUMNS) - 1);
     if (line === this.#drawn) return;
     this.#notBeforeMs = nowMs + REDRAW_MS;
     if (line === '') this.#erase();
@@ -121,7 +121,7 @@ export class Progress {
   }
 }
 
-/** `3 s`, `2 min 5 s`. */
+/** Formats a duration for a status line, such as `3 s` or `2 min 5 s`. */
 export function formatElapsed(elapsedMs: number): string {
   const seconds = Math.floor(elapsedMs / 1000);
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
@@ -136,22 +136,22 @@ export function abbreviateList(names: readonly string[]): string {
  * Truncates text to a number of columns, because a line that wraps can't be cleared. Characters outside Latin may be
  * two columns wide.
  */
-function truncated(text: string, cells: number): string {
-  const shown = printableLine(text);
-  if (widthOf(shown) <= cells) return shown;
+function truncateToWidth(text: string, columns: number): string {
+  const printableText = printableLine(text);
+  if (displayWidth(printableText) <= columns) return printableText;
   let line = '';
-  let width = DOTS.length;
-  for (const character of shown) {
-    width += widthOf(character);
-    if (width > cells) break;
+  let width = ELLIPSIS.length;
+  for (const character of printableText) {
+    width += displayWidth(character);
+    if (width > columns) break;
     line += character;
   }
-  return `${line}${DOTS}`;
+  return `${line}${ELLIPSIS}`;
 }
 
-const DOTS = '...';
+const ELLIPSIS = '...';
 
-function widthOf(text: string): number {
+function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) width += (character.codePointAt(0) ?? 0) > 0xff ? 2 : 1;
   return width;

@@ -8,8 +8,9 @@ export interface SrvFlags {
 }
 
 /**
- * The endpoints in the SRV records `_etcd-client-ssl._tcp.DOMAIN` (https) and, unless only secure ones are wanted,
- * `_etcd-client._tcp.DOMAIN` (http). Fails with `usage` if there are none.
+ * Discovers the endpoints in the SRV records `_etcd-client-ssl._tcp.DOMAIN` (https) and, with --insecure-discovery,
+ * `_etcd-client._tcp.DOMAIN` (http).
+ * @throws `usage` if there are no records; `unavailable` if a DNS lookup fails.
  */
 export async function srvEndpoints(flags: SrvFlags, dns: Dns): Promise<readonly string[]> {
   const { 'discovery-srv': domain, 'discovery-srv-name': name = '' } = flags;
@@ -20,7 +21,7 @@ export async function srvEndpoints(flags: SrvFlags, dns: Dns): Promise<readonly 
   ] as const;
   const endpoints: string[] = [];
   for (const [scheme, record] of records) {
-    const targets = await lookUp(dns, record);
+    const targets = await resolveSrv(dns, record);
     endpoints.push(...targets.map(({ host, port }) => `${scheme}://${host}:${port}`));
   }
   if (endpoints.length > 0) return endpoints;
@@ -28,7 +29,7 @@ export async function srvEndpoints(flags: SrvFlags, dns: Dns): Promise<readonly 
   throw new ConfetdError('usage', `--discovery-srv ${domain}: there is no SRV record ${missing}`);
 }
 
-async function lookUp(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
+async function resolveSrv(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
   try {
     return await dns.srv(record);
   } catch (error) {

@@ -20,7 +20,7 @@ export const ETCD_API_VERSION = '3.6.17';
 const ETCD_2_API_VERSION = '3.4.23';
 
 /**
- * The output of `version`. Called as `etcdctl`, through a link, confetctl reports the release that it replaces, because
+ * Formats the output of `version`. When it is called as `etcdctl`, through a symlink, confetctl reports the release that it replaces, because
  * scripts read it.
  */
 export function versionText(program: string, api: string): string {

@@ -93,13 +93,14 @@ export class Client {
     return keepAlive(this.#pool, options);
   }
 
+  /** Starts a watch that resumes after broken connections: see {@link WatchListener}. */
   watch(options: WatchOptions, listener: WatchListener): WatchHandle {
     return new ResumingWatch(this.#pool, options, listener);
   }
 
   /**
-   * Watches until the signal aborts or `isLast` is true of a response, and then resolves with undefined; or until the
-   * watch ends by itself. Rejects if `isLast` does.
+   * Passes each response with events to `isLast`. Resolves with undefined when that returns true or the signal aborts,
+   * and with the reason if the watch ends first. Rejects if `isLast` does. `lost` is called once per outage.
    */
   watchUntil(
     options: WatchOptions,
@@ -107,14 +108,14 @@ export class Client {
     isLast: (response: WatchResponse) => Promise<boolean>,
     lost: (reason: string) => void = () => {},
   ): Promise<WatchEnd | undefined> {
-    let watching: WatchHandle;
+    let handle: WatchHandle;
     const ended = new Promise<WatchEnd | undefined>((resolve, reject) => {
       const events = async (response: WatchResponse): Promise<void> => {
         if (await isLast(response).catch(reject)) resolve(undefined);
       };
-      watching = this.watch(options, { events, lost, ended: resolve });
+      handle = this.watch(options, { events, lost, ended: resolve });
     });
-    return unlessAborted(ended, signal).finally(() => watching.close());
+    return unlessAborted(ended, signal).finally(() => handle.close());
   }
 
   memberList(linearizable = true): Promise<MemberListResponse> {
@@ -126,22 +127,22 @@ export class Client {
     return this.call(MaintenanceService.alarm, AlarmRequest.fromPartial(request), kind);
   }
 
-  /** Asks only this endpoint. */
+  /** Returns the status of the member at this endpoint, without failover. */
   status(endpoint: string): Promise<StatusResponse> {
-    return this.#at(endpoint, MaintenanceService.status, {});
+    return this.#callEndpoint(endpoint, MaintenanceService.status, {});
   }
 
-  /** Gives free space of the member at this endpoint back to its disk. */
+  /** Defragments the database of the member at this endpoint, which returns free space to its file system. */
   defragment(endpoint: string, timeoutMs?: number): Promise<DefragmentResponse> {
-    return this.#at(endpoint, MaintenanceService.defragment, {}, timeoutMs);
+    return this.#callEndpoint(endpoint, MaintenanceService.defragment, {}, timeoutMs);
   }
 
-  /** Asks only this endpoint; revision 0 means the newest. */
+  /** Returns the hash of the keys of the member at this endpoint; revision 0 means the newest. */
   hashKv(endpoint: string, revision: number): Promise<HashKVResponse> {
-    return this.#at(endpoint, MaintenanceService.hashKv, { revision });
+    return this.#callEndpoint(endpoint, MaintenanceService.hashKv, { revision });
   }
 
-  /** Downloads a snapshot of the member at this endpoint: in the blobs, etcd's database followed by its SHA-256. */
+  /** Downloads a snapshot of the member at this endpoint. The blobs form etcd's database file, followed by its SHA-256. */
   async *snapshot(endpoint: string, signal?: AbortSignal): AsyncGenerator<SnapshotResponse, void, undefined> {
     const connection = await this.#pool.connection(parseEndpoint(endpoint));
     await connection.ready(this.#pool.options.requestTimeoutMs, signal);
@@ -149,7 +150,7 @@ export class Client {
   }
 
   async renderStatus(): Promise<RenderStatusResponse> {
-    // Imported on demand: sources of keys don't need it, and loading takes milliseconds of a one-shot run.
+    // Imported on demand: the renderer's backends don't need it, and loading takes milliseconds of a one-shot run.
     const { RenderService } = await import('../proto/generated/render.js');
     return await this.call(RenderService.status, {}, 'read');
   }
@@ -163,11 +164,11 @@ export class Client {
     const connection = await this.#pool.connection(this.#pool.current);
     await connection.ready(this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
-    const bound = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
-    return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, bound);
+    const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
+    return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, options);
   }
 
-  /** Calls any method, optionally with the caller's own codec. */
+  /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -182,7 +183,7 @@ export class Client {
     this.#pool.close();
   }
 
-  async #at<Request, Response>(
+  async #callEndpoint<Request, Response>(
     endpoint: string,
     method: Method<Request, Response>,
     request: Request,

@@ -4,7 +4,6 @@ import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError }
 import { ConfetdError } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
-import { isAuthenticationOff, isTokenRefused, type Login } from './authenticate.js';
 import type { Endpoint } from './endpoint.js';
 import { callError } from './errors.js';
 import { diagnoseTlsFailure } from './tls-diagnosis.js';
@@ -21,11 +20,17 @@ export interface Method<Request, Response> {
 
 export interface CallOptions {
   readonly timeoutMs: number;
-  /** The caller's time limit, for messages, if `timeoutMs` is only what is left of it. */
-  readonly limitMs?: number;
+  /** The caller's whole timeout, for error messages, if `timeoutMs` is only the remainder of it. */
+  readonly totalTimeoutMs?: number;
   readonly signal?: AbortSignal;
   /** Whether a member without a leader rejects the call immediately instead of letting it wait. */
   readonly requireLeader?: boolean;
+}
+
+/** Credentials of an etcd user. */
+export interface Login {
+  readonly username: string;
+  readonly password: string;
 }
 
 export interface ConnectionOptions {
@@ -51,17 +56,23 @@ export class Connection {
   #loggingIn: Promise<void> | undefined;
 
   constructor(grpc: Grpc, endpoint: Endpoint, options: ConnectionOptions) {
-    const { tls, clock, login, maxSendBytes = MAX_BYTES, maxReceiveBytes = MAX_BYTES } = options;
+    const {
+      tls,
+      clock,
+      login,
+      maxSendBytes = MAX_MESSAGE_BYTES,
+      maxReceiveBytes = MAX_MESSAGE_BYTES,
+    } = options;
     this.endpoint = endpoint;
     this.tls = tls;
     this.#grpc = grpc;
     this.#clock = clock;
     this.#login = login;
-    this.#client = new grpc.Client(endpoint.target, credentials(grpc, endpoint, tls), {
+    this.#client = new grpc.Client(endpoint.target, channelCredentials(grpc, endpoint, tls), {
       ...CHANNEL_OPTIONS,
       'grpc.max_receive_message_length': maxReceiveBytes,
       'grpc.max_send_message_length': maxSendBytes,
-      ...(addressOf(endpoint) === undefined ? {} : { 'grpc.ssl_target_name_override': NAME_OF_ADDRESSES }),
+      ...(ipAddress(endpoint) === undefined ? {} : { 'grpc.ssl_target_name_override': SNI_FOR_IP_ADDRESSES }),
     });
   }
 
@@ -70,10 +81,10 @@ export class Connection {
    * `timeoutMs`, with `cancelled` when the signal aborts, and with the server's error if it rejects the login.
    */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    await this.#connected(timeoutMs, signal);
+    await this.#connect(timeoutMs, signal);
     if (this.#login === undefined || this.#token !== undefined) return;
     // Concurrent calls share one login, because it costs the server a slow hash.
-    this.#loggingIn ??= this.#logIn(this.#login, Math.max(timeoutMs, MIN_LOGIN_MS)).finally(() => {
+    this.#loggingIn ??= this.#logIn(this.#login, Math.max(timeoutMs, MIN_LOGIN_TIMEOUT_MS)).finally(() => {
       this.#loggingIn = undefined;
     });
     await this.#loggingIn;
@@ -86,23 +97,24 @@ export class Connection {
       this.#token = token;
     } catch (error) {
       // As in etcd's client, no token is needed if authentication is disabled.
-      if (!isAuthenticationOff(error)) throw error;
+      if (!isAuthDisabled(error)) throw error;
       this.#token = '';
     }
   }
 
-  async #connected(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async #connect(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const { connectivityState: state } = this.#grpc;
     const channel = this.#client.getChannel();
     const deadlineMs = this.#clock.wallMs() + timeoutMs;
     for (;;) {
-      const now = channel.getConnectivityState(true);
-      if (now === state.READY) return;
-      if (now === state.TRANSIENT_FAILURE || now === state.SHUTDOWN) throw await this.#failure(timeoutMs);
+      const current = channel.getConnectivityState(true);
+      if (current === state.READY) return;
+      if (current === state.TRANSIENT_FAILURE || current === state.SHUTDOWN)
+        throw await this.#connectionError(timeoutMs);
       const changed = await new Promise<boolean>((resolve) => {
         const stop = (): void => resolve(false);
         signal?.addEventListener('abort', stop, { once: true });
-        channel.watchConnectivityState(now, deadlineMs, (error) => {
+        channel.watchConnectivityState(current, deadlineMs, (error) => {
           signal?.removeEventListener('abort', stop);
           resolve(error === undefined);
         });
@@ -126,7 +138,7 @@ export class Connection {
       return await this.#call(method, request, options);
     } catch (error) {
       // Tokens expire on the server, which rejects such a call before it does anything, so it can be repeated.
-      if (token === undefined || !isTokenRefused(error)) throw error;
+      if (token === undefined || !isTokenRejected(error)) throw error;
       if (this.#token === token) this.#token = undefined;
       await this.ready(options.timeoutMs, options.signal);
       return await this.#call(method, request, options);
@@ -138,7 +150,7 @@ export class Connection {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    const { timeoutMs, limitMs = timeoutMs, signal, requireLeader = false } = options;
+    const { timeoutMs, totalTimeoutMs = timeoutMs, signal, requireLeader = false } = options;
     const metadata = this.#metadata(requireLeader);
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) {
@@ -155,7 +167,7 @@ export class Connection {
         { deadline: this.#clock.wallMs() + timeoutMs },
         (error: ServiceError | null, response?: Response) => {
           signal?.removeEventListener('abort', cancel);
-          if (error !== null) reject(callError(error, this.endpoint.text, limitMs));
+          if (error !== null) reject(callError(error, this.endpoint.text, totalTimeoutMs));
           else if (response === undefined) reject(callError('an empty response', this.endpoint.text));
           else resolve(response);
         },
@@ -165,11 +177,11 @@ export class Connection {
   }
 
   /**
-   * Takes note of a stream's error. Returns whether the server has refused the token of the login; {@link ready} then
-   * logs in again.
+   * Discards the token if a stream's error says that the server rejected it, and returns whether it did.
+   * {@link ready} then logs in again.
    */
-  refusesToken(error: unknown): boolean {
-    if (this.#token === undefined || !isTokenRefused(error)) return false;
+  discardRejectedToken(error: unknown): boolean {
+    if (this.#token === undefined || !isTokenRejected(error)) return false;
     this.#token = undefined;
     return true;
   }
@@ -224,13 +236,14 @@ export class Connection {
   }
 
   /**
-   * Finds out why connecting fails. gRPC reports the reason only to a call, and on a failing channel it rejects that
+   * Returns the reason why the channel can't connect. gRPC reports the reason only to a call, and on a failing channel it rejects that
    * call immediately without sending it.
    */
-  async #failure(timeoutMs: number): Promise<ConfetdError> {
+  async #connectionError(timeoutMs: number): Promise<ConfetdError> {
     const address = usesTls(this.endpoint, this.tls) ? this.endpoint.address : undefined;
-    const fault = address && (await diagnoseTlsFailure(address, this.tls ?? {}, this.#clock));
-    if (fault !== undefined) return new ConfetdError('unavailable', `${this.endpoint.text}: ${fault}`);
+    const diagnosis = address && (await diagnoseTlsFailure(address, this.tls ?? {}, this.#clock));
+    if (diagnosis !== undefined)
+      return new ConfetdError('unavailable', `${this.endpoint.text}: ${diagnosis}`);
     try {
       await this.unary(MaintenanceService.status, {}, { timeoutMs });
       return new ConfetdError('unavailable', `${this.endpoint.text}: the connection was closed immediately`);
@@ -240,10 +253,11 @@ export class Connection {
   }
 }
 
-/** A login takes longer than a connection, because the server hashes the password, which takes long on a busy host. */
-const MIN_LOGIN_MS = 5_000;
+/** Minimum timeout of a login. The server hashes the password, which is slow on a busy host. */
+const MIN_LOGIN_TIMEOUT_MS = 5_000;
 
-const MAX_BYTES = 2 ** 31 - 1;
+/** The largest message size that gRPC can be configured with. */
+const MAX_MESSAGE_BYTES = 2 ** 31 - 1;
 
 const CHANNEL_OPTIONS = {
   'grpc.enable_channelz': 0,
@@ -263,13 +277,13 @@ const CHANNEL_OPTIONS = {
 } as const;
 
 /**
- * Sent as the server's name in the TLS handshake if the endpoint is an IP address. grpc-js would send the address, which
- * Node.js 26 refuses. The certificate is still checked for the address.
+ * Sent as the server name (SNI) if the endpoint is an IP address. grpc-js would send the address, which
+ * Node.js 26 rejects. The certificate is still checked for the address.
  */
-const NAME_OF_ADDRESSES = 'localhost';
+const SNI_FOR_IP_ADDRESSES = 'localhost';
 
-/** The IP address of an endpoint; undefined for a name or a socket. */
-function addressOf({ address }: Endpoint): string | undefined {
+/** Returns undefined if the endpoint is a host name or a Unix socket. */
+function ipAddress({ address }: Endpoint): string | undefined {
   return address !== undefined && isIP(address.host) !== 0 ? address.host : undefined;
 }
 
@@ -277,13 +291,29 @@ function usesTls(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {
   return endpoint.tls ?? (tls?.ca !== undefined || tls?.cert !== undefined);
 }
 
-function credentials(grpc: Grpc, endpoint: Endpoint, tls: TlsOptions | undefined) {
+function channelCredentials(grpc: Grpc, endpoint: Endpoint, tls: TlsOptions | undefined) {
   if (!usesTls(endpoint, tls)) return grpc.credentials.createInsecure();
-  const address = addressOf(endpoint);
+  const address = ipAddress(endpoint);
   return grpc.credentials.createSsl(tls?.ca ?? null, tls?.key ?? null, tls?.cert ?? null, {
     ...(tls?.skipVerify === true ? { rejectUnauthorized: false } : {}),
     ...(address === undefined
       ? {}
       : { checkServerIdentity: (_name, certificate) => checkServerIdentity(address, certificate) }),
   });
+}
+
+/**
+ * Whether the server rejected the token, so that a new login may help. etcd reports an empty user name if authentication
+ * was enabled after the login.
+ */
+function isTokenRejected(error: unknown): boolean {
+  return (
+    error instanceof ConfetdError &&
+    (error.code === 'unauthenticated' ||
+      /invalid auth token|revision of auth store is old|user name is empty/.test(error.message))
+  );
+}
+
+function isAuthDisabled(error: unknown): boolean {
+  return error instanceof ConfetdError && /authentication is not enabled/.test(error.message);
 }

@@ -6,25 +6,28 @@ export interface Endpoint {
   readonly text: string;
   /** The target for gRPC: `host:port` or `unix:PATH`. */
   readonly target: string;
-  /** Undefined for a socket. An IPv6 address has no brackets. */
+  /** Undefined for a Unix socket. An IPv6 address has no brackets. */
   readonly address?: { readonly host: string; readonly port: number };
   /** Undefined if the endpoint has no scheme; TLS is then used if certificates are configured. */
   readonly tls: boolean | undefined;
   /** Whether the host is a name, which may resolve to several members. */
-  readonly named: boolean;
+  readonly isHostName: boolean;
 }
 
-/** Parses `host:port`, `http://host:port`, `https://host:port` or `unix://path`. Throws a `usage` error. */
-export function parseEndpoint(given: string): Endpoint {
-  const text = given.trim();
-  const [, written, rest = text] = /^([a-z]+):\/\/(.*)$/i.exec(text) ?? [];
-  const scheme = written?.toLowerCase();
+/**
+ * Parses `host:port`, `http://host:port`, `https://host:port`, `unix://path` or `unixs://path`.
+ * @throws `usage` if the text is none of these.
+ */
+export function parseEndpoint(input: string): Endpoint {
+  const text = input.trim();
+  const [, rawScheme, rest = text] = /^([a-z]+):\/\/(.*)$/i.exec(text) ?? [];
+  const scheme = rawScheme?.toLowerCase();
   if (scheme === 'unix' || scheme === 'unixs')
-    return { text, target: `unix:${rest}`, tls: scheme === 'unixs', named: false };
+    return { text, target: `unix:${rest}`, tls: scheme === 'unixs', isHostName: false };
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https') {
     throw new ConfetdError(
       'usage',
-      `endpoint ${text}: ${written}:// is not supported: use http://, https:// or host:port`,
+      `endpoint ${text}: ${rawScheme}:// is not supported: use http://, https:// or host:port`,
     );
   }
   const target = rest.replace(/\/+$/, '');
@@ -36,5 +39,11 @@ export function parseEndpoint(given: string): Endpoint {
     );
   }
   const tls = scheme === undefined ? undefined : scheme === 'https';
-  return { text, target, address: { host, port: Number(port) }, tls, named: !/^(\[|[\d.]+:)/.test(target) };
+  return {
+    text,
+    target,
+    address: { host, port: Number(port) },
+    tls,
+    isHostName: !/^(\[|[\d.]+:)/.test(target),
+  };
 }

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOfStatus, type ErrorCode } from '../lib/index.js';
+import { ConfetdError, codeOfStatus, type ErrorCode, etcdErrorName, RemoteEtcdError } from '../lib/index.js';
 
 /**
  * Converts the error of a call to a {@link ConfetdError} with the server's own message, or one that names the endpoint.
@@ -10,22 +10,29 @@ export function callError(error: unknown, endpoint: string, timeoutMs?: number):
   }
   const code = codeOfStatus(error.code);
   const details = 'details' in error && typeof error.details === 'string' ? error.details : error.message;
-  return new ConfetdError(code, sentence(code, details, endpoint, timeoutMs), { cause: error });
+  const reason = etcdErrorName(details);
+  if (reason !== undefined) return new RemoteEtcdError(code, reason, { cause: error });
+  return new ConfetdError(code, describeStatus(code, details, endpoint, timeoutMs), { cause: error });
 }
 
-function sentence(code: ErrorCode, details: string, endpoint: string, timeoutMs: number | undefined): string {
+function describeStatus(
+  code: ErrorCode,
+  details: string,
+  endpoint: string,
+  timeoutMs: number | undefined,
+): string {
   // Messages of etcd are passed on unchanged, because scripts match them.
   if (/^(etcdserver|etcdclient|auth|mvcc|rpc|confetd)\b/.test(details)) return details;
   if (code === 'deadline_exceeded') {
     const within = timeoutMs === undefined ? 'in time' : `within ${timeoutMs / 1000}s`;
-    return `${endpoint} did not answer ${within}`;
+    return `${endpoint} did not respond ${within}`;
   }
-  if (code === 'unavailable') return `${endpoint}: ${connectFailure(details)}`;
+  if (code === 'unavailable') return `${endpoint}: ${describeConnectFailure(details)}`;
   return details === '' ? `${endpoint}: ${code}` : details;
 }
 
 /** Extracts the reason from grpc-js's message. */
-function connectFailure(details: string): string {
+function describeConnectFailure(details: string): string {
   const [, reason] = /Last error: (?:Error: )?(.*?)(?:\. Resolution note:.*)?$/s.exec(details) ?? [];
   // grpc-js appends a timestamp to some reasons.
   const text = (reason ?? details).replace(/ \(\d{4}-\d\d-\d\dT[\d:.]+Z\)$/, '').trim();

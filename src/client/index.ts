@@ -1,8 +1,17 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * A client for etcd's v3 API and for confetd's own services, over gRPC. confetctl, the etcd backend and the fleet use it.
+ *
+ * - A read fails over to the next endpoint. A write whose outcome is unknown is never sent again.
+ * - A watch resumes after a broken stream without gaps or duplicates. It ends if its revision was compacted, or if the
+ *   cluster was replaced or restored from a backup.
+ * - The client logs in on each connection, and again when the server rejects its token.
+ * - grpc-js is loaded only when the first connection is needed.
+ *
+ * Start with `Client` in client.ts. pool.ts chooses the endpoint and retries; connection.ts is the channel to one endpoint.
+ */
 
-export type { Login } from './authenticate.js';
 export { Client } from './client.js';
-export type { Method } from './connection.js';
+export type { Login, Method } from './connection.js';
 export type { CallKind, ClientOptions } from './pool.js';
 export { diagnoseTlsFailure } from './tls-diagnosis.js';
 export { type TlsOptions, tlsOptions } from './tls-options.js';

@@ -1,16 +1,19 @@
-import { backoffMs, ConfetdError, messageOf } from '../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../lib/index.js';
 import { sleep, type Timer } from '../lib/io/index.js';
 import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/etcd_rpc.js';
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
 import type { Pool } from './pool.js';
 
+const RECONNECT_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
+
 export interface KeepAliveOptions {
   readonly id: bigint;
-  /** Ends the renewals: {@link keepAlive} then resolves with `stopped`. */
+  /** Stops the renewals: {@link keepAlive} then resolves with `stopped`. */
   readonly signal: AbortSignal;
   /** Whether to renew the lease only once. */
   readonly once?: boolean;
+  /** Called after each successful renewal. */
   renewed?(response: LeaseKeepAliveResponse): void;
   /** The stream broke and is being reopened with backoff. Called once per outage. */
   lost?(reason: string): void;
@@ -27,33 +30,33 @@ export async function keepAlive(
 ): Promise<'expired' | 'renewed' | 'stopped'> {
   const { clock, random, requestTimeoutMs } = pool.options;
   const { signal } = options;
-  let lost = false;
-  let hasNewLogin = false;
+  let isLost = false;
+  let hasRetriedLogin = false;
   for (let attempt = 0; !signal.aborted; attempt++) {
     let connection: Connection | undefined;
     try {
       connection = await pool.ready(requestTimeoutMs, signal);
-      return await renewals(connection, pool.options, {
+      return await renewOnStream(connection, pool.options, {
         ...options,
         renewed: (response) => {
           attempt = 0;
-          lost = false;
-          hasNewLogin = false;
+          isLost = false;
+          hasRetriedLogin = false;
           options.renewed?.(response);
         },
       });
     } catch (error) {
       if (signal.aborted) break;
-      // Tokens expire on the server, so one refusal is no outage.
-      if (connection?.refusesToken(error) === true && !hasNewLogin) {
-        hasNewLogin = true;
+      // Tokens expire on the server, so a single rejection doesn't count as an outage.
+      if (connection?.discardRejectedToken(error) === true && !hasRetriedLogin) {
+        hasRetriedLogin = true;
         continue;
       }
-      if (connection !== undefined) pool.next(connection);
+      if (connection !== undefined) pool.failOver(connection);
       if (options.once === true) throw error;
-      if (!lost) options.lost?.(messageOf(error));
-      lost = true;
-      await sleep(clock, backoffMs(attempt, { initialMs: 50, maxMs: 1_000 }, random), signal);
+      if (!isLost) options.lost?.(messageOf(error));
+      isLost = true;
+      await sleep(clock, backoffMs(attempt, RECONNECT_BACKOFF, random), signal);
     }
   }
   return 'stopped';
@@ -63,7 +66,7 @@ export async function keepAlive(
  * Renews over one stream until the lease has expired; rejects if the stream breaks or the server doesn't respond in
  * time.
  */
-function renewals(
+function renewOnStream(
   connection: Connection,
   { clock, requestTimeoutMs }: Pool['options'],
   options: KeepAliveOptions,
@@ -72,11 +75,11 @@ function renewals(
   const endpoint = connection.endpoint.text;
   return new Promise((resolve, reject) => {
     const stream = connection.duplex(LeaseService.leaseKeepAlive);
-    let next: Timer | undefined;
-    let patience: Timer | undefined;
+    let renewalTimer: Timer | undefined;
+    let responseTimer: Timer | undefined;
     const stop = (): void => {
-      next?.cancel();
-      patience?.cancel();
+      renewalTimer?.cancel();
+      responseTimer?.cancel();
       signal.removeEventListener('abort', stop);
       stream.cancel();
     };
@@ -85,13 +88,15 @@ function renewals(
       reject(error);
     };
     const send = (): void => {
-      const late = `${endpoint} did not answer within ${requestTimeoutMs / 1000}s`;
-      patience = clock.schedule(requestTimeoutMs, () => fail(new ConfetdError('deadline_exceeded', late)));
+      const timeoutMessage = `${endpoint} did not respond within ${requestTimeoutMs / 1000}s`;
+      responseTimer = clock.schedule(requestTimeoutMs, () =>
+        fail(new ConfetdError('deadline_exceeded', timeoutMessage)),
+      );
       stream.write({ ID: id });
     };
     signal.addEventListener('abort', stop, { once: true });
     stream.on('data', (response: LeaseKeepAliveResponse) => {
-      patience?.cancel();
+      responseTimer?.cancel();
       if (response.TTL <= 0) {
         stop();
         resolve('expired');
@@ -103,8 +108,8 @@ function renewals(
         resolve('renewed');
         return;
       }
-      next?.cancel();
-      next = clock.schedule((response.TTL * 1000) / 3, send);
+      renewalTimer?.cancel();
+      renewalTimer = clock.schedule((response.TTL * 1000) / 3, send);
     });
     stream.on('error', (error: Error) => fail(callError(error, endpoint)));
     stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the stream`)));

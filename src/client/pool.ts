@@ -1,7 +1,6 @@
-import { backoffMs, ConfetdError, codeOf } from '../lib/index.js';
-import type { Random } from '../lib/io/index.js';
-import { type Clock, sleep } from '../lib/io/index.js';
-import type { Login } from './authenticate.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf } from '../lib/index.js';
+import { type Clock, type Random, sleep } from '../lib/io/index.js';
+import type { Login } from './connection.js';
 import {
   type CallOptions,
   Connection,
@@ -28,10 +27,13 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
   readonly login?: Login;
 }
 
-/** Whether a call may be repeated: a `write` whose outcome is unknown is never sent again. */
+/** Whether a call may be retried: a `write` whose outcome is unknown is never sent again. */
 export type CallKind = 'read' | 'write';
 
-/** The members of one cluster. Calls go to one endpoint until it fails, then to the next. */
+const CONNECT_BACKOFF: Backoff = { initialMs: 20, maxMs: 250 };
+const RETRY_BACKOFF: Backoff = { initialMs: 20, maxMs: 500 };
+
+/** Connections to the members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
   readonly endpoints: readonly Endpoint[];
   readonly options: ClientOptions & { readonly requestTimeoutMs: number };
@@ -42,10 +44,10 @@ export class Pool {
 
   constructor(options: ClientOptions) {
     this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
-    const given = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
+    const parsed = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
     // Duplicate endpoints are removed, so that the next one is always a different one.
-    const targets = given.map(({ target }) => target);
-    this.endpoints = given.filter(({ target }, at) => targets.indexOf(target) === at);
+    const targets = parsed.map(({ target }) => target);
+    this.endpoints = parsed.filter(({ target }, index) => targets.indexOf(target) === index);
     if (this.endpoints.length === 0) {
       throw new ConfetdError('usage', 'no endpoint given: use --endpoints host:port');
     }
@@ -71,30 +73,30 @@ export class Pool {
   /** Returns an established connection. Rejects with `unavailable` and lists the endpoints that were tried. */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
     const { clock, random, dialTimeoutMs = 2_000 } = this.options;
-    const boundMs = Math.min(dialTimeoutMs, timeoutMs);
+    const connectTimeoutMs = Math.min(dialTimeoutMs, timeoutMs);
     const startMs = clock.monotonicMs();
     const failures = new Map<string, string>();
     for (let attempt = 0; ; attempt++) {
       const endpoint = this.current;
       const connection = await this.connection(endpoint);
       try {
-        await connection.ready(boundMs, signal);
+        await connection.ready(connectTimeoutMs, signal);
         return connection;
       } catch (error) {
-        if (isRefusal(error)) throw error;
+        if (isRejection(error)) throw error;
         if (signal?.aborted !== true) failures.set(endpoint.text, callError(error, endpoint.text).message);
-        this.#leave(endpoint);
+        this.#advancePast(endpoint);
       }
       if (signal?.aborted === true) {
-        const why =
-          failures.size === 0 ? reasonOf(signal) : `can't connect: ${[...failures.values()].join('; ')}`;
-        throw new ConfetdError('cancelled', why);
+        const message =
+          failures.size === 0 ? abortReason(signal) : `can't connect: ${[...failures.values()].join('; ')}`;
+        throw new ConfetdError('cancelled', message);
       }
       const triedAll = attempt + 1 >= this.endpoints.length;
-      if (triedAll && clock.monotonicMs() - startMs >= boundMs) {
+      if (triedAll && clock.monotonicMs() - startMs >= connectTimeoutMs) {
         throw new ConfetdError('unavailable', `can't connect: ${[...failures.values()].join('; ')}`);
       }
-      if (triedAll) await sleep(clock, backoffMs(attempt, { initialMs: 20, maxMs: 250 }, random), signal);
+      if (triedAll) await sleep(clock, backoffMs(attempt, CONNECT_BACKOFF, random), signal);
     }
   }
 
@@ -109,13 +111,13 @@ export class Pool {
    * Reports a failed call on this connection: later calls go to another endpoint, or to another address of its host
    * name.
    */
-  next(from: Connection): void {
+  failOver(from: Connection): void {
     const { endpoint } = from;
-    if (endpoint.named && this.#connections.get(endpoint.text) === from) {
+    if (endpoint.isHostName && this.#connections.get(endpoint.text) === from) {
       this.#connections.delete(endpoint.text);
       from.close();
     }
-    this.#leave(endpoint);
+    this.#advancePast(endpoint);
   }
 
   /**
@@ -132,25 +134,26 @@ export class Pool {
     const { clock, random, requestTimeoutMs } = this.options;
     const { timeoutMs = requestTimeoutMs, signal } = options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const left = (): number => deadlineMs - clock.monotonicMs();
+    const remainingMs = (): number => deadlineMs - clock.monotonicMs();
     /** Kept because "no leader" is more helpful than the timeout of the last, shorter attempt. */
-    let answer: unknown;
+    let lastServerError: unknown;
     for (let attempt = 0; ; attempt++) {
-      const connection = await this.ready(Math.max(1, left()), signal).catch((error: unknown) => {
-        throw codeOf(error) === 'unavailable' ? (answer ?? error) : error;
+      const connection = await this.ready(Math.max(1, remainingMs()), signal).catch((error: unknown) => {
+        throw codeOf(error) === 'unavailable' ? (lastServerError ?? error) : error;
       });
       try {
-        const bounds = { timeoutMs: Math.max(1, left()), limitMs: timeoutMs };
-        return await connection.unary(method, request, { ...options, ...bounds });
+        const timeouts = { timeoutMs: Math.max(1, remainingMs()), totalTimeoutMs: timeoutMs };
+        return await connection.unary(method, request, { ...options, ...timeouts });
       } catch (error) {
-        const silent = codeOf(error) === 'deadline_exceeded';
+        const timedOut = codeOf(error) === 'deadline_exceeded';
         const unavailable = codeOf(error) === 'unavailable';
-        // An endpoint that doesn't respond may hang, so retries go to another one.
-        if (unavailable || silent) this.next(connection);
-        const delayMs = backoffMs(attempt, { initialMs: 20, maxMs: 500 }, random);
-        if (silent) throw answer ?? error;
-        if (!unavailable || kind === 'write' || left() <= delayMs || signal?.aborted === true) throw error;
-        answer = error;
+        // An endpoint that doesn't respond may be hung, so retries go to another one.
+        if (unavailable || timedOut) this.failOver(connection);
+        const delayMs = backoffMs(attempt, RETRY_BACKOFF, random);
+        if (timedOut) throw lastServerError ?? error;
+        if (!unavailable || kind === 'write' || remainingMs() <= delayMs || signal?.aborted === true)
+          throw error;
+        lastServerError = error;
         await sleep(clock, delayMs, signal);
       }
     }
@@ -162,18 +165,18 @@ export class Pool {
     this.#connections.clear();
   }
 
-  #leave(endpoint: Endpoint): void {
+  #advancePast(endpoint: Endpoint): void {
     if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
   }
 }
 
 /** Whether the server responded but denied access; the other members would do the same. */
-function isRefusal(error: unknown): boolean {
+function isRejection(error: unknown): boolean {
   const code = codeOf(error);
   return code !== undefined && !['unavailable', 'cancelled', 'deadline_exceeded'].includes(code);
 }
 
-/** Why the caller gave up, such as its timeout. */
-function reasonOf({ reason }: AbortSignal): string {
+/** Describes why the caller aborted, for example because of its own timeout. */
+function abortReason({ reason }: AbortSignal): string {
   return reason instanceof ConfetdError ? reason.message : 'cancelled';
 }

@@ -6,12 +6,13 @@ import type { Clock } from '../lib/io/index.js';
 import { alternativeNames, serverName } from '../lib/node/index.js';
 import type { TlsOptions } from './tls-options.js';
 
-/** How long a server may take to refuse a client's certificate, which it does after its own part of the handshake. */
-const PATIENCE_MS = 1_000;
+/** Time to wait for a rejection of the client's certificate, which in TLS 1.3 arrives after the handshake. */
+const HANDSHAKE_TIMEOUT_MS = 1_000;
 
 /**
- * Finds out by a handshake why a TLS connection can't be made, because gRPC and HTTP clients only tell that it failed.
- * Undefined if neither side objects, or if the reason isn't TLS. `protocol` is the one that the client offers by ALPN.
+ * Performs a TLS handshake to explain why a connection failed, because gRPC and HTTP clients report no useful reason.
+ * Resolves with a message for the user, or with undefined if the handshake succeeds or the cause isn't TLS; never rejects.
+ * `protocol` is offered by ALPN.
  */
 export function diagnoseTlsFailure(
   { host, port }: { readonly host: string; readonly port: number },
@@ -32,27 +33,33 @@ export function diagnoseTlsFailure(
       ...(cert && { cert }),
       ...(key && { key }),
     });
-    const finish = (fault: string | undefined): void => {
+    const finish = (diagnosis: string | undefined): void => {
       timer.cancel();
       socket.destroy();
-      resolve(fault);
+      resolve(diagnosis);
     };
-    const timer = clock.schedule(PATIENCE_MS, () => finish(undefined));
+    const timer = clock.schedule(HANDSHAKE_TIMEOUT_MS, () => finish(undefined));
     let connected = false;
     socket.once('connect', () => {
       connected = true;
     });
     socket.once('secureConnect', () => {
-      const fault = tls.skipVerify === true ? undefined : serverFault(socket, name, tls);
-      if (fault !== undefined) finish(fault);
+      const diagnosis = tls.skipVerify === true ? undefined : diagnoseServerCertificate(socket, name, tls);
+      if (diagnosis !== undefined) finish(diagnosis);
     });
-    // Errors may follow the first one.
-    socket.on('error', (error) => finish(connected ? clientFault(error, tls, clock) : undefined));
-    socket.once('close', () => finish(clientFault(undefined, tls, clock)));
+    // The listener stays attached, because the socket may emit more than one error.
+    socket.on('error', (error) =>
+      finish(connected ? diagnoseAbortedHandshake(error, tls, clock) : undefined),
+    );
+    socket.once('close', () => finish(diagnoseAbortedHandshake(undefined, tls, clock)));
   });
 }
 
-function serverFault(socket: TLSSocket, host: string, { names }: TlsOptions): string | undefined {
+function diagnoseServerCertificate(
+  socket: TLSSocket,
+  host: string,
+  { names }: TlsOptions,
+): string | undefined {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return undefined;
   const { validFrom, validTo, issuer } = certificate;
@@ -62,15 +69,15 @@ function serverFault(socket: TLSSocket, host: string, { names }: TlsOptions): st
     return `the server's certificate is not valid yet (valid from ${validFrom}): check the clocks of both hosts`;
   if (/SELF_SIGNED|UNABLE_TO_|SIGNATURE|INVALID_CA/.test(code)) {
     const remedy = names === undefined ? '' : `: ${names.ca} must contain its certificate`;
-    return `the server's certificate is not signed by a trusted CA, but by ${oneLine(issuer)}${remedy}`;
+    return `the server's certificate is not signed by a trusted CA, but by ${formatDistinguishedName(issuer)}${remedy}`;
   }
   if ((isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined)
     return undefined;
   return `the server's certificate is for ${alternativeNames(certificate) ?? 'no host'}, not for ${host}: use one of these names, or add ${host} to the certificate`;
 }
 
-/** Why the server has ended the handshake. */
-function clientFault(
+/** Explains why the server aborted the handshake. */
+function diagnoseAbortedHandshake(
   error: Error | undefined,
   { cert, names }: TlsOptions,
   clock: Clock,
@@ -89,10 +96,10 @@ function clientFault(
   const { validFrom, validTo, issuer } = new X509Certificate(cert);
   if (Date.parse(validTo) < clock.wallMs()) return `${name} has expired (valid until ${validTo}): renew it`;
   if (Date.parse(validFrom) > clock.wallMs()) return `${name} is not valid yet (valid from ${validFrom})`;
-  return `the server refuses ${name}: it may not trust its CA, ${oneLine(issuer)}, or only accept other names; the server's log says why`;
+  return `the server rejects ${name}: it may not trust its CA, ${formatDistinguishedName(issuer)}, or only accept other names; the server's log says why`;
 }
 
-/** `CN=a\nO=b` → `CN=a, O=b` */
-function oneLine(name: string): string {
+/** Converts Node's format, `CN=a\nO=b`, to `CN=a, O=b`. */
+function formatDistinguishedName(name: string): string {
   return name.replaceAll('\n', ', ');
 }

@@ -2,7 +2,7 @@ import { createSecureContext } from 'node:tls';
 import { ConfetdError, messageOf } from '../lib/index.js';
 import { certificateIn, certificateWithKey, type PemFile } from '../lib/node/index.js';
 
-/** Contents of PEM files. */
+/** TLS settings of a client. The buffers hold the contents of PEM files. */
 export interface TlsOptions {
   readonly ca?: Buffer;
   readonly cert?: Buffer;
@@ -11,7 +11,7 @@ export interface TlsOptions {
   readonly skipVerify?: boolean;
   /** The name that the server's certificate must have, if it isn't the host that is connected to. */
   readonly serverName?: string;
-  /** The flags for certificate and CA, with their files if there are any, for messages. */
+  /** How error messages refer to the certificate and the CA, such as `--cacert ca.crt`. */
   readonly names?: { readonly cert: string; readonly ca: string };
 }
 
@@ -22,7 +22,10 @@ export interface TlsInputs {
   readonly skipVerify: boolean | undefined;
 }
 
-/** Checks the files for TLS connections. `flags` are the names of the flags that set them. Fails with `usage`. */
+/**
+ * Validates PEM files and builds the options from them. `flags` are the names of the flags that set the files.
+ * @throws `usage` if a file is malformed, or if the key doesn't match the certificate.
+ */
 export function tlsOptions(
   { cert, key, ca, skipVerify }: TlsInputs,
   flags: { readonly cert: string; readonly ca: string },
@@ -35,7 +38,7 @@ export function tlsOptions(
     ...(ca === undefined ? {} : { ca: ca.pem }),
   };
   try {
-    // Without files there is nothing to check, and it would take 10 ms.
+    // Without files there is nothing to check, and creating the context takes 10 ms.
     if (Object.keys(pem).length > 0) createSecureContext(pem);
   } catch (error) {
     const names = [cert, key, ca].flatMap((file) => (file === undefined ? [] : [file.name])).join(', ');

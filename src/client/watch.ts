@@ -1,5 +1,12 @@
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { backoffMs, ConfetdError, etcdMessage, isSameHistory, messageOf } from '../lib/index.js';
+import {
+  type Backoff,
+  backoffMs,
+  ConfetdError,
+  etcdMessage,
+  isSameHistory,
+  messageOf,
+} from '../lib/index.js';
 import { sleep } from '../lib/io/index.js';
 import {
   KVService,
@@ -17,7 +24,7 @@ export interface WatchOptions {
   readonly key: Buffer;
   /** Empty selects only the key; `"\0"` selects every key from `key` on. */
   readonly rangeEnd: Buffer;
-  /** 0 means now. */
+  /** The first revision to deliver; 0 means the one after the current revision. */
   readonly startRevision: number;
   readonly prevKv?: boolean;
   /**
@@ -30,8 +37,8 @@ export interface WatchOptions {
    */
   readonly clusterId?: bigint;
   /**
-   * The newest revision and term already seen in that cluster. If the cluster no longer has them, its history went
-   * back.
+   * The newest revision and term already seen in that cluster. If the cluster no longer has them, it was restored from a
+   * backup.
    */
   readonly seen?: { readonly revision: number; readonly raftTerm: number };
 }
@@ -39,7 +46,7 @@ export interface WatchOptions {
 export type WatchEnd =
   /** The next revision has been compacted; the keys must be loaded again. */
   | { readonly kind: 'compacted'; readonly reason: string; readonly response: WatchResponse }
-  /** Another cluster responded, or this one's history went back because it was restored from a backup. */
+  /** Another cluster responded, or this one was restored from a backup. */
   | { readonly kind: 'replaced'; readonly reason: string }
   /** The server rejected the watch. */
   | { readonly kind: 'cancelled'; readonly reason: string; readonly response: WatchResponse };
@@ -53,12 +60,13 @@ export interface WatchListener {
    */
   events(response: WatchResponse): Promise<void> | undefined;
   /**
-   * Reports the server's revision. Only if {@link WatchOptions.progressNotify} is set have all events up to it been
-   * delivered.
+   * Reports the server's revision. All events up to it have been delivered only if
+   * {@link WatchOptions.progressNotify} is set.
    */
   progress?(response: WatchResponse): void;
   /** The stream broke and is being reopened with backoff. Called once per outage. */
   lost?(reason: string): void;
+  /** The watch can't be resumed. This is the last call. */
   ended(end: WatchEnd): void;
 }
 
@@ -77,12 +85,12 @@ export class ResumingWatch implements WatchHandle {
   readonly #abort = new AbortController();
   #stream: ClientDuplexStream<WatchRequest, WatchResponse> | undefined;
   /** Resolves when the listener has processed the last events, possibly after their stream has ended. */
-  #busy: Promise<void> = Promise.resolve();
-  #progressWanted = false;
+  #delivery: Promise<void> = Promise.resolve();
+  #progressRequested = false;
   #nextRevision: number;
   #clusterId: bigint | undefined;
   #seen: { readonly revision: number; readonly raftTerm: number };
-  #lost = false;
+  #isLost = false;
 
   constructor(pool: Pool, options: WatchOptions, listener: WatchListener) {
     this.#pool = pool;
@@ -95,7 +103,7 @@ export class ResumingWatch implements WatchHandle {
   }
 
   requestProgress(): void {
-    if (this.#stream === undefined) this.#progressWanted = true;
+    if (this.#stream === undefined) this.#progressRequested = true;
     else this.#stream.write({ requestUnion: { $case: 'progressRequest', value: {} } });
   }
 
@@ -112,19 +120,18 @@ export class ResumingWatch implements WatchHandle {
       const startMs = clock.monotonicMs();
       try {
         connection = await this.#pool.ready(this.#pool.options.requestTimeoutMs, signal);
-        const end = (await this.#wentBack(connection)) ?? (await this.#follow(connection));
+        const end = (await this.#checkHistory(connection)) ?? (await this.#readStream(connection));
         if (!signal.aborted) this.#listener.ended(end);
         return;
       } catch (error) {
         if (signal.aborted) return;
-        if (connection !== undefined) this.#pool.next(connection);
-        if (!this.#lost) {
-          this.#lost = true;
+        if (connection !== undefined) this.#pool.failOver(connection);
+        if (!this.#isLost) {
+          this.#isLost = true;
           this.#listener.lost?.(messageOf(error));
         }
-        // A stream that lasted for a while was healthy, so the next attempt may follow quickly.
-        if (clock.monotonicMs() - startMs > STEADY_MS) attempt = 0;
-        await sleep(clock, backoffMs(attempt, { initialMs: 50, maxMs: 5_000 }, random), signal);
+        if (clock.monotonicMs() - startMs > STABLE_STREAM_MS) attempt = 0;
+        await sleep(clock, backoffMs(attempt, RECONNECT_BACKOFF, random), signal);
       }
     }
   }
@@ -134,11 +141,11 @@ export class ResumingWatch implements WatchHandle {
    * lagging member responds only after it has caught up with its leader, and a member without a leader rejects the
    * read.
    */
-  async #wentBack(connection: Connection): Promise<WatchEnd | undefined> {
+  async #checkHistory(connection: Connection): Promise<WatchEnd | undefined> {
     if (this.#clusterId === undefined) return undefined;
     // Reads a key of the watched range, for which the user must have permission anyway.
     const { key } = this.#options;
-    const request = RangeRequest.fromPartial({ key: key.length > 0 ? key : ANY_KEY, keysOnly: true });
+    const request = RangeRequest.fromPartial({ key: key.length > 0 ? key : LOWEST_KEY, keysOnly: true });
     const { header } = await connection.unary(KVService.range, request, {
       timeoutMs: this.#pool.options.requestTimeoutMs,
       signal: this.#abort.signal,
@@ -149,9 +156,9 @@ export class ResumingWatch implements WatchHandle {
     const { revision, raftTerm } = header;
     const seen = this.#seen;
     // A linearizable read can't return a lower revision than one seen before, unless the history was replaced.
-    const isSame = seen.raftTerm === 0 || isSameHistory(seen.raftTerm, raftTerm);
-    if (isSame && revision >= seen.revision && raftTerm >= seen.raftTerm) {
-      // Only terms of reads are compared, because a member that was cut off stamps its events with ever higher terms.
+    const isSameOrigin = seen.raftTerm === 0 || isSameHistory(seen.raftTerm, raftTerm);
+    if (isSameOrigin && revision >= seen.revision && raftTerm >= seen.raftTerm) {
+      // Only terms of reads are compared, because a partitioned member keeps raising the term in its events.
       this.#seen = { ...seen, raftTerm };
       return undefined;
     }
@@ -161,9 +168,9 @@ export class ResumingWatch implements WatchHandle {
     };
   }
 
-  /** Follows one stream until the watch ends; rejects if only the stream ended. */
-  async #follow(connection: Connection): Promise<WatchEnd> {
-    await this.#busy;
+  /** Reads one stream until the watch ends. Rejects if the stream breaks, so that the caller resumes. */
+  async #readStream(connection: Connection): Promise<WatchEnd> {
+    await this.#delivery;
     this.#abort.signal.throwIfAborted();
     const { clock, requestTimeoutMs } = this.#pool.options;
     const { key, rangeEnd, prevKv = false, progressNotify = false } = this.#options;
@@ -173,25 +180,25 @@ export class ResumingWatch implements WatchHandle {
     this.#stream = stream;
     return await new Promise((resolve, reject) => {
       const fail = (error: ConfetdError): void => {
-        patience.cancel();
+        responseTimer.cancel();
         if (this.#stream === stream) this.#dropStream();
         reject(error);
       };
       // A proxy may keep the connection alive although the server is down.
-      const late = `${endpoint} did not begin the watch within ${requestTimeoutMs / 1000}s`;
-      const patience = clock.schedule(requestTimeoutMs, () =>
-        fail(new ConfetdError('deadline_exceeded', late)),
+      const timeoutMessage = `${endpoint} did not create the watch within ${requestTimeoutMs / 1000}s`;
+      const responseTimer = clock.schedule(requestTimeoutMs, () =>
+        fail(new ConfetdError('deadline_exceeded', timeoutMessage)),
       );
       stream.on('data', (response: WatchResponse) => {
         if (this.#stream !== stream) return;
-        patience.cancel();
-        const end = this.#endIn(response);
+        responseTimer.cancel();
+        const end = this.#detectEnd(response);
         if (end !== undefined) {
           this.#dropStream();
           resolve(end);
-        } else if (response.created) this.#created(response, endpoint);
-        else if (response.events.length === 0) this.#progress(response);
-        else this.#events(response);
+        } else if (response.created) this.#onCreated(response, endpoint);
+        else if (response.events.length === 0) this.#onProgress(response);
+        else this.#onEvents(response);
       });
       stream.on('error', (error: Error) => fail(callError(error, endpoint)));
       stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the watch`)));
@@ -208,8 +215,8 @@ export class ResumingWatch implements WatchHandle {
     stream?.resume();
   }
 
-  /** Undefined unless the response ends the watch. */
-  #endIn(response: WatchResponse): WatchEnd | undefined {
+  /** Returns the reason if the response ends the watch. */
+  #detectEnd(response: WatchResponse): WatchEnd | undefined {
     const { header, canceled, compactRevision, cancelReason } = response;
     if (header !== undefined && header.clusterId !== 0n) {
       this.#clusterId ??= header.clusterId;
@@ -220,52 +227,53 @@ export class ResumingWatch implements WatchHandle {
     return { kind: 'cancelled', reason: cancelReason, response };
   }
 
-  #created(response: WatchResponse, endpoint: string): void {
-    this.#lost = false;
-    // The watch started at the current revision; after a break it must resume from there.
+  #onCreated(response: WatchResponse, endpoint: string): void {
+    this.#isLost = false;
+    // The watch started at the current revision; after a reconnect it must resume from there.
     if (this.#nextRevision === 0) this.#nextRevision = (response.header?.revision ?? 0) + 1;
-    if (this.#progressWanted) {
-      this.#progressWanted = false;
+    if (this.#progressRequested) {
+      this.#progressRequested = false;
       this.requestProgress();
     }
     this.#listener.created?.(response, endpoint);
   }
 
-  #progress(response: WatchResponse): void {
+  #onProgress(response: WatchResponse): void {
     const revision = response.header?.revision ?? 0;
     // A response to requestProgress has no watch ID, and etcd may send it ahead of pending events.
-    if (this.#options.progressNotify === true && response.watchId !== NO_WATCH) this.#reached(revision);
+    if (this.#options.progressNotify === true && response.watchId !== NO_WATCH) this.#markDelivered(revision);
     this.#listener.progress?.(response);
   }
 
-  #events(response: WatchResponse): void {
-    const from = this.#nextRevision;
+  #onEvents(response: WatchResponse): void {
     // Skips events that the server repeats.
-    const events = response.events.filter(({ kv }) => (kv?.modRevision ?? 0) >= from);
+    const events = response.events.filter(({ kv }) => (kv?.modRevision ?? 0) >= this.#nextRevision);
     if (events.length === 0) return;
-    this.#reached(events.at(-1)?.kv?.modRevision ?? 0);
-    const taken = this.#listener.events({ ...response, events });
-    if (taken === undefined) return;
+    this.#markDelivered(events.at(-1)?.kv?.modRevision ?? 0);
+    const processed = this.#listener.events({ ...response, events });
+    if (processed === undefined) return;
     const stream = this.#stream?.pause();
-    const goOn = (): void => void stream?.resume();
-    this.#busy = taken.then(goOn, goOn);
+    const resume = (): void => void stream?.resume();
+    this.#delivery = processed.then(resume, resume);
   }
 
   /** Records that everything up to a revision has been delivered. */
-  #reached(revision: number): void {
+  #markDelivered(revision: number): void {
     this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
     this.#seen = { ...this.#seen, revision: Math.max(this.#seen.revision, revision) };
   }
 }
 
 const COMPACTED = etcdMessage('compacted');
-const ANY_KEY = Buffer.of(0);
+const LOWEST_KEY = Buffer.of(0);
 const NO_WATCH = -1n;
-const STEADY_MS = 5_000;
+const RECONNECT_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
+/** The backoff is reset after a stream has lasted this long. */
+const STABLE_STREAM_MS = 5_000;
 
-function otherCluster(found: bigint, wanted: bigint): WatchEnd {
+function otherCluster(actual: bigint, expected: bigint): WatchEnd {
   return {
     kind: 'replaced',
-    reason: `another cluster answers: ${found.toString(16)} instead of ${wanted.toString(16)}`,
+    reason: `another cluster responds: ${actual.toString(16)} instead of ${expected.toString(16)}`,
   };
 }

@@ -70,3 +70,23 @@ export function etcdError(name: EtcdErrorName): ConfetdError {
 export function etcdMessage(name: EtcdErrorName): string {
   return `etcdserver: ${ETCD_ERRORS[name][1]}`;
 }
+
+/** Looks up the message of a gRPC status, as etcd's `rpctypes.Error` does: many errors share one status code. */
+export function etcdErrorName(message: string): EtcdErrorName | undefined {
+  return (Object.keys(ETCD_ERRORS) as EtcdErrorName[]).find((name) => etcdMessage(name) === message);
+}
+
+/** One of etcd's errors, as the client has received it from a server. */
+export class RemoteEtcdError extends ConfetdError {
+  readonly reason: EtcdErrorName;
+
+  constructor(code: ErrorCode, reason: EtcdErrorName, options: { cause: unknown }) {
+    super(code, etcdMessage(reason), options);
+    this.reason = reason;
+  }
+}
+
+/** Whether a call of the client failed because the server responded with this error. */
+export function isRemoteEtcdError(error: unknown, reason: EtcdErrorName): boolean {
+  return error instanceof RemoteEtcdError && error.reason === reason;
+}

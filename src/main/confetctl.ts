@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
-import type { ChildExit, Output, Ports } from '../cli/index.js';
+import type { CommandExit, Output, Ports } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
 import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
@@ -56,7 +56,7 @@ function write(stream: NodeJS.WriteStream, output: Output): Promise<void> {
 async function execute(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
-): Promise<ChildExit> {
+): Promise<CommandExit> {
   const { spawn } = await import('node:child_process');
   const [program = '', ...args] = command;
   return await new Promise((resolve) => {

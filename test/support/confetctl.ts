@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import type { ChildExit, Ports } from '../../src/cli/confetctl/ports.js';
+import type { CommandExit, Ports } from '../../src/cli/confetctl/ports.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { nodeDns } from '../../src/lib/node/dns.js';
@@ -182,7 +182,7 @@ function captured(
   [path = '', ...argv]: readonly string[],
   env: Readonly<Record<string, string>>,
   take: (chunk: Buffer) => void,
-): Promise<ChildExit> {
+): Promise<CommandExit> {
   return new Promise((resolve) => {
     const child = spawn(path, argv, {
       env: { PATH: process.env.PATH ?? '', ...env },

@@ -1,9 +1,9 @@
 import type { FlagSet } from '../../lib/flags/index.js';
 import { findFlag } from '../../lib/flags/index.js';
-import { type CommandSet, type Entry, findCommand } from '../command-set.js';
+import { type CommandEntry, type CommandSet, findCommand } from '../command-set.js';
 import type { Invocation } from './command.js';
 
-type Commands = CommandSet<Entry<Invocation>>;
+type Commands = CommandSet<CommandEntry<Invocation>>;
 
 /**
  * What may follow at the cursor, one per line: the word, a tab and its description. The last of the words is the one at

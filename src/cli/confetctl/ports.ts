@@ -5,7 +5,7 @@ import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
 
 /** How a child process ended: an exit code, a signal, or why it couldn't start. */
-export type ChildExit =
+export type CommandExit =
   | { readonly exitCode: number }
   | { readonly signal: string }
   | { readonly failure: string };
@@ -86,7 +86,7 @@ export interface Ports {
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
    * rejects.
    */
-  execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<ChildExit>;
+  execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<CommandExit>;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer end the process by default. */
   interruption(): AbortSignal;
 }

@@ -1,11 +1,11 @@
 import { flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { ConfetdError, etcdMessage, messageOf } from '../../lib/index.js';
+import { ConfetdError, isRemoteEtcdError, messageOf } from '../../lib/index.js';
 import { closestMatch, printable } from '../../lib/text/index.js';
 import {
   type CommandSet,
   commandUsage,
   findCommand,
-  hasName,
+  hasCommandOrGroup,
   leadingWords,
   parseCommand,
   summaryLines,
@@ -50,7 +50,7 @@ export async function runConfetctl(argv: readonly string[], unfiltered: Ports): 
     if (message !== '') await ports.stderr(`Error: ${message}\n`);
     if (error instanceof ExitError) return error.exitCode;
     // etcdctl logs in when it connects, so a wrong password is a failure of the connection.
-    return message === etcdMessage('authFailed') ? EXIT.badConnection : EXIT.error;
+    return isRemoteEtcdError(error, 'authFailed') ? EXIT.badConnection : EXIT.error;
   }
 }
 
@@ -67,8 +67,8 @@ function withPrintableMessages(ports: Ports): Ports {
 function isForApi2(argv: readonly string[], env: Ports['env']): boolean {
   const [first] = leadingWords(argv, { ...API_3.flags, ...API_2.flags });
   const isSelected = (env.CONFETCTL_API ?? env.ETCDCTL_API) === '2';
-  if (first === undefined || (isSelected && hasName(API_2, first.text))) return isSelected;
-  return !hasName(API_3, first.text) && (isSelected || hasName(API_2, first.text));
+  if (first === undefined || (isSelected && hasCommandOrGroup(API_2, first.text))) return isSelected;
+  return !hasCommandOrGroup(API_3, first.text) && (isSelected || hasCommandOrGroup(API_2, first.text));
 }
 
 async function run(argv: readonly string[], ports: Ports): Promise<void> {
@@ -109,7 +109,7 @@ async function help(words: readonly string[], argv: readonly string[], ports: Po
       throw error;
     }
   } else if (first !== 'help') {
-    if (second !== undefined || !hasName(API_3, first)) throw unknownCommand(words);
+    if (second !== undefined || !hasCommandOrGroup(API_3, first)) throw unknownCommand(words);
     return usage(first);
   }
   if (second === undefined) return usage(undefined);
@@ -117,7 +117,7 @@ async function help(words: readonly string[], argv: readonly string[], ports: Po
   const name = [topic.slice(0, 2).join(' '), second].find((each) => Object.hasOwn(COMMANDS, each)) ?? '';
   const command = await COMMANDS[name]?.load();
   if (command !== undefined) return commandUsage(API_3, name, command);
-  if (!hasName(API_3, second)) throw unknownCommand([second]);
+  if (!hasCommandOrGroup(API_3, second)) throw unknownCommand([second]);
   return usage(second);
 }
 

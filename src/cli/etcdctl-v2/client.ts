@@ -1,36 +1,36 @@
 import type { TlsOptions } from '../../client/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { goQuote } from '../output/text.js';
 import { badArguments, RequestError } from './errors.js';
-import { exchange, type HttpResponse } from './http.js';
+import { sendHttp } from './http.js';
 
 const MAX_REDIRECTS = 10;
 
 /** Undefined parameters are omitted. */
-export type Parameters = Readonly<Record<string, string | Buffer | undefined>>;
+export type RequestParameters = Readonly<Record<string, string | Buffer | undefined>>;
 
 export interface ApiRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** Unescaped path, such as `/v2/keys/a b`. */
   readonly path: string;
-  readonly query?: Parameters;
-  readonly form?: Parameters;
+  readonly query?: RequestParameters;
+  readonly form?: RequestParameters;
   readonly json?: object;
   /** Whether only one endpoint may receive the request, because it isn't safe to apply it twice. */
   readonly once?: boolean;
-  /** Set for a request that waits for a change: instead of a time limit, this signal ends it. */
-  readonly until?: AbortSignal;
+  /** Set for a long poll, which has no timeout and is cancelled by this signal instead. */
+  readonly signal?: AbortSignal;
 }
 
 export interface ClientOptions {
   readonly endpoints: readonly string[];
   readonly clock: Clock;
-  /** Time limit for the response of one endpoint; 0 means none. */
+  /** Timeout for the response of one endpoint; 0 means none. */
   readonly timeoutMs: number;
-  /** Time limit for a request to all endpoints together. */
+  /** Timeout for a request to all endpoints together. */
   readonly totalTimeoutMs: number;
   readonly tls: TlsOptions | undefined;
-  /** `user:password` */
+  /** Credentials for basic authentication, as `user:password`. */
   readonly login: string | undefined;
   /** Receives each request as a curl command. */
   readonly trace: ((line: string) => Promise<void>) | undefined;
@@ -42,7 +42,7 @@ interface Endpoint {
   readonly url: URL;
 }
 
-/** A client for etcd's v2 HTTP API. It tries its endpoints in turn, beginning with the one that answered last. */
+/** A client for etcd's v2 HTTP API. It tries its endpoints in order, starting with the one that responded last. */
 export class V2Client {
   readonly #options: ClientOptions;
   #endpoints: readonly Endpoint[];
@@ -50,14 +50,14 @@ export class V2Client {
   constructor(options: ClientOptions) {
     this.#options = options;
     const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
-    this.#endpoints = options.endpoints.map((text) => endpointOf(text.trim(), hasCertificates));
+    this.#endpoints = options.endpoints.map((text) => parseEndpoint(text.trim(), hasCertificates));
   }
 
   get endpoints(): readonly string[] {
     return this.#endpoints.map(({ text }) => text);
   }
 
-  /** Adds endpoints to try after the present ones. */
+  /** Adds endpoints to try after the existing ones. */
   addEndpoints(texts: readonly string[]): void {
     const added = texts.filter((text) => !this.endpoints.includes(text) && URL.canParse(text));
     this.#endpoints = [...this.#endpoints, ...added.map((text) => ({ text, url: new URL(text) }))];
@@ -65,57 +65,57 @@ export class V2Client {
 
   /** Resolves with the first response that isn't a server error. Rejects with a {@link RequestError}. */
   async send(request: ApiRequest): Promise<HttpResponse> {
-    const deadline = this.#options.clock.monotonicMs() + this.#options.totalTimeoutMs;
+    const deadlineMs = this.#options.clock.monotonicMs() + this.#options.totalTimeoutMs;
     const errors: RequestError[] = [];
     for (const endpoint of this.#endpoints) {
       try {
-        const response = await this.#sendTo(endpoint, request, deadline);
-        this.#endpoints = [endpoint, ...this.#endpoints.filter((each) => each !== endpoint)];
+        const response = await this.#sendTo(endpoint, request, deadlineMs);
+        this.#endpoints = [endpoint, ...this.#endpoints.filter((other) => other !== endpoint)];
         return response;
       } catch (error) {
-        if (!(error instanceof RequestError) || error.reason.final === true || request.once === true)
+        if (!(error instanceof RequestError) || error.info.isFinal === true || request.once === true)
           throw error;
         errors.push(error);
       }
     }
-    const lines = errors.map(({ message }, at) => `error #${at}: ${message}\n`);
+    const lines = errors.map(({ message }, index) => `error #${index}: ${message}\n`);
     throw new RequestError(`client: etcd cluster is unavailable or misconfigured; ${lines.join('; ')}`, {
       detail: lines.join(''),
-      unreachable: errors.every(({ reason }) => reason.unreachable === true),
+      unreachable: errors.every(({ info }) => info.unreachable === true),
     });
   }
 
   /** Reads a URL that isn't part of the API, such as a member's `/health`. */
   async read(url: string): Promise<string> {
     const { clock, tls, totalTimeoutMs: total } = this.#options;
-    const response = await exchange(new URL(url), { clock, tls, limits: { total } });
-    return response.body;
+    const response = await sendHttp(new URL(url), { clock, tls, timeouts: { total } });
+    return response.text;
   }
 
   /** Sends a request to one endpoint and follows its redirects. */
-  async #sendTo(endpoint: Endpoint, request: ApiRequest, deadline: number): Promise<HttpResponse> {
+  async #sendTo(endpoint: Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
     const { clock, tls, trace, timeoutMs, totalTimeoutMs, login } = this.#options;
-    const { method, until: signal } = request;
-    const { type, body } = bodyOf(request);
+    const { method, signal } = request;
+    const { type, body } = requestBody(request);
     const headers = {
       ...(type === undefined ? {} : { 'Content-Type': type }),
       ...(login === undefined ? {} : { Authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
     };
-    let url = urlOf(endpoint.url, request);
+    let url = requestUrl(endpoint.url, request);
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
       await trace?.(
         `cURL Command: curl -X ${method} ${url.href}${body === '' ? '' : ` -d ${goQuote(body)}`}\n`,
       );
-      const total = Math.max(0, deadline - clock.monotonicMs());
-      const limits =
+      const total = Math.max(0, deadlineMs - clock.monotonicMs());
+      const timeouts =
         signal === undefined
           ? { total, ...(timeoutMs > 0 ? { headers: timeoutMs } : {}) }
           : { connect: totalTimeoutMs };
-      const response = await exchange(url, { method, headers, body, clock, tls, limits, signal });
+      const response = await sendHttp(url, { method, headers, body, clock, tls, timeouts, signal });
       if (response.status >= 500) throw serverError(endpoint, response.status);
       if (response.status < 300 || response.status >= 400) return response;
       const { location } = response.headers;
-      if (location === undefined) throw new RequestError('location header not set');
+      if (typeof location !== 'string') throw new RequestError('location header not set');
       if (!URL.canParse(location, url.href))
         throw new RequestError(`location header not valid URL: ${location}`);
       url = new URL(location, url);
@@ -124,7 +124,7 @@ export class V2Client {
   }
 }
 
-function endpointOf(text: string, hasTls: boolean): Endpoint {
+function parseEndpoint(text: string, hasTls: boolean): Endpoint {
   const full = /^\w+:\/\//.test(text) ? text : `${hasTls ? 'https' : 'http'}://${text}`;
   if (!/^https?:/i.test(full) || !URL.canParse(full)) {
     throw badArguments(`endpoint ${JSON.stringify(text)}: expected http://host:port or https://host:port`);
@@ -132,21 +132,21 @@ function endpointOf(text: string, hasTls: boolean): Endpoint {
   return { text: full, url: new URL(full) };
 }
 
-function urlOf(endpoint: URL, { path, query = {} }: ApiRequest): URL {
+function requestUrl(endpoint: URL, { path, query = {} }: ApiRequest): URL {
   const url = new URL(endpoint);
   url.pathname = endpoint.pathname.replace(/\/$/, '') + encodeURI(path).replace(/[?#]/g, encodeURIComponent);
   url.search = encode(query);
   return url;
 }
 
-function bodyOf({ form, json }: ApiRequest): { readonly type?: string; readonly body: string } {
+function requestBody({ form, json }: ApiRequest): { readonly type?: string; readonly body: string } {
   if (json !== undefined) return { type: 'application/json', body: JSON.stringify(json) };
   if (form !== undefined) return { type: 'application/x-www-form-urlencoded', body: encode(form) };
   return { body: '' };
 }
 
 /** Encodes parameters as Go does: sorted, and byte by byte, because a value needn't be UTF-8. */
-function encode(parameters: Parameters): string {
+function encode(parameters: RequestParameters): string {
   return Object.entries(parameters)
     .flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${escapeBytes(value)}`]))
     .sort()

@@ -10,7 +10,7 @@ import { V2Client } from './client.js';
 import { badArguments, EXIT, RequestError } from './errors.js';
 import type { Globals } from './globals.js';
 import type { KeysResponse } from './keys-api.js';
-import { membersOf } from './members-api.js';
+import { listMembers } from './members-api.js';
 import { formatResponse } from './output.js';
 
 /** One run of one command. */
@@ -18,7 +18,7 @@ export class Invocation {
   readonly args: readonly string[];
   readonly globals: Globals;
   readonly ports: Ports;
-  /** Takes the next line of standard input. */
+  /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
   #login: Promise<string | undefined> | undefined;
 
@@ -36,12 +36,12 @@ export class Invocation {
     if (!this.globals['no-sync']) {
       await trace?.(`start to sync cluster using endpoints(${client.endpoints.join(',')})\n`);
       try {
-        const members = await membersOf(client);
+        const members = await listMembers(client);
         client.addEndpoints(members.flatMap(({ clientURLs }) => clientURLs));
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;
-        // If a server answered, the command's own request will show whether it can do its work.
-        if (error.reason.unreachable === true) throw error.exit(EXIT.badConnection);
+        // Other errors are ignored: a server has responded, so the command's own request may still succeed.
+        if (error.info.unreachable === true) throw error.toExitError(EXIT.badConnection);
       }
       await trace?.(`got endpoints(${client.endpoints.join(',')}) after sync\n`);
     }
@@ -52,17 +52,17 @@ export class Invocation {
   async clientWithoutSync(): Promise<V2Client> {
     const { globals, ports } = this;
     const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key, 'discovery-srv': domain } = globals;
-    this.#login ??= this.#askLogin();
+    this.#login ??= this.#readCredentials();
     const tlsFlags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
-    const unusable = (error: unknown): never => {
+    const fail = (error: unknown): never => {
       throw failure(messageOf(error));
     };
     return new V2Client({
-      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, ports.dns).catch(unusable),
+      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, ports.dns).catch(fail),
       clock: ports.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
-      tls: await tlsOf({ cacert, cert, key }, ports, tlsFlags).catch(unusable),
+      tls: await tlsOf({ cacert, cert, key }, ports, tlsFlags).catch(fail),
       login: await this.#login,
       trace: this.#trace,
     });
@@ -73,8 +73,8 @@ export class Invocation {
     return this.ports.stdout(Buffer.from(formatResponse(response, this.globals.output)));
   }
 
-  /** `user:password` in --username; asks for the password if it is missing. */
-  async #askLogin(): Promise<string | undefined> {
+  /** Returns `user:password` from --username, and prompts for the password if it is missing. */
+  async #readCredentials(): Promise<string | undefined> {
     const { username } = this.globals;
     if (username === '' || username.includes(':')) return username || undefined;
     return `${username}:${await ask(this, 'Password: ')}`;
@@ -88,7 +88,7 @@ export class Invocation {
 export type Command = CommandFor<Invocation>;
 export const command = commandsFor<Invocation>();
 
-export function keyOf({ args: [key] }: Invocation): string {
+export function keyArgument({ args: [key] }: Invocation): string {
   if (key === undefined) throw badArguments('key required');
   return key;
 }

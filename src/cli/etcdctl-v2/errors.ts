@@ -5,37 +5,38 @@ export const EXIT = {
   ok: 0,
   badArguments: 1,
   badConnection: 2,
+  unknownCommand: 3,
   serverError: 4,
   unhealthy: 5,
 } as const;
 
-/** The error that etcdctl prints for a bad argument. Other messages, made with `failure`, have no `Error:`. */
+/** Creates etcdctl's error for a bad argument. Unlike the messages of `failure`, it has the prefix `Error:`. */
 export function badArguments(message: string): ExitError {
   return new ExitError(EXIT.badArguments, `Error:  ${message}`);
 }
 
-export interface Reason {
+export interface FailureInfo {
   /** Whether the connection failed, not the server. */
   readonly unreachable?: boolean;
   /** Whether no other endpoint may be tried. */
-  readonly final?: boolean;
-  /** What went wrong at each endpoint, one a line. */
+  readonly isFinal?: boolean;
+  /** The error of each endpoint, one per line. */
   readonly detail?: string;
 }
 
-/** A request that the server refused, or that no endpoint answered. */
+/** A request that the server rejected, or to which no endpoint responded. */
 export class RequestError extends Error {
   override readonly name = 'RequestError';
-  readonly reason: Reason;
+  readonly info: FailureInfo;
 
-  constructor(message: string, reason: Reason = {}) {
+  constructor(message: string, info: FailureInfo = {}) {
     super(message);
-    this.reason = reason;
+    this.info = info;
   }
 
-  /** Ends the command with this error, as etcdctl prints it. */
-  exit(exitCode: number): ExitError {
-    const { detail } = this.reason;
+  /** Formats this error as etcdctl prints it. */
+  toExitError(exitCode: number): ExitError {
+    const { detail } = this.info;
     return new ExitError(exitCode, `Error:  ${this.message}${detail === undefined ? '' : `\n${detail}`}`);
   }
 }

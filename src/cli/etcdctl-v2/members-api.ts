@@ -1,44 +1,48 @@
+// The members API of etcd v2. Its functions reject with a RequestError.
+
+import * as v from 'valibot';
+import type { HttpResponse } from '../../lib/io/index.js';
 import { fieldsOf, parseJson } from '../../lib/text/index.js';
 import type { V2Client } from './client.js';
 import { RequestError } from './errors.js';
-import type { HttpResponse } from './http.js';
 
-export interface Member {
-  readonly id: string;
-  /** Empty until the member has started. */
-  readonly name: string;
-  readonly peerURLs: readonly string[];
-  readonly clientURLs: readonly string[];
+const Text = v.fallback(v.string(), '');
+const Urls = v.fallback(v.array(v.pipe(v.unknown(), v.transform(String))), []);
+
+/** As in Go, a missing field is empty. A member has no name until it has started. */
+const Member = v.pipe(
+  v.unknown(),
+  v.transform(fieldsOf),
+  v.object({ id: Text, name: Text, peerURLs: Urls, clientURLs: Urls }),
+);
+export type Member = v.InferOutput<typeof Member>;
+
+const MemberList = v.object({ members: v.fallback(v.array(Member), []) });
+
+export async function listMembers(client: V2Client): Promise<readonly Member[]> {
+  const response = await client.send({ method: 'GET', path: '/v2/members' });
+  return v.parse(MemberList, expectStatus(response, 200)).members;
 }
 
-/** Reads the members. Rejects with a {@link RequestError}. */
-export async function membersOf(client: V2Client): Promise<readonly Member[]> {
-  const { members } = bodyOf(await client.send({ method: 'GET', path: '/v2/members' }), 200);
-  return Array.isArray(members) ? members.map(memberOf) : [];
+export async function getLeader(client: V2Client): Promise<Member> {
+  const response = await client.send({ method: 'GET', path: '/v2/members/leader' });
+  return v.parse(Member, expectStatus(response, 200));
 }
 
-export async function leaderOf(client: V2Client): Promise<Member> {
-  return memberOf(bodyOf(await client.send({ method: 'GET', path: '/v2/members/leader' }), 200));
+export async function addMember(client: V2Client, peerURLs: readonly string[]): Promise<Member> {
+  const response = await client.send({ method: 'POST', path: '/v2/members', json: { peerURLs }, once: true });
+  return v.parse(Member, expectStatus(response, 201));
 }
 
-/** Returns the body of a response with the expected status. Otherwise throws the reason that the server gave. */
-export function bodyOf(response: HttpResponse, status: number): Readonly<Record<string, unknown>> {
-  const body = fieldsOf(parseJson(response.body));
+export async function updateMember(client: V2Client, id: string, peerURLs: readonly string[]): Promise<void> {
+  expectStatus(await client.send({ method: 'PUT', path: `/v2/members/${id}`, json: { peerURLs } }), 204);
+}
+
+/** Returns the parsed body of a response with the expected status. Otherwise throws the server's message. */
+function expectStatus(response: HttpResponse, status: number): Readonly<Record<string, unknown>> {
+  const body = fieldsOf(parseJson(response.text));
   if (response.status === status) return body;
   throw new RequestError(
     typeof body.message === 'string' ? body.message : `unexpected status code ${response.status}`,
   );
-}
-
-export function memberOf(value: unknown): Member {
-  const fields = fieldsOf(value);
-  const text = (name: string): string => {
-    const given = fields[name];
-    return typeof given === 'string' ? given : '';
-  };
-  const list = (name: string): string[] => {
-    const values = fields[name];
-    return Array.isArray(values) ? values.map(String) : [];
-  };
-  return { id: text('id'), name: text('name'), peerURLs: list('peerURLs'), clientURLs: list('clientURLs') };
 }

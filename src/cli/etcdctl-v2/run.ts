@@ -1,5 +1,5 @@
 import { flag, flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { commandUsage, findCommand, parseCommand, summaryLines } from '../command-set.js';
+import { commandUsage, findCommand, hasCommandOrGroup, parseCommand, summaryLines } from '../command-set.js';
 import type { Ports } from '../confetctl/ports.js';
 import { ExitError, failure } from '../exit-error.js';
 import { versionText } from '../version.js';
@@ -10,7 +10,7 @@ import { API_2 } from './registry.js';
 
 /** Not a global flag, because ETCDCTL_VERSION in the environment often holds the version that an image installs. */
 const VERSION_FLAG = {
-  version: flag.boolean('print the version', { short: 'v' }),
+  version: flag.boolean('show the versions of this program and of its API', { short: 'v' }),
 };
 
 /** Runs a command line of etcd's API 2 and resolves with etcdctl's exit code. */
@@ -21,17 +21,17 @@ export async function runApi2(argv: readonly string[], ports: Ports): Promise<nu
     else await run(name, rest, ports);
     return EXIT.ok;
   } catch (error) {
-    const ending = error instanceof RequestError ? exitOf(error, name) : error;
-    if (!(ending instanceof ExitError)) throw ending;
-    // etcdctl prefixes only some of its messages with `Error:`, so they are complete.
-    if (ending.message !== '') await ports.stderr(`${ending.message}\n`);
-    return ending.exitCode;
+    const exitError = error instanceof RequestError ? requestExitError(error, name) : error;
+    if (!(exitError instanceof ExitError)) throw exitError;
+    // etcdctl prefixes only some of its messages with `Error:`, so any prefix is part of the message.
+    if (exitError.message !== '') await ports.stderr(`${exitError.message}\n`);
+    return exitError.exitCode;
   }
 }
 
-/** The commands of groups, such as `member list`, print the errors of requests as they are, and end with 1. */
-function exitOf(error: RequestError, name = ''): ExitError {
-  return name.includes(' ') ? failure(error.message) : error.exit(EXIT.serverError);
+/** As in etcdctl, subcommands such as `member list` print a request's error without a prefix and exit with 1. */
+function requestExitError(error: RequestError, name = ''): ExitError {
+  return name.includes(' ') ? failure(error.message) : error.toExitError(EXIT.serverError);
 }
 
 async function run(name: string, argv: readonly string[], ports: Ports): Promise<void> {
@@ -47,7 +47,7 @@ async function run(name: string, argv: readonly string[], ports: Ports): Promise
   await command.start(new Invocation(given.rest, globals, ports), given);
 }
 
-/** The text for a command line without a command: help, the version, or the group `member`. */
+/** Returns the output for a command line without a command: the help, the version, or the commands of a group. */
 async function help(words: readonly string[], argv: readonly string[], { program }: Ports): Promise<string> {
   const [topic, unknown] = words[0] === 'help' ? words.slice(1) : words;
   if (topic === undefined) {
@@ -57,16 +57,7 @@ async function help(words: readonly string[], argv: readonly string[], { program
   }
   const command = Object.hasOwn(API_2.commands, topic) ? await API_2.commands[topic]?.load() : undefined;
   if (command !== undefined) return commandUsage(API_2, topic, command);
-  if (unknown === undefined && topic === 'member') return memberUsage(program);
-  throw new ExitError(3, `No help topic for '${unknown ?? topic}'`);
-}
-
-/** The help of the group `member`, in etcdctl's layout. */
-function memberUsage(program: string): string {
-  return [
-    `NAME:\n   ${program} member - member add, remove and list subcommands\n\n`,
-    `USAGE:\n   ${program} member command [command options] [arguments...]\n\n`,
-    `COMMANDS:\n${summaryLines(API_2, 'member').replaceAll('  member ', '   ')}\n`,
-    'OPTIONS:\n   --help, -h  show help\n   \n',
-  ].join('');
+  if (unknown === undefined && hasCommandOrGroup(API_2, topic))
+    return `Usage: confetctl [flags] ${topic} <command> [args…]\n\nCommands:\n${summaryLines(API_2, topic)}`;
+  throw new ExitError(EXIT.unknownCommand, `No help topic for '${unknown ?? topic}'`);
 }

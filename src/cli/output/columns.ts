@@ -3,14 +3,14 @@ import { humanBytes } from '../../lib/text/index.js';
 import { type AlarmMember, AlarmType, type Member } from '../../proto/generated/etcd_rpc.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from './printer.js';
 
-/** The columns of a list: their titles, and their texts for one item. */
+/** The columns of a table: maps each title to a function that formats an item's cell. */
 export type Columns<Item> = Readonly<Record<string, (item: Item) => string>>;
 
-export function cellsOf<Item>(columns: Columns<Item>, items: readonly Item[]): string[][] {
+export function tableRows<Item>(columns: Columns<Item>, items: readonly Item[]): string[][] {
   return items.map((item) => Object.values(columns).map((cell) => cell(item)));
 }
 
-export const STATUS: Columns<EndpointStatus> = {
+export const STATUS_COLUMNS: Columns<EndpointStatus> = {
   endpoint: ({ endpoint }) => endpoint,
   ID: ({ status }) => hexId(status.header?.memberId ?? 0n),
   version: ({ status }) => status.version,
@@ -30,7 +30,7 @@ export const STATUS: Columns<EndpointStatus> = {
   'downgrade enabled': ({ status }) => String(status.downgradeInfo?.enabled ?? false),
 };
 
-export const MEMBERS: Columns<Member> = {
+export const MEMBER_COLUMNS: Columns<Member> = {
   ID: ({ ID }) => hexId(ID),
   // A member has no name until it has started.
   Status: ({ name }) => (name === '' ? 'unstarted' : 'started'),
@@ -40,13 +40,13 @@ export const MEMBERS: Columns<Member> = {
   'Is Learner': ({ isLearner }) => String(isLearner),
 };
 
-export const HASHES: Columns<EndpointHash> = {
+export const HASH_COLUMNS: Columns<EndpointHash> = {
   endpoint: ({ endpoint }) => endpoint,
   hash: ({ hash }) => String(hash.hash),
   'hash revision': ({ hash }) => String(hash.hashRevision),
 };
 
-export const HEALTHS: Columns<EndpointHealth> = {
+export const HEALTH_COLUMNS: Columns<EndpointHealth> = {
   endpoint: ({ endpoint }) => endpoint,
   health: ({ healthy }) => String(healthy),
   took: ({ tookMs }) => formatDuration(tookMs),

@@ -9,16 +9,16 @@ export function jsonLine(value: GoJson): string {
   return `${printableJson(json)}\n`;
 }
 
-/** These fields of a message, named as in our JSON: `appliedRevision` becomes `applied_revision`. */
+/** Picks fields of a message and converts their names to snake case: `appliedRevision` becomes `applied_revision`. */
 export function snakeCase<Name extends string>(
   message: Readonly<Record<Name, GoJson>>,
   ...names: readonly Name[]
-): { readonly [field: string]: GoJson } {
+): GoJsonObject {
   const snake = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   return Object.fromEntries(names.map((name) => [snake(name), message[name]]));
 }
 
-/** Applies Go's omitempty to all fields: zero, false and empty texts, bytes and lists are omitted. */
+/** Applies Go's omitempty to all fields: zero, false and empty strings, buffers and arrays are omitted. */
 export function omitEmpty(fields: GoJsonObject): GoJsonObject {
   const isEmpty = (value: GoJson | undefined): boolean =>
     Buffer.isBuffer(value) || Array.isArray(value)

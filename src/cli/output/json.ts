@@ -17,16 +17,16 @@ import { hexId } from './columns.js';
 import { jsonLine, omitEmpty, snakeCase } from './json-line.js';
 import type { Printer } from './printer.js';
 
-/** How an ID is written. */
-type IdForm = (id: bigint) => GoJson;
+/** Writes an ID as a number or in hex. */
+type IdFormat = (id: bigint) => GoJson;
 
 /** One JSON value per line, with the protobuf messages encoded as Go's encoding/json encodes etcd's structs. */
 export function jsonPrinter(hex: boolean): Printer {
-  return hex ? { ...printer, ...membersWith(hexId) } : printer;
+  return hex ? { ...printer, ...memberPrinters(hexId) } : printer;
 }
 
-/** Responses about members, with their IDs in this form. As in etcdctl, --hex changes no others. */
-function membersWith(id: IdForm) {
+/** Returns the printer methods for responses about members. As in etcdctl, --hex affects only these. */
+function memberPrinters(id: IdFormat) {
   const list = ({
     header,
     member: added,
@@ -34,54 +34,55 @@ function membersWith(id: IdForm) {
   }: MemberListResponse & Partial<MemberAddResponse>): string =>
     jsonLine(
       omitEmpty({
-        header: head(header, id),
-        member: added && member(added, id),
-        members: members.map((each) => member(each, id)),
+        header: headerJson(header, id),
+        member: added && memberJson(added, id),
+        members: members.map((listed) => memberJson(listed, id)),
       }),
     );
   return { memberList: list, memberChange: list, memberAdd: list };
 }
 
 const printer: Printer = {
-  put: (response) => jsonLine(put(response)),
-  get: (response) => jsonLine(range(response)),
-  del: (response) => jsonLine(deleted(response)),
-  txn: (response) => jsonLine(txn(response)),
+  put: (response) => jsonLine(putJson(response)),
+  get: (response) => jsonLine(rangeJson(response)),
+  del: (response) => jsonLine(deleteRangeJson(response)),
+  txn: (response) => jsonLine(txnJson(response)),
   watch: ({ header, events, compactRevision, canceled, created }) =>
     jsonLine({
-      Header: head(header) ?? {},
-      Events: events.map(event),
+      Header: headerJson(header) ?? {},
+      Events: events.map(eventJson),
       CompactRevision: compactRevision,
       Canceled: canceled,
       Created: created,
     }),
-  leaseGrant: ({ header, ID, TTL, error }) => jsonLine({ ...head(header), ID, TTL, Error: error }),
+  leaseGrant: ({ header, ID, TTL, error }) => jsonLine({ ...headerJson(header), ID, TTL, Error: error }),
   leaseTimeToLive: ({ header, ID, TTL, grantedTTL, keys }) =>
     jsonLine({
-      ...head(header),
+      ...headerJson(header),
       id: ID,
       ttl: TTL,
       'granted-ttl': grantedTTL,
       keys: keys.length === 0 ? null : keys,
     }),
-  leaseKeepAlive: ({ header, ID, TTL }) => jsonLine({ ...head(header), ID, TTL }),
-  leases: ({ header, leases }) => jsonLine({ ...head(header), leases: leases.map(({ ID }) => ({ id: ID })) }),
-  ...membersWith((id) => id),
+  leaseKeepAlive: ({ header, ID, TTL }) => jsonLine({ ...headerJson(header), ID, TTL }),
+  leases: ({ header, leases }) =>
+    jsonLine({ ...headerJson(header), leases: leases.map(({ ID }) => ({ id: ID })) }),
+  ...memberPrinters((id) => id),
   alarm: ({ header, alarms }) =>
     jsonLine(
       omitEmpty({
-        header: head(header),
+        header: headerJson(header),
         alarms: alarms.map(({ memberID, alarm }) => omitEmpty({ memberID, alarm })),
       }),
     ),
   endpointStatus: (statuses) =>
-    jsonLine(statuses.map((each) => ({ Endpoint: each.endpoint, Status: status(each.status) }))),
+    jsonLine(statuses.map((item) => ({ Endpoint: item.endpoint, Status: statusJson(item.status) }))),
   endpointHashKv: (hashes) =>
     jsonLine(
       hashes.map(({ endpoint, hash }) => ({
         Endpoint: endpoint,
         HashKV: omitEmpty({
-          header: head(hash.header),
+          header: headerJson(hash.header),
           ...snakeCase(hash, 'hash', 'compactRevision', 'hashRevision'),
         }),
       })),
@@ -95,60 +96,63 @@ const printer: Printer = {
         error: error || undefined,
       })),
     ),
-  message: ({ header, json }) => jsonLine({ header: head(header), ...omitEmpty(json ?? {}) }),
+  message: ({ header, json }) => jsonLine({ header: headerJson(header), ...omitEmpty(json ?? {}) }),
 };
 
-function head(header: ResponseHeader | undefined, id: IdForm = (each) => each): GoJsonObject | undefined {
+function headerJson(
+  header: ResponseHeader | undefined,
+  id: IdFormat = (value) => value,
+): GoJsonObject | undefined {
   if (header === undefined) return undefined;
   const { clusterId, memberId, revision, raftTerm } = header;
   return omitEmpty({ cluster_id: id(clusterId), member_id: id(memberId), revision, raft_term: raftTerm });
 }
 
-function pair(kv: KeyValue): GoJsonObject {
+function keyValueJson(kv: KeyValue): GoJsonObject {
   return omitEmpty(snakeCase(kv, 'key', 'createRevision', 'modRevision', 'version', 'value', 'lease'));
 }
 
-function event({ type, kv, prevKv }: Event): GoJsonObject {
-  return omitEmpty({ type, kv: kv && pair(kv), prev_kv: prevKv && pair(prevKv) });
+function eventJson({ type, kv, prevKv }: Event): GoJsonObject {
+  return omitEmpty({ type, kv: kv && keyValueJson(kv), prev_kv: prevKv && keyValueJson(prevKv) });
 }
 
-function put({ header, prevKv }: PutResponse): GoJsonObject {
-  return { header: head(header), prev_kv: prevKv && pair(prevKv) };
+function putJson({ header, prevKv }: PutResponse): GoJsonObject {
+  return { header: headerJson(header), prev_kv: prevKv && keyValueJson(prevKv) };
 }
 
-function range({ header, kvs, more, count }: RangeResponse): GoJsonObject {
-  return omitEmpty({ header: head(header), kvs: kvs.map(pair), more, count });
+function rangeJson({ header, kvs, more, count }: RangeResponse): GoJsonObject {
+  return omitEmpty({ header: headerJson(header), kvs: kvs.map(keyValueJson), more, count });
 }
 
-function deleted({ header, deleted: count, prevKvs }: DeleteRangeResponse): GoJsonObject {
-  return omitEmpty({ header: head(header), deleted: count, prev_kvs: prevKvs.map(pair) });
+function deleteRangeJson({ header, deleted: count, prevKvs }: DeleteRangeResponse): GoJsonObject {
+  return omitEmpty({ header: headerJson(header), deleted: count, prev_kvs: prevKvs.map(keyValueJson) });
 }
 
-function txn({ header, succeeded, responses }: TxnResponse): GoJsonObject {
-  const outcomes = responses.map((op) => ({ Response: operation(op) }));
-  return omitEmpty({ header: head(header), succeeded, responses: outcomes });
+function txnJson({ header, succeeded, responses }: TxnResponse): GoJsonObject {
+  const operations = responses.map((op) => ({ Response: operationJson(op) }));
+  return omitEmpty({ header: headerJson(header), succeeded, responses: operations });
 }
 
-function operation({ response: op }: ResponseOp): GoJson {
+function operationJson({ response: op }: ResponseOp): GoJson {
   switch (op?.$case) {
     case 'responsePut':
-      return { response_put: put(op.value) };
+      return { response_put: putJson(op.value) };
     case 'responseRange':
-      return { response_range: range(op.value) };
+      return { response_range: rangeJson(op.value) };
     case 'responseDeleteRange':
-      return { response_delete_range: deleted(op.value) };
+      return { response_delete_range: deleteRangeJson(op.value) };
     case 'responseTxn':
-      return { response_txn: txn(op.value) };
+      return { response_txn: txnJson(op.value) };
     case undefined:
       return null;
   }
 }
 
-function member({ ID, name, peerURLs, clientURLs, isLearner }: Member, id: IdForm): GoJsonObject {
+function memberJson({ ID, name, peerURLs, clientURLs, isLearner }: Member, id: IdFormat): GoJsonObject {
   return omitEmpty({ ID: id(ID), name, peerURLs, clientURLs, isLearner });
 }
 
-function status({ header, downgradeInfo, ...rest }: StatusResponse): GoJsonObject {
+function statusJson({ header, downgradeInfo, ...rest }: StatusResponse): GoJsonObject {
   const downgrade = downgradeInfo && omitEmpty({ ...downgradeInfo });
-  return omitEmpty({ header: head(header), ...rest, downgradeInfo: downgrade });
+  return omitEmpty({ header: headerJson(header), ...rest, downgradeInfo: downgrade });
 }

@@ -1,4 +1,4 @@
-import type { GoJson } from '../../lib/text/index.js';
+import type { GoJsonObject } from '../../lib/text/index.js';
 import type {
   AlarmResponse,
   DeleteRangeResponse,
@@ -37,13 +37,13 @@ export interface EndpointHealth {
   readonly error: string;
 }
 
-/** What the formats print for a response that consists of a header and few other fields. */
+/** A response that consists of a header and a few other fields, prepared for each output format. */
 export interface Message {
   readonly header: ResponseHeader | undefined;
-  /** For `simple`. */
+  /** The output of the `simple` format. */
   readonly text: Output;
   /** For `json`: the fields besides the header. */
-  readonly json?: Readonly<Record<string, GoJson | undefined>>;
+  readonly json?: GoJsonObject;
   /** For `fields`: the lines after the header; undefined if etcdctl doesn't support the format. */
   readonly fields?: string | undefined;
 }
@@ -65,7 +65,7 @@ export interface Printer {
   memberList(response: MemberListResponse): Output;
   /** `name` is the name with which the new member will be started. */
   memberAdd(response: MemberAddResponse, name: string): Output;
-  /** The responses of `member remove`, `member update` and `member promote` have the fields of a list. */
+  /** Formats the responses of `member remove`, `member update` and `member promote`; `change` is a phrase such as `removed from`. */
   memberChange(response: MemberListResponse, id: bigint, change: string): Output;
   alarm(response: AlarmResponse): Output;
   endpointStatus(statuses: readonly EndpointStatus[]): Output;
@@ -80,8 +80,8 @@ export interface SimpleOptions {
   readonly valueOnly: boolean;
 }
 
-/** What a format prints for one operation of a transaction; undefined if it doesn't know the operation. */
-export function operation(
+/** Formats the response to one operation of a transaction; returns undefined for an unknown operation. */
+export function formatTxnResponse(
   printer: Pick<Printer, 'put' | 'get' | 'del' | 'txn'>,
   { response }: ResponseOp,
 ): Output | undefined {
@@ -99,7 +99,7 @@ export function operation(
   }
 }
 
-/** For responses that a format doesn't support. */
+/** Returns a printer method that fails, for responses that a format doesn't support. */
 export function unsupported(format: string): () => never {
   return () => {
     throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);

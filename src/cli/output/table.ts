@@ -1,53 +1,60 @@
-import { type Columns, cellsOf, HASHES, HEALTHS, MEMBERS, STATUS } from './columns.js';
+import {
+  type Columns,
+  HASH_COLUMNS,
+  HEALTH_COLUMNS,
+  MEMBER_COLUMNS,
+  STATUS_COLUMNS,
+  tableRows,
+} from './columns.js';
 import { type Printer, unsupported } from './printer.js';
 
-const no = unsupported('table');
+const notSupported = unsupported('table');
 
 /** Tables for responses that are lists; other responses aren't supported. */
 export const tablePrinter: Printer = {
-  put: no,
-  get: no,
-  del: no,
-  txn: no,
-  watch: no,
-  leaseGrant: no,
-  leaseTimeToLive: no,
-  leaseKeepAlive: no,
-  leases: no,
-  memberList: ({ members }) => listed(MEMBERS, members),
-  memberAdd: no,
-  memberChange: no,
-  alarm: no,
-  endpointStatus: (statuses) => listed(STATUS, statuses),
-  endpointHashKv: (hashes) => listed(HASHES, hashes),
-  endpointHealth: (healths) => listed(HEALTHS, healths),
-  message: no,
+  put: notSupported,
+  get: notSupported,
+  del: notSupported,
+  txn: notSupported,
+  watch: notSupported,
+  leaseGrant: notSupported,
+  leaseTimeToLive: notSupported,
+  leaseKeepAlive: notSupported,
+  leases: notSupported,
+  memberList: ({ members }) => listTable(MEMBER_COLUMNS, members),
+  memberAdd: notSupported,
+  memberChange: notSupported,
+  alarm: notSupported,
+  endpointStatus: (statuses) => listTable(STATUS_COLUMNS, statuses),
+  endpointHashKv: (hashes) => listTable(HASH_COLUMNS, hashes),
+  endpointHealth: (healths) => listTable(HEALTH_COLUMNS, healths),
+  message: notSupported,
 };
 
 /** Draws a table with a row for each item. */
-export function listed<Item>(
+export function listTable<Item>(
   columns: Columns<Item>,
   items: readonly Item[],
   align?: 'left' | 'right',
 ): string {
-  return table(Object.keys(columns), cellsOf(columns, items), align);
+  return table(Object.keys(columns), tableRows(columns, items), align);
 }
 
 /**
- * Draws a table with `+`, `-` and `|`. The head is centered and in capitals; cells are right-aligned unless `align`
+ * Draws a table with `+`, `-` and `|`. The titles are centered and in capitals; cells are right-aligned unless `align`
  * says otherwise.
  */
 export function table(
-  head: readonly string[],
+  titles: readonly string[],
   rows: readonly (readonly string[])[],
   align: 'left' | 'right' = 'right',
 ): string {
-  const widths = head.map((title, column) =>
+  const widths = titles.map((title, column) =>
     Math.max(width(title), ...rows.map((row) => width(row[column] ?? ''))),
   );
   const rule = `+${widths.map((columns) => '-'.repeat(columns + 2)).join('+')}+\n`;
   const line = (cells: readonly string[]): string => `|${cells.map((cell) => ` ${cell} `).join('|')}|\n`;
-  const titles = head.map((title, column) => centred(title.toUpperCase(), widths[column] ?? 0));
+  const headerCells = titles.map((title, column) => center(title.toUpperCase(), widths[column] ?? 0));
   const body = rows.map((row) =>
     line(
       widths.map((columns, column) => {
@@ -57,10 +64,10 @@ export function table(
       }),
     ),
   );
-  return rule + line(titles) + rule + body.join('') + rule;
+  return rule + line(headerCells) + rule + body.join('') + rule;
 }
 
-function centred(text: string, columns: number): string {
+function center(text: string, columns: number): string {
   const gap = columns - width(text);
   const left = Math.floor(gap / 2);
   return ' '.repeat(left) + text + ' '.repeat(gap - left);

@@ -10,7 +10,7 @@ export function hexBytes(bytes: Buffer): string {
   return bytes.toString('hex').replace(/../g, '\\x$&');
 }
 
-/** Ends each text with a newline. */
+/** Joins lines, and ends each with a newline. */
 export function asLines(texts: readonly string[]): string {
   return texts.map((text) => `${text}\n`).join('');
 }

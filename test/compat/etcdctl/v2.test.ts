@@ -46,6 +46,18 @@ const BETTER: Readonly<Record<string, string>> = {
   "etcdctl exec-watch mykey -- sh -c 'echo changed'": 'changed\n',
 };
 
+/** confetctl's help is in its own words. */
+const OWN_HELP: Readonly<Record<string, string>> = {
+  'etcdctl member': `Usage: confetctl [flags] member <command> [args…]
+
+Commands:
+  member list    shows the members, their URLs and which one leads
+  member add     announces a member to the cluster, before it is started
+  member remove  takes a member out of the cluster for good
+  member update  changes the peer URLs of a member
+`,
+};
+
 const CONFETCTL = resolve(import.meta.dirname, '../../../bin/confetctl.cjs');
 
 describe.each([
@@ -81,7 +93,8 @@ describe.each([
         line,
         child: new Child('sh', ['-c', line], { cwd: directory, env, input: '' }),
       };
-      const expected = client === 'confetctl' ? { ...want, out: BETTER[ran.line] ?? want.out } : want;
+      const expected =
+        client === 'confetctl' ? { ...want, out: BETTER[ran.line] ?? OWN_HELP[ran.line] ?? want.out } : want;
       expect({ line: ran.line, ...(await outcome(ran, daemon, expected)) }).toEqual({
         line: ran.line,
         ...expected,

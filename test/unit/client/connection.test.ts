@@ -84,5 +84,5 @@ test('a call that had no time left after the login names its whole time limit', 
   closeLater(server);
   const login = { username: 'root', password: 'pw' };
   const client = clientOf([server.endpoint], { requestTimeoutMs: 1_500, login });
-  await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} did not answer within 1.5s`);
+  await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} did not respond within 1.5s`);
 });

@@ -58,7 +58,7 @@ test('what is wrong with the client’s certificate', async () => {
   expect(await fault(good)).toBe('the server requires a client certificate: set --cert c.crt and its key');
   expect(await fault(good, await files.issue('d', ca, 'DNS:d', true))).toMatch(/^--cert c.crt has expired/);
   const foreign = await files.issue('e', await files.authority('third'), 'DNS:e');
-  expect(await fault(good, foreign)).toMatch(/^the server refuses --cert c.crt: .* CN=third/);
+  expect(await fault(good, foreign)).toMatch(/^the server rejects --cert c.crt: .* CN=third/);
 });
 
 test('a server without TLS, and one with which nothing is wrong', async () => {

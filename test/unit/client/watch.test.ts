@@ -227,7 +227,7 @@ describe('watch', () => {
     const client = clientOf([silent.endpoint, good.endpoint], { requestTimeoutMs: 500 });
     const watch = watching(client, 11);
     await watch.count(1);
-    expect(watch.losses).toEqual([expect.stringContaining('did not begin the watch within 0.5s')]);
+    expect(watch.losses).toEqual([expect.stringContaining('did not create the watch within 0.5s')]);
   });
 
   test('progress that was asked for is a position; the answer to a question of no watch is not', async () => {

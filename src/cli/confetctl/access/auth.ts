@@ -1,4 +1,4 @@
-import { etcdMessage, messageOf } from '../../../lib/index.js';
+import { isRemoteEtcdError } from '../../../lib/index.js';
 import { AuthService } from '../../../proto/generated/etcd_rpc.js';
 import { badArguments, command } from '../command.js';
 import { show } from '../request.js';
@@ -24,11 +24,11 @@ export const authEnable = command({
     try {
       await enable();
     } catch (error) {
-      if (messageOf(error) !== etcdMessage('rootRoleMissing')) throw error;
+      if (!isRemoteEtcdError(error, 'rootRoleMissing')) throw error;
       const name = 'root';
-      await invocation.call(AuthService.roleAdd, { name }, 'write').catch((failure: unknown) => {
+      await invocation.call(AuthService.roleAdd, { name }, 'write').catch((addError: unknown) => {
         // The role exists, and only has to be granted.
-        if (messageOf(failure) !== etcdMessage('roleExists')) throw failure;
+        if (!isRemoteEtcdError(addError, 'roleExists')) throw addError;
       });
       await invocation.call(AuthService.userGrantRole, { user: name, role: name }, 'write');
       await enable();

@@ -1,7 +1,7 @@
 import { prefixEnd, toByteString, toBytes } from '../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
 import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/etcd_rpc.js';
-import { line } from '../../output/fields.js';
+import { fieldLine } from '../../output/fields.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
 import { onlyArgument, RANGE_FLAGS, type RangeFlags, type Selection, selection, utf8 } from '../arguments.js';
@@ -56,7 +56,7 @@ export function showRole(invocation: Invocation, role: string, response: AuthRol
     fields: perm
       .map(
         ({ permType, key, rangeEnd }) =>
-          `${line('PermType', ` ${Type[permType]?.toUpperCase()}`)}${line('Key', goQuote(key))}${line('RangeEnd', goQuote(rangeEnd))}`,
+          `${fieldLine('PermType', ` ${Type[permType]?.toUpperCase()}`)}${fieldLine('Key', goQuote(key))}${fieldLine('RangeEnd', goQuote(rangeEnd))}`,
       )
       .join(''),
   });

@@ -1,7 +1,7 @@
 import type { Method } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { ClusterService, type MemberListResponse } from '../../../proto/generated/etcd_rpc.js';
-import { peerUrlsOf } from '../../peer-urls.js';
+import { parsePeerUrls } from '../../peer-urls.js';
 import { CONSISTENCY, isLinearizable, memberIdOf } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 
@@ -79,5 +79,5 @@ function onlyId({ args: [text, ...more] }: Invocation): bigint {
 
 function givenPeerUrls(text: string): string[] {
   if (text === '') throw badArguments('member peer urls not provided');
-  return peerUrlsOf(text);
+  return parsePeerUrls(text);
 }

@@ -5,7 +5,7 @@ import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
-import { listed } from '../../output/table.js';
+import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { abbreviateList } from '../../progress.js';
 import { command, type Invocation } from '../command.js';
@@ -120,7 +120,7 @@ const asTable: Format = (response, nowMs) => {
   const none = withoutStatus(response);
   return [
     `${sourceLine(response, nowMs)}\n`,
-    resources.length === 0 ? '' : listed(columns(nowMs), resources, 'left'),
+    resources.length === 0 ? '' : listTable(columns(nowMs), resources, 'left'),
     ...(none === '' ? [] : [`${none}\n`]),
     ...resources.flatMap(({ warning }) => (warning === '' ? [] : [`warning: ${warning}\n`])),
     ...registrations.map(({ key, text }) => `registration ${key}: ${text}\n`),

@@ -1,5 +1,5 @@
 import { flag, parseInteger } from '../../../lib/flags/index.js';
-import { etcdError, messageOf } from '../../../lib/index.js';
+import { isRemoteEtcdError } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
 
@@ -23,7 +23,7 @@ export const compaction = command({
     const revision = given ?? (await client.newestRevision());
     await client.compact({ revision, physical: flags.physical }).catch((error: unknown) => {
       // Nothing has changed since the last compaction, so there is nothing left to compact.
-      if (flags.latest && messageOf(error) === etcdError('compacted').message) return;
+      if (flags.latest && isRemoteEtcdError(error, 'compacted')) return;
       throw error;
     });
     // All formats print the same text, but an unknown one is an error.

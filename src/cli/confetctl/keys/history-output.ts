@@ -28,7 +28,7 @@ const KEY_COLUMN = HEAD.indexOf('key');
 
 /** One line for each change, with aligned columns. */
 export function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
-  const rows = changes.map((change) => cellsOf(change, options));
+  const rows = changes.map((change) => changeRow(change, options));
   const widths = HEAD.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const padded = (cell: string, column: number) => cell.padEnd(widths[column] ?? 0);
   return asLines(rows.map((row) => row.map(padded).join('  ').trimEnd()));
@@ -38,7 +38,7 @@ export function changesTable(changes: readonly KeyChange[], options: ChangeOptio
   const head = HEAD.filter((_, column) => options.withKeys || column !== KEY_COLUMN);
   return table(
     head,
-    changes.map((change) => cellsOf(change, options)),
+    changes.map((change) => changeRow(change, options)),
     'left',
   );
 }
@@ -82,7 +82,7 @@ export function historyEnd(count: number, { more, compactRevision }: HistoryEnd)
   return count === 0 ? 'no changes\n' : '';
 }
 
-function cellsOf(change: KeyChange, { hex, withKeys }: ChangeOptions): string[] {
+function changeRow(change: KeyChange, { hex, withKeys }: ChangeOptions): string[] {
   const { revision, origin, key } = change;
   const show = hex ? hexBytes : goQuote;
   return [

@@ -9,7 +9,7 @@ import { goQuote } from '../../output/text.js';
 import { selection, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { linesOf } from '../lines.js';
-import type { ChildExit, Ports } from '../ports.js';
+import type { CommandExit, Ports } from '../ports.js';
 import { parseWords, wordsOf } from '../tokenize.js';
 
 const WATCH_FLAGS = {
@@ -132,7 +132,7 @@ function environmentOf({ type, kv }: Event, revision: number): Record<string, st
   };
 }
 
-export function failureOf(end: ChildExit): string {
+export function failureOf(end: CommandExit): string {
   if ('failure' in end) return end.failure;
   return 'signal' in end ? `signal: ${end.signal}` : `exit status ${end.exitCode}`;
 }

@@ -6,18 +6,18 @@ import { ExitError } from '../../exit-error.js';
 import type { V2Client } from '../client.js';
 import { command } from '../command.js';
 import { EXIT } from '../errors.js';
-import { type Member, membersOf } from '../members-api.js';
+import { listMembers, type Member } from '../members-api.js';
 
 export const clusterHealth = command({
   synopsis: '[flags]',
   flags: {
-    forever: flag.boolean('check every 10 seconds until interrupted', { short: 'f' }),
+    forever: flag.boolean('repeat until interrupted, with pauses of 10s', { short: 'f' }),
   },
   async run(invocation, { forever }) {
     const { ports } = invocation;
     const print = (text: string): Promise<void> => ports.stdout(text);
     const client = await invocation.clientWithoutSync();
-    const members = await membersOf(client).catch(async (error: unknown) => {
+    const members = await listMembers(client).catch(async (error: unknown) => {
       await print('cluster may be unhealthy: failed to list members\n');
       throw error;
     });
@@ -25,7 +25,7 @@ export const clusterHealth = command({
     for (;;) {
       let healthy = 0;
       for (const member of members) {
-        if (await isHealthy(client, member, print)) healthy++;
+        if (await checkMember(client, member, print)) healthy++;
       }
       const state = healthy === members.length ? 'healthy' : healthy === 0 ? 'unavailable' : 'degraded';
       await print(`cluster is ${state}\n`);
@@ -40,8 +40,8 @@ export const clusterHealth = command({
   },
 });
 
-/** Asks a member at its client URLs in turn, and prints the result. */
-async function isHealthy(
+/** Tries a member's client URLs in order until one responds, and prints the result. */
+async function checkMember(
   client: V2Client,
   { id, clientURLs }: Member,
   print: (text: string) => Promise<void>,
@@ -54,8 +54,8 @@ async function isHealthy(
     try {
       const { health } = fieldsOf(parseJson(await client.read(`${url}/health`)));
       const healthy = String(health) === 'true';
-      const word = healthy ? 'healthy' : 'unhealthy';
-      await print(`member ${id} is ${word}: got ${word} result from ${url}\n`);
+      const result = healthy ? 'healthy' : 'unhealthy';
+      await print(`member ${id} is ${result}: got ${result} result from ${url}\n`);
       return healthy;
     } catch (error) {
       await print(

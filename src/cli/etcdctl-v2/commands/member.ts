@@ -1,20 +1,20 @@
 import { failure } from '../../exit-error.js';
 import { goQuote } from '../../output/text.js';
-import { peerUrlsOf } from '../../peer-urls.js';
+import { parsePeerUrls } from '../../peer-urls.js';
 import { command } from '../command.js';
-import { bodyOf, leaderOf, type Member, memberOf, membersOf } from '../members-api.js';
+import { addMember, getLeader, listMembers, type Member, updateMember } from '../members-api.js';
 
 export const memberList = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw failure('No arguments accepted');
     const client = await invocation.client();
-    const members = await membersOf(client);
-    const leader = await leaderOf(client);
-    await invocation.ports.stdout(members.map((member) => `${lineOf(member, leader)}\n`).join(''));
+    const members = await listMembers(client);
+    const leader = await getLeader(client);
+    await invocation.ports.stdout(members.map((member) => `${formatMember(member, leader)}\n`).join(''));
   },
 });
 
-function lineOf({ id, name, peerURLs, clientURLs }: Member, leader: Member): string {
+function formatMember({ id, name, peerURLs, clientURLs }: Member, leader: Member): string {
   // A member has no name until it has started.
   if (name === '') return `${id}[unstarted]: peerURLs=${peerURLs.join(',')}`;
   return `${id}: name=${name} peerURLs=${peerURLs.join(',')} clientURLs=${clientURLs.join(',')} isLeader=${id === leader.id}`;
@@ -27,14 +27,12 @@ export const memberAdd = command({
     const [name, url, ...more] = invocation.args;
     if (name === undefined || url === undefined || more.length > 0)
       throw failure('Provide a name and a single member peerURL');
-    const json = { peerURLs: peerUrlsOf(url) };
+    const peerUrls = parsePeerUrls(url);
     const client = await invocation.client();
-    const added = memberOf(
-      bodyOf(await client.send({ method: 'POST', path: '/v2/members', json, once: true }), 201),
-    );
+    const added = await addMember(client, peerUrls);
     const { ports } = invocation;
     await ports.stdout(`Added member named ${name} with ID ${added.id} to cluster\n`);
-    const cluster = (await membersOf(client)).flatMap((member) =>
+    const cluster = (await listMembers(client)).flatMap((member) =>
       member.peerURLs.map((peerUrl) => `${member.id === added.id ? name : member.name}=${peerUrl}`),
     );
     await ports.stdout(`\nETCD_NAME=${goQuote(name)}\n`);
@@ -49,7 +47,7 @@ export const memberRemove = command({
     const [id, ...more] = invocation.args;
     if (id === undefined || more.length > 0) throw failure('Provide a single member ID');
     const client = await invocation.client();
-    const members = await membersOf(client);
+    const members = await listMembers(client);
     for (const member of members.filter(({ name }) => name === id)) {
       await invocation.ports.stderr(
         `Found a member named ${id}; if this is correct, please use its ID, eg:\n` +
@@ -59,7 +57,7 @@ export const memberRemove = command({
     if (!members.some((member) => member.id === id))
       throw failure(`Couldn't find a member in the cluster with an ID of ${id}.`);
     const { status } = await client.send({ method: 'DELETE', path: `/v2/members/${id}` });
-    // 410: the member was removed before.
+    // 410 Gone means that the member was already removed.
     if (status !== 204 && status !== 410)
       throw failure(`Received an error trying to remove member ${id}: unexpected status code ${status}`);
     await invocation.ports.stdout(`Removed member ${id} from cluster\n`);
@@ -68,7 +66,7 @@ export const memberRemove = command({
 
 export const memberUpdate = command({
   synopsis: '<memberID> <peerURLs>',
-  description: 'Changes the peer URLs of a member. They are comma-separated.',
+  description: 'Separate several URLs with commas.',
   async run(invocation) {
     const [id, urls, ...more] = invocation.args;
     if (id === undefined || urls === undefined || more.length > 0) {
@@ -76,9 +74,9 @@ export const memberUpdate = command({
         'Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)',
       );
     }
-    const json = { peerURLs: peerUrlsOf(urls) };
+    const peerUrls = parsePeerUrls(urls);
     const client = await invocation.client();
-    bodyOf(await client.send({ method: 'PUT', path: `/v2/members/${id}`, json }), 204);
+    await updateMember(client, id, peerUrls);
     await invocation.ports.stdout(`Updated member with ID ${id} in cluster\n`);
   },
 });

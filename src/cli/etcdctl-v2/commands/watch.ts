@@ -1,11 +1,11 @@
 import { flag } from '../../../lib/flags/index.js';
-import type { ChildExit } from '../../confetctl/ports.js';
+import type { CommandExit } from '../../confetctl/ports.js';
 import { failure } from '../../exit-error.js';
-import { command, keyOf } from '../command.js';
+import { command, keyArgument } from '../command.js';
 import { badArguments } from '../errors.js';
-import { changes } from '../keys-api.js';
+import { watchKey } from '../keys-api.js';
 
-/** Flags of the commands that watch. */
+/** Flags of both `watch` and `exec-watch`. */
 const WATCH_FLAGS = {
   'after-index': flag.integer('begin with the first change after this index; 0 means now', { min: 0 }),
   recursive: flag.boolean('also watch everything below the key', { short: 'r' }),
@@ -13,16 +13,16 @@ const WATCH_FLAGS = {
 
 export const watch = command({
   synopsis: '[flags] <key>',
-  description: 'Ends after the first change to a key; changes to directories are not printed.',
+  description: 'Exits after the first change to a key; changes to directories are not printed.',
   flags: {
     forever: flag.boolean('print all changes until interrupted', { short: 'f' }),
     ...WATCH_FLAGS,
   },
   async run(invocation, { recursive, forever, 'after-index': afterIndex }) {
-    const key = keyOf(invocation);
+    const key = keyArgument(invocation);
     const client = await invocation.client();
     const { ports } = invocation;
-    for await (const change of changes(client, { key, recursive, afterIndex }, ports.interruption())) {
+    for await (const change of watchKey(client, { key, recursive, afterIndex }, ports.interruption())) {
       if (change.node.dir === true) continue;
       if (recursive) await ports.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));
       await invocation.print(change);
@@ -31,13 +31,13 @@ export const watch = command({
   },
 });
 
-/** Number of commands that may run at the same time; the next change waits for one to end. */
+/** Number of commands that may run at the same time; the next change waits for one to exit. */
 const MAX_RUNNING = 100;
 
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
-    'Each change starts the command, also while earlier ones are still running. Its environment holds\n' +
+    'Each change starts the command, even while earlier ones are still running. Its environment holds\n' +
     'ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX.',
   flags: WATCH_FLAGS,
   async run(invocation, { recursive, 'after-index': afterIndex }) {
@@ -46,10 +46,10 @@ export const execWatch = command({
     const exec = args.slice(separator === '--' ? 2 : 1);
     if (key === undefined || exec.length === 0) throw badArguments('key and command to exec required');
     const client = await invocation.client();
-    const running = new Set<Promise<ChildExit>>();
+    const running = new Set<Promise<CommandExit>>();
     const failed = new AbortController();
-    const until = AbortSignal.any([ports.interruption(), failed.signal]);
-    for await (const { action, node } of changes(client, { key, recursive, afterIndex }, until)) {
+    const signal = AbortSignal.any([ports.interruption(), failed.signal]);
+    for await (const { action, node } of watchKey(client, { key, recursive, afterIndex }, signal)) {
       if (node.dir === true) {
         await ports.stderr(`Ignored dir ${node.key ?? ''} change\n`);
         continue;
@@ -61,9 +61,9 @@ export const execWatch = command({
         ETCD_WATCH_VALUE: node.value ?? '',
       });
       running.add(child);
-      void child.then((end) => {
+      void child.then((exit) => {
         running.delete(child);
-        if ('failure' in end) failed.abort(failure(end.failure));
+        if ('failure' in exit) failed.abort(failure(exit.failure));
       });
       if (running.size >= MAX_RUNNING) await Promise.race(running);
     }

@@ -1,13 +1,12 @@
 import { buffer } from 'node:stream/consumers';
 import { flag } from '../../../lib/flags/index.js';
-import type { Parameters } from '../client.js';
-import { type Command, command, type Invocation, keyOf } from '../command.js';
+import type { RequestParameters } from '../client.js';
+import { type Command, command, type Invocation, keyArgument } from '../command.js';
 import { badArguments } from '../errors.js';
 import { type KeysRequest, keysRequest } from '../keys-api.js';
 
-/** The flag of commands that can set a TTL. */
-const TTL = {
-  ttl: flag.integer('time to live in seconds; 0 means that it does not expire'),
+const TTL_FLAG = {
+  ttl: flag.integer('seconds until it expires; 0 means never'),
 };
 
 export const set = command({
@@ -15,12 +14,12 @@ export const set = command({
   description:
     'Without <value>, it is read from standard input. A value that looks like a flag must follow --.',
   flags: {
-    ...TTL,
+    ...TTL_FLAG,
     'swap-with-value': flag.string('store only if this is the current value'),
     'swap-with-index': flag.integer('store only if this is the current modified index', { min: 0 }),
   },
   run(invocation, { ttl, 'swap-with-value': value, 'swap-with-index': index }) {
-    const query = { prevValue: compared(value), prevIndex: compared(index) };
+    const query = { prevValue: conditionParameter(value), prevIndex: conditionParameter(index) };
     return store(invocation, ttl, { query });
   },
 });
@@ -30,7 +29,7 @@ export const mk = command({
   description: 'Fails if the key exists. Without <value>, it is read from standard input.',
   flags: {
     'in-order': flag.boolean('create a key in the directory <key>, with a name that sorts after all others'),
-    ...TTL,
+    ...TTL_FLAG,
   },
   run: (invocation, { ttl, 'in-order': inOrder }) =>
     store(invocation, ttl, inOrder ? { method: 'POST' } : { query: { prevExist: 'false' }, once: true }),
@@ -39,17 +38,17 @@ export const mk = command({
 export const update = command({
   synopsis: '[flags] <key> [value]',
   description: 'Fails if the key doesn’t exist. Without <value>, it is read from standard input.',
-  flags: TTL,
+  flags: TTL_FLAG,
   run: (invocation, { ttl }) => store(invocation, ttl, { query: { prevExist: 'true' } }),
 });
 
 /** Stores the value that the second argument or standard input holds, and prints the response. */
 async function store(invocation: Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
-  const key = keyOf(invocation);
-  const [, given] = invocation.args;
-  const value = given ?? (await buffer(invocation.ports.stdin));
-  if (given === undefined && value.length === 0) throw badArguments('value required');
-  const form = { value, ttl: ttlOf(ttl) };
+  const key = keyArgument(invocation);
+  const [, argument] = invocation.args;
+  const value = argument ?? (await buffer(invocation.ports.stdin));
+  if (argument === undefined && value.length === 0) throw badArguments('value required');
+  const form = { value, ttl: ttlField(ttl) };
   const client = await invocation.client();
   await invocation.print(await keysRequest(client, { method: 'PUT', key, form, ...request }));
 }
@@ -62,14 +61,14 @@ function directoryCommand(prevExist: string | undefined, description: string): C
   return command({
     synopsis: '[flags] <directory>',
     description,
-    flags: TTL,
+    flags: TTL_FLAG,
     async run(invocation, flags) {
-      const key = keyOf(invocation);
+      const key = keyArgument(invocation);
       const response = await keysRequest(await invocation.client(), {
         method: 'PUT',
         key,
         query: { dir: 'true', prevExist },
-        form: { ttl: ttlOf(flags.ttl) },
+        form: { ttl: ttlField(flags.ttl) },
         once: prevExist === 'false',
       });
       if (invocation.globals.output !== 'simple') await invocation.print(response);
@@ -87,8 +86,8 @@ export const rm = command({
   },
   run: (invocation, flags) =>
     remove(invocation, {
-      prevValue: compared(flags['with-value']),
-      prevIndex: compared(flags['with-index']),
+      prevValue: conditionParameter(flags['with-value']),
+      prevIndex: conditionParameter(flags['with-index']),
       dir: flags.dir ? 'true' : undefined,
       recursive: flags.recursive ? 'true' : undefined,
     }),
@@ -100,19 +99,19 @@ export const rmdir = command({
   run: (invocation) => remove(invocation, { dir: 'true' }),
 });
 
-async function remove(invocation: Invocation, query: Parameters): Promise<void> {
-  const key = keyOf(invocation);
+async function remove(invocation: Invocation, query: RequestParameters): Promise<void> {
+  const key = keyArgument(invocation);
   const client = await invocation.client();
   const response = await keysRequest(client, { method: 'DELETE', key, query, once: true });
   if (response.node.dir !== true || invocation.globals.output !== 'simple') await invocation.print(response);
 }
 
-/** The form's value for --ttl. */
-function ttlOf(ttl: number): string | undefined {
+/** Converts --ttl to its form field, which is omitted if there is no TTL. */
+function ttlField(ttl: number): string | undefined {
   return ttl > 0 ? String(ttl) : undefined;
 }
 
-/** The query's value of a flag that compares; undefined if it isn't set. */
-function compared(flag: string | number): string | undefined {
+/** Converts a compare-and-swap flag to its query parameter, which is omitted if the flag isn't set. */
+function conditionParameter(flag: string | number): string | undefined {
   return flag === '' || flag === 0 ? undefined : String(flag);
 }

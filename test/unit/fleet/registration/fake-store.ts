@@ -128,7 +128,7 @@ export class SimulatedStore implements RegistrationStore {
       }
     }
     await sleep(this.#clock, TIMEOUT_MS);
-    throw new ConfetdError('deadline_exceeded', '10.0.0.1:2379 did not answer within 2s');
+    throw new ConfetdError('deadline_exceeded', '10.0.0.1:2379 did not respond within 2s');
   }
 
   #extendAll(): void {

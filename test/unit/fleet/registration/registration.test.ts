@@ -105,7 +105,7 @@ describe('a registration', () => {
     web.fault = 'HTTP 500';
     await clock.advance(20_000);
     const kept =
-      /^its probe fails, but the key remains .*: HTTP 500; 10\.0\.0\.1:2379 did not answer within 2s$/;
+      /^its probe fails, but the key remains .*: HTTP 500; 10\.0\.0\.1:2379 did not respond within 2s$/;
     expect([value(), describeRegistration(registration.state)]).toEqual([VALUE, expect.stringMatching(kept)]);
     store.condition = 'up';
     await clock.advance(3_100);
