@@ -17,13 +17,13 @@ export function goReferences(text: string, fileName: string): GoReferences {
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   for (const node of allNodes(trees.values())) {
     if (node.type === 'template' && !trees.has(node.name))
-      undefinedTemplates.push({ name: node.name, ...positionAt(text, node.at) });
+      undefinedTemplates.push({ name: node.name, ...positionAt(text, node.offset) });
     if (node.type === 'pipe') {
       for (const [at, command] of node.commands.entries()) {
         const [first] = command.operands;
         if (first.type !== 'identifier' || !asksStore(first.name)) continue;
         const key = firstArgument(command, node.commands[at - 1]);
-        if (key !== undefined) keys.push({ name: first.name, key, ...positionAt(text, first.at) });
+        if (key !== undefined) keys.push({ name: first.name, key, ...positionAt(text, first.offset) });
       }
     }
   }

@@ -13,7 +13,9 @@ export interface FunctionContext {
   readonly skipped: SkippedKeys;
   /** Limit for the output in bytes. */
   readonly maxSize: number;
-  /** Current time in Unix milliseconds, for the function of this name. */
+  /**
+   * Returns the render's time in Unix milliseconds. `name` is the calling function, which is recorded as a dependency.
+   */
   nowMs(name: string): number;
   /** Renders another template of the same directory. */
   include(name: string, data: Value): string;
@@ -26,7 +28,7 @@ export interface FunctionContext {
 /** The error of a function call. The engine adds file, line, column and the function's name. */
 export class FunctionError extends Error {
   override readonly name = 'FunctionError';
-  /** What is wrong, without quoting any value. It is shown in place of the message if the file is sensitive. */
+  /** Describes the error without quoting any value. It replaces the message if the file is sensitive. */
   readonly summary: string | undefined;
 
   constructor(message: string, options?: { cause?: unknown; summary?: string }) {
@@ -35,18 +37,26 @@ export class FunctionError extends Error {
   }
 }
 
-/** The summary of an error in a template: its place, and what a function can say without quoting a value. */
-export function summaryAt(place: string, cause: unknown): string {
-  return cause instanceof FunctionError && cause.summary !== undefined ? `${place}: ${cause.summary}` : place;
+/**
+ * Builds the summary of a template error: its position, followed by the cause's {@link FunctionError.summary} if it has
+ * one.
+ */
+export function summaryAt(position: string, cause: unknown): string {
+  return cause instanceof FunctionError && cause.summary !== undefined
+    ? `${position}: ${cause.summary}`
+    : position;
 }
 
-/** Adds a hint to an error message, except in Go templates, whose messages match those of Go. */
+/** Returns a hint to append to an error message; '' in Go templates, whose messages must match Go's. */
 export function hint(context: Pick<FunctionContext, 'language'>, text: string): string {
   return context.language === 'go' ? '' : `: ${text}`;
 }
 
-/** consul-template's errors begin with the function's name; in Handlebars the engine has already added it. */
-export function goPrefix(context: Pick<FunctionContext, 'language'>, name: string): string {
+/**
+ * Returns the prefix `name: ` with which consul-template's errors begin; '' in Handlebars, whose engine adds the name
+ * itself.
+ */
+export function goErrorPrefix(context: Pick<FunctionContext, 'language'>, name: string): string {
   return context.language === 'go' ? `${name}: ` : '';
 }
 
@@ -63,10 +73,10 @@ interface ParamValues {
 }
 
 /**
- * What a function returns, so that a wrong field is detected when the template is loaded. `list`: a list of anything;
- * `operand`: one of the arguments, which counts as true or false.
+ * The static type of a function's result, with which Handlebars detects a wrong field at compile time. `list` is a list
+ * of any values; `operand` is one of the arguments, used as a condition (`and`, `or`).
  */
-export type Yields =
+export type ResultType =
   | 'pair'
   | 'pairs'
   | 'text'
@@ -83,11 +93,11 @@ export interface TemplateFunction {
   readonly name: string;
   readonly arity: { readonly min: number; readonly max: number };
   /** Whether arguments may be absent values; all other functions reject those in Handlebars. */
-  readonly takesAbsent: boolean;
-  readonly yields: Yields;
+  readonly acceptsAbsent: boolean;
+  readonly resultType: ResultType;
   /** Returns the type of argument `index`, which starts at 0 and is less than `arity.max`. */
   param(index: number): ParamType;
-  /** Throws a {@link FunctionError}. */
+  /** @throws {FunctionError} If the arguments are invalid or a limit of the render is exceeded. */
   run(context: FunctionContext, args: readonly Value[]): Value;
 }
 
@@ -108,13 +118,18 @@ type Arguments<P extends readonly Param[]> = P extends readonly [
         : []
   : [];
 
-/** Declares a function. The compiler checks that the body takes what the parameters say. */
+/**
+ * Declares a template function. The types of the body's arguments are inferred from `params`.
+ *
+ * @example
+ * define('repeat', ['int', 'text'], 'text', (context, count, text) => text.repeat(count));
+ */
 export function define<const P extends readonly Param[]>(
   name: string,
   params: P,
-  yields: Yields,
+  resultType: ResultType,
   body: (context: FunctionContext, ...args: Arguments<P>) => Value,
-  { takesAbsent = false } = {},
+  { acceptsAbsent = false } = {},
 ): TemplateFunction {
   const types = params.map((param) => param.replace(/\?|\.\.\./, '') as ParamType);
   const min = params.filter((param) => /^\w+$/.test(param)).length;
@@ -122,8 +137,8 @@ export function define<const P extends readonly Param[]>(
   return {
     name,
     arity: { min, max: rest === undefined ? params.length : Number.POSITIVE_INFINITY },
-    takesAbsent,
-    yields,
+    acceptsAbsent,
+    resultType,
     param: (index) => types[index] ?? rest ?? 'any',
     // This cast is safe because engines convert arguments to the parameters' types before each call.
     run: (context, args) => body(context, ...(args as Arguments<P>)),

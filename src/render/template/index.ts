@@ -1,4 +1,15 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The two template languages: Go's text/template as confd uses it (`.tmpl`), and a strict Handlebars (`.hbs`). Both
+ * call the same functions (functions/) on the same values (values.ts). fmt/ and encoding/ reproduce Go's output.
+ *
+ * An engine compiles a file once. Rendering is synchronous and does no I/O: it sees the keys at one revision, and if it
+ * needs DNS or a file, `renderWithLookups` fetches that and runs the template again. A render fails when it exceeds the
+ * deadline, the output size or the memory budget of its context. The output and error messages of `.tmpl` files are
+ * tested against a corpus recorded from Go (test/compat/confd/gotemplate.test.ts).
+ *
+ * Start with types.ts, then read function.ts and the engine.ts of either language. The engines aren't exported here, so
+ * that each can be loaded on first use.
+ */
 
 export { allNodes, type CommandNode } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';

@@ -30,22 +30,22 @@ export interface Resolver {
   resolve(lookup: Lookup, signal: AbortSignal): Promise<LookupResult>;
 }
 
-type Answer = { readonly value: LookupResult } | { readonly failure: string };
+type LookupOutcome = { readonly value: LookupResult } | { readonly failure: string };
 
 /** Results that are kept between renders, so that the same keys produce the same text until the cache is cleared. */
 export class LookupCache {
-  readonly #answers = new Map<string, Answer>();
+  readonly #outcomes = new Map<string, LookupOutcome>();
 
-  get(lookup: Lookup): Answer | undefined {
-    return this.#answers.get(JSON.stringify(lookup));
+  get(lookup: Lookup): LookupOutcome | undefined {
+    return this.#outcomes.get(JSON.stringify(lookup));
   }
 
-  set(lookup: Lookup, answer: Answer): void {
-    this.#answers.set(JSON.stringify(lookup), answer);
+  set(lookup: Lookup, outcome: LookupOutcome): void {
+    this.#outcomes.set(JSON.stringify(lookup), outcome);
   }
 
   clear(): void {
-    this.#answers.clear();
+    this.#outcomes.clear();
   }
 }
 
@@ -68,20 +68,20 @@ const MAX_LOOKUPS = 256;
  * further lookups; its output, or the error that this caused, is then replaced by {@link MissingLookups}.
  */
 export class LookupTracker {
-  readonly #answers: LookupCache | undefined;
+  readonly #cache: LookupCache | undefined;
   readonly #used = new Map<string, Lookup>();
   readonly #missing = new Map<string, Lookup>();
 
-  constructor(answers: LookupCache | undefined) {
-    this.#answers = answers;
+  constructor(cache: LookupCache | undefined) {
+    this.#cache = cache;
   }
 
-  /** Returns undefined while the answer is missing. */
-  ask(lookup: Lookup): Answer | undefined {
+  /** Records a lookup and returns its cached outcome; undefined if it hasn't been performed yet. */
+  request(lookup: Lookup): LookupOutcome | undefined {
     const id = JSON.stringify(lookup);
     this.#used.set(id, lookup);
-    const answer = this.#answers?.get(lookup);
-    if (answer !== undefined) return answer;
+    const outcome = this.#cache?.get(lookup);
+    if (outcome !== undefined) return outcome;
     this.#missing.set(id, lookup);
     if (this.#missing.size >= MAX_LOOKUPS) throw new MissingLookups([...this.#missing.values()]);
     return undefined;
@@ -92,7 +92,7 @@ export class LookupTracker {
     return [...this.#used.values()];
   }
 
-  /** Returns the error to throw instead of the run's outcome if a result was missing. */
+  /** Returns the error to throw instead of the run's output or error if a result was missing. */
   missing(): MissingLookups | undefined {
     return this.#missing.size > 0 ? new MissingLookups([...this.#missing.values()]) : undefined;
   }

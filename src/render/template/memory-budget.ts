@@ -4,19 +4,20 @@ const MIB = 1024 * 1024;
 const MIN_BUDGET = 256 * MIB;
 /** Output is built from small pieces, each of which takes several times its length. */
 const BYTES_PER_OUTPUT_BYTE = 6;
-/** What a function may allocate at once for each character of an argument, as `split` and `json` do. */
+/** Bytes that a function such as `split` or `json` may allocate at once for each character of an argument. */
 const BYTES_PER_CHARACTER = 32;
 
 /**
- * The memory that one render may add to its thread. V8's limit for the thread can't serve for this: it ends the renders
- * of all files, and if one large allocation exceeds it, it aborts the whole process. So a render stops well before it.
+ * The memory that one render may add to its thread. V8's heap limit is no substitute: reaching it terminates the thread
+ * that renders all files, and a single allocation beyond it aborts the whole process. So a render stops well before
+ * that limit.
  */
 export class MemoryBudget {
   readonly #memory: Memory;
   readonly #maxBytes: number;
-  /** The use before the render, at most. It includes garbage until that has been collected. */
+  /** An upper bound for the bytes in use before the render. It includes garbage until that has been collected. */
   #baseline: number;
-  /** The use from which garbage is collected, to find out whether the budget is exceeded. */
+  /** The bytes in use above which garbage is collected, to find out whether the budget is really exceeded. */
   #threshold: number;
 
   constructor(memory: Memory, maxOutputBytes: number) {
@@ -42,17 +43,20 @@ export class MemoryBudget {
       return `the render exceeds its memory limit of ${Math.round(budget / MIB)} MiB: the template keeps too much data`;
     if (used > ceiling)
       return `the render would exceed the renderer's memory limit of ${Math.round(memory.limitBytes / MIB)} MiB: the template processes too much data at once`;
-    // With a margin, or a render that is just within its budget would do nothing but collect garbage.
+    // Without a margin, a render that is just within its budget would collect garbage at every check.
     this.#threshold = Math.max(this.#baseline + budget, used + budget / 4);
     return undefined;
   }
 
-  /** Frees what a failed render has left, which would otherwise raise the baseline of each retry. */
+  /** Collects the garbage of a failed render, which would otherwise raise the baseline of each retry. */
   release(): void {
     if (this.#memory.usedBytes() - this.#baseline > this.#budget() / 2) this.#memory.collectGarbage();
   }
 
-  /** A third of what is free leaves room for a list that grows by copying itself. */
+  /**
+   * Returns the budget in bytes. Using at most a third of the free memory leaves space for a list that grows by
+   * copying.
+   */
   #budget(): number {
     return Math.min(this.#maxBytes, Math.max(0, this.#memory.limitBytes - this.#baseline) / 3);
   }

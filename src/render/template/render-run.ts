@@ -6,11 +6,14 @@ import type { KeyView, RenderContext, RenderResult } from './types.js';
 import { isList, type Value } from './values.js';
 
 /** Number of steps between two checks of the deadline and the memory. */
-const TICKS = 64;
-/** Length of a text or a list for which they are checked at once. */
-const LARGE = 16_384;
+const TICKS_PER_CHECK = 64;
+/** A string or list longer than this triggers a check of the limits immediately. */
+const LARGE_VALUE_LENGTH = 16_384;
 
-/** One render: what the functions get from it, and its limits. Each template language has a class of its own. */
+/**
+ * The state of one render: the context for its functions, and the enforcement of its limits on time, memory and output.
+ * Each template language has a subclass.
+ */
 export abstract class RenderRun implements FunctionContext {
   abstract readonly language: FunctionContext['language'];
   readonly keys: KeyView;
@@ -36,26 +39,30 @@ export abstract class RenderRun implements FunctionContext {
 
   abstract include(name: string, data: Value): string;
 
-  /** Throws the error of a limit that was exceeded. */
-  protected abstract refuse(message: string): never;
+  /** Aborts the render because a limit was exceeded. */
+  protected abstract abort(message: string): never;
 
-  /** Returns what `produce` renders. `explain` makes an error of the template from what it has thrown. */
-  complete(produce: () => string, explain: (error: unknown) => unknown): RenderResult {
+  /**
+   * Runs `produce` and checks its output. `translateError` converts whatever it throws to the engine's error.
+   *
+   * @throws {MissingLookups} Instead of any output or other error, if the result of a lookup was missing.
+   */
+  complete(produce: () => string, translateError: (error: unknown) => unknown): RenderResult {
     const { onLookup } = this.#context;
     try {
       const text = produce();
-      // Earlier checks counted characters.
+      // Earlier checks counted UTF-16 code units, each of which can take up to three bytes.
       if (text.length * 3 > this.maxSize && Buffer.byteLength(text) > this.maxSize)
-        this.refuse(this.#tooLarge());
+        this.abort(this.#outputLimitMessage());
       // Callers keep the output in buffers, which V8's limit doesn't count.
-      if (text.length > LARGE) this.checkLimits();
+      if (text.length > LARGE_VALUE_LENGTH) this.checkLimits();
       const missing = this.lookups.missing();
       if (missing !== undefined) throw missing;
       return { text, warnings: this.skipped.warnings() };
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.
-      throw this.lookups.missing() ?? explain(error);
+      throw this.lookups.missing() ?? translateError(error);
     } finally {
       if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
     }
@@ -67,42 +74,43 @@ export abstract class RenderRun implements FunctionContext {
   }
 
   reserve(size: number): void {
-    if (size > this.maxSize) throw new FunctionError(this.#tooLarge());
+    if (size > this.maxSize) throw new FunctionError(this.#outputLimitMessage());
   }
 
   tick(): void {
-    if (++this.#ticks % TICKS === 0) this.checkLimits();
+    if (++this.#ticks % TICKS_PER_CHECK === 0) this.checkLimits();
   }
 
   /** Must be called before each function, because a function may allocate a multiple of its arguments at once. */
   beforeCall(args: readonly Value[]): void {
     let characters = 0;
     for (const arg of args) if (typeof arg === 'string') characters += arg.length;
-    if (characters > LARGE) this.checkLimits(characters);
+    if (characters > LARGE_VALUE_LENGTH) this.checkLimits(characters);
     else this.tick();
   }
 
   /** Must be called with the result of each function, so that values that double in a loop are stopped in time. */
   afterCall(result: Value): void {
     if (typeof result === 'string') this.reserve(result.length);
-    if ((typeof result === 'string' || isList(result)) && result.length > LARGE) this.checkLimits();
+    if ((typeof result === 'string' || isList(result)) && result.length > LARGE_VALUE_LENGTH)
+      this.checkLimits();
   }
 
   /** Checks the deadline and the memory. For `characters`, see {@link MemoryBudget.check}. */
   checkLimits(characters = 0): void {
     if (this.#context.monotonicMs() > this.#context.deadlineMs)
-      this.refuse('the render exceeded its deadline: the template loops over too much data');
+      this.abort('the render exceeded its deadline: the template loops over too much data');
     const exceeded = this.#memory?.check(characters);
-    if (exceeded !== undefined) this.refuse(exceeded);
+    if (exceeded !== undefined) this.abort(exceeded);
   }
 
   /** Counts characters that were printed. */
-  printed(size: number): void {
+  countOutput(size: number): void {
     this.#size += size;
-    if (this.#size > this.maxSize) this.refuse(this.#tooLarge());
+    if (this.#size > this.maxSize) this.abort(this.#outputLimitMessage());
   }
 
-  #tooLarge(): string {
+  #outputLimitMessage(): string {
     return `the output exceeds its limit of ${this.maxSize} bytes`;
   }
 }

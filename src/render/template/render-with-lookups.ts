@@ -14,32 +14,34 @@ export interface LookupOptions {
 }
 
 /** Maximum number of runs per render. */
-const MAX_PASSES = 8;
+const MAX_RUNS = 8;
 
 /**
  * Runs a template until all of its lookups have a result. Time spent on lookups doesn't count towards the render's
- * deadline. The context's keys must not change meanwhile, so pass a view of a cloned mirror. Fails with `template`.
+ * deadline. The context's keys must not change meanwhile, so pass a view of a cloned mirror.
+ *
+ * @throws {ConfetdError} `template` if the render fails; `cancelled` if the signal aborts.
  */
 export async function renderWithLookups(
   template: Template,
   context: RenderContext,
   resolver: Resolver,
-  limits: LookupOptions,
+  options: LookupOptions,
 ): Promise<RenderResult> {
-  const lookupCache = limits.lookupCache ?? new LookupCache();
+  const lookupCache = options.lookupCache ?? new LookupCache();
   const budgetMs = context.deadlineMs - context.monotonicMs();
-  for (let pass = 1; ; pass++) {
+  for (let run = 1; ; run++) {
     try {
       return template.render({ ...context, deadlineMs: context.monotonicMs() + budgetMs, lookupCache });
     } catch (error) {
       if (!(error instanceof MissingLookups)) throw error;
-      if (pass >= MAX_PASSES) {
+      if (run >= MAX_RUNS) {
         throw new ConfetdError(
           'template',
-          `${context.src}: still ${error.message} after ${pass} passes: too many lookups depend on one another`,
+          `${context.src}: still ${error.message} after ${run} runs: too many lookups depend on one another`,
         );
       }
-      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, lookupCache, resolver, limits)));
+      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, lookupCache, resolver, options)));
     }
   }
 }
@@ -52,10 +54,10 @@ async function fetchLookup(
 ): Promise<void> {
   try {
     // A resolver that ignores its signal must not block the render.
-    const value = await withDeadline(clock, timeoutMs, signal, (limit) =>
-      unlessAborted(resolver.resolve(lookup, limit), limit),
+    const value = await withDeadline(clock, timeoutMs, signal, (deadline) =>
+      unlessAborted(resolver.resolve(lookup, deadline), deadline),
     );
-    if (value === undefined) throw new Error(`no answer within ${timeoutMs} ms`);
+    if (value === undefined) throw new Error(`no response within ${timeoutMs} ms`);
     lookupCache.set(lookup, { value });
   } catch (error) {
     if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });

@@ -12,31 +12,33 @@ const MAX_FILE_BYTES = 4 * 1024 * 1024;
 /** Performs lookups on this host's network and disk. */
 export const nodeResolver: Resolver = { resolve };
 
-async function resolve(wanted: Lookup, signal: AbortSignal): Promise<LookupResult> {
-  switch (wanted.type) {
+async function resolve(request: Lookup, signal: AbortSignal): Promise<LookupResult> {
+  switch (request.type) {
     case 'address':
-      return orNone(async () => (await lookup(wanted.host, { all: true })).map(({ address }) => address));
+      return emptyIfNotFound(async () =>
+        (await lookup(request.host, { all: true })).map(({ address }) => address),
+      );
     case 'service':
-      return orNone(async () =>
-        (await resolveSrv(`_${wanted.service}._${wanted.proto}.${wanted.domain}`)).map(
+      return emptyIfNotFound(async () =>
+        (await resolveSrv(`_${request.service}._${request.proto}.${request.domain}`)).map(
           ({ name, port, priority, weight }) => ({ target: name, port, priority, weight }),
         ),
       );
     case 'interface':
-      return (networkInterfaces()[wanted.name] ?? []).map(({ address }) => address);
+      return (networkInterfaces()[request.name] ?? []).map(({ address }) => address);
     case 'hostname':
       return hostname();
     case 'file-exists':
-      return exists(wanted.path);
+      return exists(request.path);
     case 'file':
-      return contents(wanted.path, signal);
+      return readContents(request.path, signal);
   }
 }
 
 /** Returns an empty list for a name that doesn't exist. */
-async function orNone<T>(ask: () => Promise<readonly T[]>): Promise<readonly T[]> {
+async function emptyIfNotFound<T>(query: () => Promise<readonly T[]>): Promise<readonly T[]> {
   try {
-    return await ask();
+    return await query();
   } catch (error) {
     const code = systemCode(error);
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
@@ -48,13 +50,13 @@ function exists(path: string): boolean {
   try {
     return withEntry(path, { follow: true }, ({ stats }) => stats !== undefined);
   } catch (error) {
-    // A link that is refused says nothing about the file.
+    // If a symbolic link was rejected as unsafe, it is unknown whether the file exists.
     if (error instanceof ConfetdError) throw error;
     return false;
   }
 }
 
-async function contents(path: string, signal: AbortSignal): Promise<string> {
+async function readContents(path: string, signal: AbortSignal): Promise<string> {
   const { file } = openFile(path, constants.O_RDONLY);
   try {
     return byteText(await readToEnd(file, MAX_FILE_BYTES, signal));

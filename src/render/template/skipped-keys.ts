@@ -2,10 +2,10 @@ import { compareBytes, goQuote, truncated } from '../../lib/text/index.js';
 import type { KeyView } from './types.js';
 
 /** Maximum number of keys that the warnings of one render name. */
-const MAX_NAMED = 5;
+const MAX_LISTED_KEYS = 5;
 const MAX_KEY_CHARACTERS = 200;
 
-interface Skipped {
+interface SkippedKey {
   readonly key: string;
   readonly reason: string;
   readonly revision: number;
@@ -16,8 +16,11 @@ export class SkippedKeys {
   readonly #keys: KeyView;
   /** A template may read a key several times, but it counts once. */
   readonly #seen = new Set<string>();
-  /** The most recently written ones, newest first, so that whoever has just put a bad key finds it in the warnings. */
-  readonly #named: Skipped[] = [];
+  /**
+   * The most recently written skipped keys, newest first, so that a user who has just put an invalid key finds it in
+   * the warnings.
+   */
+  readonly #listed: SkippedKey[] = [];
 
   constructor(keys: KeyView) {
     this.#keys = keys;
@@ -27,21 +30,21 @@ export class SkippedKeys {
   add(key: string, reason: string): void {
     if (this.#seen.has(key)) return;
     this.#seen.add(key);
-    this.#named.push({ key, reason, revision: this.#keys.modRevision(key) });
-    this.#named.sort((a, b) => b.revision - a.revision).splice(MAX_NAMED);
+    this.#listed.push({ key, reason, revision: this.#keys.modRevision(key) });
+    this.#listed.sort((a, b) => b.revision - a.revision).splice(MAX_LISTED_KEYS);
   }
 
-  /** One line for each named key, with its name in the source, and one for the number of the others. */
+  /** Returns one line for each listed key, and one with the number of remaining keys. */
   warnings(): readonly string[] {
-    const lines = this.#named
+    const lines = this.#listed
       .toSorted((a, b) => compareBytes(a.key, b.key))
       .map(({ key, reason }) => `skipped ${quotedKey(this.#keys, key)}: ${reason}`);
-    const more = this.#seen.size - lines.length;
-    return more === 0 ? lines : [...lines, `skipped ${more} more`];
+    const omitted = this.#seen.size - lines.length;
+    return omitted === 0 ? lines : [...lines, `skipped ${omitted} more`];
   }
 }
 
-/** The name of a template's key in the source, for a message. */
+/** Quotes a key for a message, with the prefix that it has in the backend. */
 export function quotedKey({ prefix }: KeyView, key: string): string {
   return goQuote(truncated(prefix + key, MAX_KEY_CHARACTERS));
 }

@@ -5,7 +5,7 @@ import type { Lookup, LookupCache } from './lookups.js';
 /** The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency. */
 export interface KeyView {
   readonly revision: number;
-  /** What the source's names have in front of the keys: '', or a path without a trailing slash. */
+  /** The prefix that is stripped from the backend's keys: '', or a path without a trailing slash. */
   readonly prefix: string;
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
@@ -26,10 +26,10 @@ export interface KeyView {
   modRevision(path: string): number;
 }
 
-/** What a render looked up: a change that affects none of it can't change the result. */
+/** The keys that a render has read. A change that affects none of them can't change the output. */
 export interface Dependencies {
   isAffectedBy(key: string): boolean;
-  /** Keys and directories under the source's names; globs match keys without the prefix. */
+  /** `keys` and `directories` include the prefix; `patterns` are globs that match keys without it. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
@@ -60,7 +60,7 @@ export interface RenderContext {
   readonly memory?: Memory | undefined;
   /** Results of earlier lookups. A render that needs a missing one throws {@link MissingLookups}. */
   readonly lookupCache?: LookupCache;
-  /** Called once per run with each lookup that the render requested. */
+  /** Called at the end of each run, once for each lookup that the template requested. */
   readonly onLookup?: (lookup: Lookup) => void;
 }
 
@@ -74,7 +74,10 @@ export interface RenderResult {
 export interface Template {
   /** The files to watch: the template itself first, then those it includes. */
   readonly files: readonly string[];
-  /** Throws a `template` ConfetdError that begins with `file:line:column:`, or {@link MissingLookups}. */
+  /**
+   * @throws {ConfetdError} `template`, with a message that names the file and the position.
+   * @throws {MissingLookups} If the result of a lookup isn't in the context's cache.
+   */
   render(context: RenderContext): RenderResult;
 }
 
@@ -85,8 +88,10 @@ export type TemplateDisk = Pick<Disk, 'list' | 'open'>;
 export interface TemplateEngine {
   readonly extension: '.hbs' | '.tmpl';
   /**
-   * Reads and compiles a template. In a `partial`, fields can't be checked, because only the including files know its
-   * data. Throws a `template` ConfetdError that begins with `file:line:column:`.
+   * Reads and compiles a template and the files that it includes from `directory`. In a `partial`, fields can't be
+   * checked, because only the including files know its data.
+   *
+   * @throws {ConfetdError} `template`, with a message that names the file and the position.
    */
   compile(path: string, directory: string, role?: 'partial'): Promise<Template>;
 }

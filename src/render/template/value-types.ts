@@ -1,13 +1,13 @@
 import { isIPv4, isIPv6 } from 'node:net';
+import { unmarshalJson } from './encoding/json.js';
 import { FunctionError } from './function.js';
-import { parseJson } from './text/json.js';
 import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
 
-/** Returns what is wrong with a value, such as `its value must be …`, or undefined. Never quotes the value. */
+/** Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. */
 export type ValueCheck = (value: string) => string | undefined;
 
 interface TextType {
-  /** Completes "must be". */
+  /** Describes the valid values, to follow "must be" in a message. */
   readonly expected: string;
   readonly accepts: (text: string) => boolean;
 }
@@ -27,8 +27,8 @@ const TYPES: ReadonlyMap<string, TextType> = new Map([
   ['port', PORT],
   ['name', NAME],
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
-  ['json', { expected: 'a JSON object', accepts: (text) => isMap(jsonOf(text)) }],
-  ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(jsonOf(text)) }],
+  ['json', { expected: 'a JSON object', accepts: (text) => isMap(tryParseJson(text)) }],
+  ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(tryParseJson(text)) }],
 ]);
 
 /**
@@ -38,39 +38,39 @@ const TYPES: ReadonlyMap<string, TextType> = new Map([
 export function parseValueType(source: string): ValueCheck {
   if (!source.includes('=')) {
     const { accepts, expected } = textType(source);
-    const fault = `its value must be ${expected}`;
-    return (value) => (accepts(value) ? undefined : fault);
+    const error = `its value must be ${expected}`;
+    return (value) => (accepts(value) ? undefined : error);
   }
   const fields = source.trim().split(/\s+/).map(parseField);
   return (value) => {
-    const object = jsonOf(value);
+    const object = tryParseJson(value);
     if (!isMap(object)) return 'its value must be a JSON object';
-    return fields.find(({ accepts }) => !accepts(object))?.fault;
+    return fields.find(({ accepts }) => !accepts(object))?.error;
   };
 }
 
 function parseField(source: string): {
-  readonly fault: string;
+  readonly error: string;
   readonly accepts: (object: Value) => boolean;
 } {
   const [, path, optional, typeName] = /^([^=?]+)(\??)=(.+)$/.exec(source) ?? [];
   if (path === undefined || typeName === undefined)
     throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
   const { accepts, expected } = textType(typeName);
-  const steps = path.split('.');
-  // JSON has a type for numbers, but a number where text is expected would fail in the functions for text.
-  const takesNumbers = /^(port|number)$|\.\./.test(typeName);
+  const segments = path.split('.');
+  // A JSON number is valid only for numeric types, because the string functions would reject it.
+  const acceptsNumbers = /^(port|number)$|\.\./.test(typeName);
   return {
-    fault: `its field ${path} must be ${expected}`,
+    error: `its field ${path} must be ${expected}`,
     accepts(object) {
       let value = object;
-      for (const step of steps) {
+      for (const segment of segments) {
         if (value !== undefined && !isMap(value)) return false;
-        value = value?.[step];
+        value = value?.[segment];
       }
       if (isAbsent(value)) return optional === '?';
       if (value instanceof Float64)
-        return takesNumbers && !Object.is(value.value, -0) && accepts(String(value.value));
+        return acceptsNumbers && !Object.is(value.value, -0) && accepts(String(value.value));
       return typeof value === 'string' && accepts(value);
     },
   };
@@ -80,8 +80,8 @@ function textType(name: string): TextType {
   const [, min, max] = /^(-?\d{1,15})\.\.(-?\d{1,15})$/.exec(name) ?? [];
   const type = Number(min) <= Number(max) ? range(Number(min), Number(max)) : TYPES.get(name);
   if (type !== undefined) return type;
-  const known = [...TYPES.keys()].join(', ');
-  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${known} or MIN..MAX`);
+  const typeNames = [...TYPES.keys()].join(', ');
+  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${typeNames} or MIN..MAX`);
 }
 
 function range(min: number, max: number): TextType {
@@ -91,7 +91,7 @@ function range(min: number, max: number): TextType {
   };
 }
 
-/** Without leading zeros, because some programs read such a number as octal. */
+/** Leading zeros are rejected, because some programs read such a number as octal. */
 function isNumber(text: string): boolean {
   return /^-?(0|[1-9]\d{0,14})(\.\d{1,15})?$/.test(text);
 }
@@ -111,7 +111,7 @@ function isIp(text: string): boolean {
 }
 
 const MAX_HOST_NAME = 253;
-/** With underscores, which the names of containers may have. */
+/** A DNS label. Underscores are allowed, because container names may have them. */
 const LABEL = /^\w([\w-]{0,61}\w)?$/;
 
 function isHost(text: string): boolean {
@@ -121,11 +121,15 @@ function isHost(text: string): boolean {
   return text.split('.').every((label) => LABEL.test(label));
 }
 
-/** Undefined if the text isn't JSON. Uses the parser of `json`, so that `json` can't fail for an accepted value. */
-function jsonOf(text: string): Value {
+/**
+ * Returns undefined if the text isn't JSON. Uses the same parser as the function `json`, so that `json` can't fail for
+ * an accepted value.
+ */
+function tryParseJson(text: string): Value {
   try {
-    // Without the limits of the render, whose errors must not count as invalid JSON. The caller checks them.
-    return parseJson(text, { language: 'go', tick: () => undefined });
+    // The render's limits aren't enforced here, because their errors must not count as invalid JSON. The caller checks
+    // them.
+    return unmarshalJson(text, { language: 'go', tick: () => undefined });
   } catch (error) {
     if (error instanceof FunctionError) return undefined;
     throw error;

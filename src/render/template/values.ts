@@ -21,7 +21,7 @@ export type Value =
   | readonly Value[]
   | ValueMap;
 
-/** A map without a prototype, so that no key can access one. */
+/** A map without a prototype, so that a key such as `constructor` finds nothing. */
 export interface ValueMap {
   readonly [key: string]: Value;
 }
@@ -29,7 +29,7 @@ export interface ValueMap {
 /** A 64-bit integer: a number if that is exact, otherwise a bigint. */
 export type Int = number | bigint;
 
-export function asInt(value: bigint): Int {
+export function normalizeInt(value: bigint): Int {
   return value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER ? Number(value) : value;
 }
 
@@ -103,17 +103,17 @@ export function isList(value: Value): value is readonly Value[] {
   return Array.isArray(value);
 }
 
-const ELEMENTS = Symbol("a list's type in Go");
+const GO_TYPE = Symbol("a list's type in Go");
 
 /** Marks a list as one of Go's typed slices, such as `[]string`. Go templates distinguish them; Handlebars doesn't. */
 export function typedList(type: string, list: readonly Value[]): readonly Value[] {
-  (list as { [ELEMENTS]?: string })[ELEMENTS] = type;
+  (list as { [GO_TYPE]?: string })[GO_TYPE] = type;
   return list;
 }
 
 /** Returns a list's type in Go. */
 export function listType(list: readonly Value[]): string {
-  return (list as { [ELEMENTS]?: string })[ELEMENTS] ?? '[]interface {}';
+  return (list as { [GO_TYPE]?: string })[GO_TYPE] ?? '[]interface {}';
 }
 
 /** Whether a value is a map, from `map`, `dict` or JSON, and not a pair. */
@@ -141,8 +141,8 @@ export function newMap(entries: Iterable<readonly [string, Value]>): ValueMap {
   return map;
 }
 
-/** Truth in Go templates: false, 0, absent and empty values are false. */
-export function isTrue(value: Value): boolean {
+/** Whether a value counts as true in a condition. As in Go, false, 0, absent and empty values don't. */
+export function isTruthy(value: Value): boolean {
   if (value instanceof Float64 || value instanceof Uint) return value.value !== 0;
   if (value instanceof Complex128) return value.real !== 0 || value.imaginary !== 0;
   if (isList(value)) return value.length > 0;
@@ -150,19 +150,20 @@ export function isTrue(value: Value): boolean {
   return Boolean(value);
 }
 
-/** Characters of a text in an error, because it may be long or a secret. */
-const MAX_SHOWN = 40;
+/** Maximum length of a string in an error message, because the string may be long or a secret. */
+const MAX_SHOWN_LENGTH = 40;
 
 /** Describes a value for error messages: `the text "x"`, `a list`, `the number 3`. */
-export function describe(value: Value): string {
+export function describeValue(value: Value): string {
   if (isAbsent(value)) return 'absent';
-  if (typeof value === 'string') return `the text ${JSON.stringify(truncated(value, MAX_SHOWN))}`;
+  if (typeof value === 'string') return `the text ${JSON.stringify(truncated(value, MAX_SHOWN_LENGTH))}`;
   if (typeof value === 'number' || typeof value === 'bigint') return `the number ${value}`;
   if (typeof value === 'boolean') return `the boolean ${value}`;
   if (value instanceof Float64 || value instanceof Uint) return `the number ${value.value}`;
   if (value instanceof Complex128) return 'a complex number';
   if (value instanceof Time) return 'a time';
-  if (value instanceof KeyValue) return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN))}`;
+  if (value instanceof KeyValue)
+    return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN_LENGTH))}`;
   if (value instanceof ServiceRecord) return 'a service record';
   if (isList(value)) return 'a list';
   return 'a map';

@@ -2,21 +2,23 @@ import { messageOf, systemCode } from '../../../lib/index.js';
 import { readFile } from '../../../lib/io/index.js';
 import type { TemplateDisk } from '../types.js';
 
-/** Maximum number of files per template, including all inclusions. */
+/** Maximum number of files per template, counting all included files. */
 export const MAX_FILES = 256;
-/** Maximum size of a file in bytes. */
-const MAX_SIZE = 4 * 1024 * 1024;
+const MAX_FILE_BYTES = 4 * 1024 * 1024;
 
-/** Reads a file of a template. `refused` makes the error from words that follow the file's name. */
+/**
+ * Reads a template file of at most 4 MiB. `createError` builds the error to throw from a reason that continues a
+ * sentence after the file's path, such as "is larger than 4194304 bytes".
+ */
 export async function readTemplateFile(
   disk: TemplateDisk,
   path: string,
-  refused: (why: string, cause?: unknown) => Error,
+  createError: (reason: string, cause?: unknown) => Error,
 ): Promise<Buffer> {
   const bytes = await readFile(disk, path).catch((error: unknown) => {
-    const why = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
-    throw refused(`can't be read: ${why}`, error);
+    const reason = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
+    throw createError(`can't be read: ${reason}`, error);
   });
-  if (bytes.length > MAX_SIZE) throw refused(`is larger than ${MAX_SIZE} bytes`);
+  if (bytes.length > MAX_FILE_BYTES) throw createError(`is larger than ${MAX_FILE_BYTES} bytes`);
   return bytes;
 }

@@ -1,17 +1,19 @@
+import { formatTimeLayout } from '../fmt/time.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
-import { ask } from './network.js';
+import { Time } from '../values.js';
+import { requestLookup } from './network.js';
 
-/** Functions for environment variables and files. */
+/** Functions that read the host's environment: variables, files, other templates and the time. */
 export const environmentFunctions = [
   // As in confd, the default also replaces an empty value.
   define(
     'getenv',
     ['text', 'text?'],
     'text',
-    ({ env }, name, fallback = '') => variable(env, name) || fallback,
+    ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
   define('mustEnv', ['text'], 'text', ({ env }, name) => {
-    const value = variable(env, name);
+    const value = readVariable(env, name);
     if (!value) throw new FunctionError(`required environment variable ${name} is empty`);
     return value;
   }),
@@ -20,19 +22,29 @@ export const environmentFunctions = [
     'envOrDefault',
     ['text', 'text'],
     'text',
-    ({ env }, name, fallback) => variable(env, name) ?? fallback,
+    ({ env }, name, fallback) => readVariable(env, name) ?? fallback,
   ),
   define('fileExists', ['text'], 'boolean', (context, path) =>
-    ask<'file-exists'>(context, { type: 'file-exists', path }, false),
+    requestLookup<'file-exists'>(context, { type: 'file-exists', path }, false),
   ),
   define('file', ['text'], 'text', (context, path) =>
-    ask<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
+    requestLookup<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
   ),
   define('include', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
   // consul-template's name for this function; in Go templates both names also find the file's own {{define}}s.
   define('executeTemplate', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
+  // The time stays the same until a dependency of the template changes, so it causes no reload by itself.
+  define('datetime', ['text?'], 'any', (context, layout) =>
+    layout === undefined
+      ? new Time(context.nowMs('datetime'))
+      : formatTimeLayout(context.nowMs('datetime'), layout),
+  ),
+  define('timestamp', ['text?'], 'text', (context, layout = '2006-01-02T15:04:05Z07:00') => {
+    const nowMs = context.nowMs('timestamp');
+    return layout === 'unix' ? String(Math.floor(nowMs / 1000)) : formatTimeLayout(nowMs, layout);
+  }),
 ];
 
-function variable(env: FunctionContext['env'], name: string): string | undefined {
+function readVariable(env: FunctionContext['env'], name: string): string | undefined {
   return Object.hasOwn(env, name) ? env[name] : undefined;
 }

@@ -9,20 +9,20 @@ import { ServiceRecord, type Value } from '../values.js';
  * the result is empty, as in confd.
  */
 export const networkFunctions = [
-  define('lookupIP', ['text'], 'texts', addresses),
-  define('lookupIPV4', ['text'], 'texts', (context, host) => addresses(context, host).filter(isV4)),
+  define('lookupIP', ['text'], 'texts', lookUpAddresses),
+  define('lookupIPV4', ['text'], 'texts', (context, host) => lookUpAddresses(context, host).filter(isV4)),
   define('lookupIPV6', ['text'], 'texts', (context, host) =>
-    addresses(context, host).filter((address) => !isV4(address)),
+    lookUpAddresses(context, host).filter((address) => !isV4(address)),
   ),
   define(
     'lookupSRV',
     ['text', 'text', 'text'],
     'list',
     (context, service, proto, domain): Value =>
-      ask<'service'>(context, { type: 'service', service, proto, domain }, [])
+      requestLookup<'service'>(context, { type: 'service', service, proto, domain }, [])
         .map(
           ({ target, port, priority, weight }) =>
-            new ServiceRecord(hostOf(context, target), port, priority, weight),
+            new ServiceRecord(formatTarget(context, target), port, priority, weight),
         )
         .sort((a, b) => compareBytes(sortKey(a), sortKey(b))),
   ),
@@ -30,43 +30,45 @@ export const networkFunctions = [
     'lookupIfaceIPV4',
     ['text'],
     'text',
-    (context, name) => ask<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
+    (context, name) => requestLookup<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
   ),
   define(
     'lookupIfaceIPV6',
     ['text'],
     'text',
     (context, name) =>
-      ask<'interface'>(context, { type: 'interface', name }, []).find((address) => !isV4(address)) ?? '',
+      requestLookup<'interface'>(context, { type: 'interface', name }, []).find(
+        (address) => !isV4(address),
+      ) ?? '',
   ),
-  define('hostname', [], 'text', (context) => ask<'hostname'>(context, { type: 'hostname' }, '')),
+  define('hostname', [], 'text', (context) => requestLookup<'hostname'>(context, { type: 'hostname' }, '')),
 ];
 
-function addresses(context: FunctionContext, host: string): readonly string[] {
-  return [...ask<'address'>(context, { type: 'address', host }, [])].sort();
+function lookUpAddresses(context: FunctionContext, host: string): readonly string[] {
+  return [...requestLookup<'address'>(context, { type: 'address', host }, [])].sort();
 }
 
 /**
- * Returns the result of a lookup; `empty` until it has been made. If it failed, throws in Handlebars, and returns `empty`
- * in Go templates, unless the result is required.
+ * Returns the result of a lookup, or `placeholder` while the result is missing. If the lookup has failed, Handlebars
+ * throws a FunctionError; Go templates get `placeholder`, as in confd, unless `isRequired` is set.
  */
-export function ask<T extends Lookup['type']>(
+export function requestLookup<T extends Lookup['type']>(
   context: FunctionContext,
   lookup: Lookup & { type: T },
-  empty: LookupResults[T],
+  placeholder: LookupResults[T],
   { isRequired = false } = {},
 ): LookupResults[T] {
-  const answer = context.lookups.ask(lookup);
-  if (answer === undefined) return empty;
-  if ('value' in answer) return answer.value as LookupResults[T];
-  if (context.language === 'go' && !isRequired) return empty;
-  throw new FunctionError(answer.failure);
+  const result = context.lookups.request(lookup);
+  if (result === undefined) return placeholder;
+  if ('value' in result) return result.value as LookupResults[T];
+  if (context.language === 'go' && !isRequired) return placeholder;
+  throw new FunctionError(result.failure);
 }
 
 /** Go's resolver ends a record's target with a dot, which templates for confd expect. */
-function hostOf({ language }: FunctionContext, target: string): string {
-  const bare = target.endsWith('.') ? target.slice(0, -1) : target;
-  return language === 'go' ? `${bare}.` : bare;
+function formatTarget({ language }: FunctionContext, target: string): string {
+  const name = target.endsWith('.') ? target.slice(0, -1) : target;
+  return language === 'go' ? `${name}.` : name;
 }
 
 function isV4(address: string): boolean {

@@ -3,7 +3,7 @@ import { define } from '../function.js';
 
 export const pathFunctions = [
   define('base', ['text'], 'text', (_, path) => pathBase(path)),
-  define('dir', ['text'], 'text', (_, path) => dir(path)),
+  define('dir', ['text'], 'text', (_, path) => pathDir(path)),
 ];
 
 /** Like Go's path.Base: returns `.` for an empty path and `/` for one that consists of slashes. */
@@ -12,7 +12,7 @@ export function pathBase(path: string): string {
 }
 
 /** Like Go's path.Dir: the part before the last slash, cleaned. */
-function dir(path: string): string {
+function pathDir(path: string): string {
   const directory = posix.normalize(path.slice(0, path.lastIndexOf('/') + 1));
   return directory.length > 1 && directory.endsWith('/') ? directory.slice(0, -1) : directory;
 }

@@ -1,28 +1,28 @@
 import { bytesOf, hasLoneBytes } from '../../../lib/text/index.js';
+import { formatPlain } from '../fmt/format.js';
+import { sprintf } from '../fmt/printf.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
-import { formatPlain } from '../text/format/format.js';
-import { sprintf } from '../text/format/printf.js';
 import { Float64, type Value } from '../values.js';
-import { wholeNumber } from './numbers.js';
+import { toInteger } from './numbers.js';
 
 /** Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins). */
 export const printFunctions = [
   define('printf', ['text', 'any...'], 'text', (context, format, ...args) => {
-    const { text, faults } = sprintf(format, args, loosely, context.maxSize);
-    if (faults.length > 0)
-      throw new FunctionError(`${JSON.stringify(format)} doesn't fit its arguments: ${faults[0]}`);
+    const { text, badVerbs } = sprintf(format, args, coerceForVerb, context.maxSize);
+    if (badVerbs.length > 0)
+      throw new FunctionError(`${JSON.stringify(format)} doesn't fit its arguments: ${badVerbs[0]}`);
     return text;
   }),
-  define('print', ['any...'], 'text', (context, ...args) => written(context, args, false)),
-  define('println', ['any...'], 'text', (context, ...args) => `${written(context, args, true)}\n`),
-  define('html', ['any...'], 'text', (context, ...args) => escapeHtml(oneText(context, args))),
-  define('js', ['any...'], 'text', (context, ...args) => escapeJs(oneText(context, args))),
-  define('urlquery', ['any...'], 'text', (context, ...args) => escapeQuery(oneText(context, args))),
+  define('print', ['any...'], 'text', (context, ...args) => printAll(context, args, false)),
+  define('println', ['any...'], 'text', (context, ...args) => `${printAll(context, args, true)}\n`),
+  define('html', ['any...'], 'text', (context, ...args) => escapeHtml(escaperInput(context, args))),
+  define('js', ['any...'], 'text', (context, ...args) => escapeJs(escaperInput(context, args))),
+  define('urlquery', ['any...'], 'text', (context, ...args) => escapeQuery(escaperInput(context, args))),
 ];
 
 /** Like Go's HTMLEscapeString. */
 export function escapeHtml(text: string): string {
-  return text.replace(/[\0"'&<>]/g, (char) => HTML.get(char) ?? char);
+  return text.replace(/[\0"'&<>]/g, (char) => HTML_ESCAPES.get(char) ?? char);
 }
 
 /** Like Go's JSEscapeString. */
@@ -39,21 +39,21 @@ export function escapeJs(text: string): string {
 
 /** Like Go's url.QueryEscape. */
 export function escapeQuery(text: string): string {
-  if (hasLoneBytes(text)) return Array.from(bytesOf(text), (byte) => QUERY[byte]).join('');
+  if (hasLoneBytes(text)) return Array.from(bytesOf(text), (byte) => QUERY_ESCAPES[byte]).join('');
   return encodeURIComponent(text.replace(/\p{Cs}/gu, '\ufffd'))
-    .replace(/[!'()*]/g, (char) => QUERY[char.charCodeAt(0)] ?? char)
+    .replace(/[!'()*]/g, (char) => QUERY_ESCAPES[char.charCodeAt(0)] ?? char)
     .replaceAll('%20', '+');
 }
 
 /** The escaped form of each byte. */
-const QUERY: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
+const QUERY_ESCAPES: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
   const char = String.fromCharCode(byte);
   if (char === ' ') return '+';
   return /[A-Za-z0-9_.~-]/.test(char) ? char : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
 });
 
 /** Like Go's Sprint, or Sprintln if `spaced`, but numbers are formatted as `{{x}}` prints them. */
-function written(context: FunctionContext, args: readonly Value[], spaced: boolean): string {
+function printAll(context: FunctionContext, args: readonly Value[], spaced: boolean): string {
   let text = '';
   args.forEach((arg, index) => {
     const besideText = typeof arg === 'string' || typeof args[index - 1] === 'string';
@@ -64,8 +64,8 @@ function written(context: FunctionContext, args: readonly Value[], spaced: boole
   return text;
 }
 
-function oneText(context: FunctionContext, args: readonly Value[]): string {
-  const text = written(context, args, false);
+function escaperInput(context: FunctionContext, args: readonly Value[]): string {
+  const text = printAll(context, args, false);
   context.reserve(text.length);
   return text;
 }
@@ -73,11 +73,11 @@ function oneText(context: FunctionContext, args: readonly Value[]): string {
 /**
  * Converts arguments for Handlebars: text from the store is accepted as a number, and numbers can be printed as text.
  */
-function loosely(verb: string, value: Value): Value {
+function coerceForVerb(verb: string, value: Value): Value {
   // As in Go, %x and %X print the bytes of text.
-  const takesText = 'bcdoOU'.includes(verb);
-  if (takesText || ((verb === 'x' || verb === 'X') && typeof value !== 'string'))
-    return wholeNumber(value) ?? value;
+  const isIntegerVerb = 'bcdoOU'.includes(verb);
+  if (isIntegerVerb || ((verb === 'x' || verb === 'X') && typeof value !== 'string'))
+    return toInteger(value) ?? value;
   if ('eEfFgG'.includes(verb)) {
     if (typeof value === 'number') return new Float64(value);
     return typeof value === 'string' && /^[+-]?[0-9]+(\.[0-9]+)?$/.test(value)
@@ -91,7 +91,7 @@ function loosely(verb: string, value: Value): Value {
   return value;
 }
 
-const HTML = new Map([
+const HTML_ESCAPES = new Map([
   ['\0', '\ufffd'],
   ['"', '&#34;'],
   ["'", '&#39;'],

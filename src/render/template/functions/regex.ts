@@ -22,7 +22,7 @@ export const regexFunctions = [
 
 function replaceAll(context: FunctionContext, pattern: string, text: string, replacement: string): string {
   const expression = compile(context, pattern);
-  const parts = template(replacement, expression);
+  const parts = parseReplacement(replacement, expression);
   const matcher = expression.matcher(text);
   let result = '';
   let from = 0;
@@ -39,13 +39,13 @@ function replaceAll(context: FunctionContext, pattern: string, text: string, rep
   return result + text.slice(from);
 }
 
-const REFERENCE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
+const GROUP_REFERENCE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 
 /** Splits a replacement into text and groups: `$1`, `${1}`, `$name`, `$$`. Unknown groups are empty. */
-function template(replacement: string, expression: Pattern): (string | number)[] {
+function parseReplacement(replacement: string, expression: Pattern): (string | number)[] {
   const parts: (string | number)[] = [];
   let from = 0;
-  for (const match of replacement.matchAll(REFERENCE)) {
+  for (const match of replacement.matchAll(GROUP_REFERENCE)) {
     parts.push(replacement.slice(from, match.index));
     from = match.index + match[0].length;
     const name = match[1] ?? match[2];
@@ -61,25 +61,25 @@ function template(replacement: string, expression: Pattern): (string | number)[]
 }
 
 /** Patterns are usually literals in templates, so there are few different ones. */
-const CACHE_SIZE = 256;
+const MAX_CACHED_PATTERNS = 256;
 const cache = new Map<string, Pattern>();
 
 function compile(context: FunctionContext, pattern: string): Pattern {
-  const known = cache.get(pattern);
-  if (known !== undefined) return known;
+  const cached = cache.get(pattern);
+  if (cached !== undefined) return cached;
   context.tick();
   let compiled: Pattern;
   try {
-    compiled = library().compile(pattern);
+    compiled = loadRe2().compile(pattern);
   } catch (error) {
     throw new FunctionError(messageOf(error), { cause: error });
   }
-  if (cache.size >= CACHE_SIZE) cache.clear();
+  if (cache.size >= MAX_CACHED_PATTERNS) cache.clear();
   cache.set(pattern, compiled);
   return compiled;
 }
 
 /** Loaded on first use, because it takes 8 ms of a one-shot run. */
-function library(): typeof Pattern {
+function loadRe2(): typeof Pattern {
   return (createRequire(import.meta.url)('re2js') as typeof import('re2js')).RE2JS;
 }

@@ -14,19 +14,19 @@ export const storeFunctions = [
     const pair = keys.get(key);
     if (pair !== undefined) return new KeyValue(pair.key, pair.value);
     if (keys.missingKey === 'zero') return new KeyValue(key, '');
-    throw missing(context, key);
+    throw missingKeyError(context, key);
   }),
   define('gets', ['text'], 'pairs', (context, pattern) => {
-    return matching(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
+    return globPairs(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
   }),
   define('getv', ['text', 'text?'], 'text', (context, key, fallback) => {
     const { keys } = context;
     const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
-    if (value === undefined) throw missing(context, key);
+    if (value === undefined) throw missingKeyError(context, key);
     return value;
   }),
   define('getvs', ['text'], 'texts', (context, pattern) => {
-    return sortAsBytes(matching(context, pattern).map((pair) => pair.value));
+    return sortAsBytes(globPairs(context, pattern).map((pair) => pair.value));
   }),
   // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
   // this behavior.
@@ -40,7 +40,7 @@ export const storeFunctions = [
 ];
 
 /** Validates the pattern first, so that the error names the function. Go's error doesn't contain the pattern. */
-export function matching({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
+export function globPairs({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
   try {
     compileGlob(pattern);
   } catch (error) {
@@ -51,7 +51,7 @@ export function matching({ keys, language }: FunctionContext, pattern: string): 
   return keys.glob(pattern);
 }
 
-export function missing(context: FunctionContext, key: string): FunctionError {
+export function missingKeyError(context: FunctionContext, key: string): FunctionError {
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
   return new FunctionError(`key does not exist: ${key}${slash}`, { summary: 'key does not exist' });
 }

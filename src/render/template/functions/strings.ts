@@ -1,6 +1,6 @@
 import { goQuote, wellFormed } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
-import { describe, Float64, newMap, type Value } from '../values.js';
+import { describeValue, Float64, newMap, type Value } from '../values.js';
 
 /** String functions. They count bytes or code points where Go does. */
 export const stringFunctions = [
@@ -8,7 +8,7 @@ export const stringFunctions = [
     separator === '' ? Array.from(text) : text.split(separator),
   ),
   define('join', ['list', 'text'], 'text', (context, list, separator) => {
-    const texts = list.map((item, index) => joined(item, index));
+    const texts = list.map((item, index) => joinElement(item, index));
     context.reserve(texts.reduce((sum, text) => sum + text.length + separator.length, 0));
     return texts.join(separator);
   }),
@@ -24,8 +24,8 @@ export const stringFunctions = [
         .join('') + parts.slice(count).join(from)
     );
   }),
-  define('toUpper', ['text'], 'text', (_, text) => mapped(text, 'toUpperCase')),
-  define('toLower', ['text'], 'text', (_, text) => mapped(text, 'toLowerCase')),
+  define('toUpper', ['text'], 'text', (_, text) => mapCase(text, 'toUpperCase')),
+  define('toLower', ['text'], 'text', (_, text) => mapCase(text, 'toLowerCase')),
   define('contains', ['text', 'text'], 'boolean', (_, text, part) => text.includes(part)),
   define('trimSuffix', ['text', 'text'], 'text', (_, text, suffix) =>
     text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
@@ -34,7 +34,7 @@ export const stringFunctions = [
     text.startsWith(prefix) ? text.slice(prefix.length) : text,
   ),
   define('repeat', ['int', 'text'], 'text', (context, count, text) => {
-    if (count < 0) throw negative(context, `a count of ${count} is negative`);
+    if (count < 0) throw negativeCountError(context, `a count of ${count} is negative`);
     context.reserve(count * text.length);
     return text.repeat(count);
   }),
@@ -44,7 +44,7 @@ export const stringFunctions = [
   define('snakecase', ['text'], 'text', (_, text) => lowerWords(text).join('_')),
   define('kebabcase', ['text'], 'text', (_, text) => lowerWords(text).join('-')),
   define('camelcase', ['text'], 'text', (_, text) =>
-    words(text)
+    splitWords(text)
       .map((word, index) => {
         if (index === 0) return word.toLowerCase();
         const [first = '', ...rest] = word;
@@ -52,62 +52,57 @@ export const stringFunctions = [
       })
       .join(''),
   ),
-  define('indent', ['int', 'text'], 'text', (context, spaces, text) => indented(context, spaces, text)),
-  define(
-    'nindent',
-    ['int', 'text'],
-    'text',
-    (context, spaces, text) => `\n${indented(context, spaces, text)}`,
-  ),
+  define('indent', ['int', 'text'], 'text', (context, spaces, text) => indent(context, spaces, text)),
+  define('nindent', ['int', 'text'], 'text', (context, spaces, text) => `\n${indent(context, spaces, text)}`),
   define('quote', ['text'], 'text', (_, text) => goQuote(text)),
   // As in confd, this adds quotes without escaping anything; use shquote for a shell.
   define('squote', ['text'], 'text', (_, text) => `'${text}'`),
   define('shquote', ['text'], 'text', (_, text) => {
-    if (text.includes('\0')) throw new FunctionError('a shell word cannot hold a NUL');
+    if (text.includes('\0')) throw new FunctionError('a shell word cannot contain a NUL');
     return `'${text.replaceAll("'", `'\\''`)}'`;
   }),
   // The separators are the first arguments, so that text can be piped into the function.
-  define('splitToMap', ['text', 'text', 'text'], 'any', (_, between, within, text) =>
+  define('splitToMap', ['text', 'text', 'text'], 'any', (_, pairSeparator, keySeparator, text) =>
     newMap(
       text
         .trim()
-        .split(between)
-        .filter((part) => part.includes(within))
+        .split(pairSeparator)
+        .filter((part) => part.includes(keySeparator))
         .map((part) => {
-          const at = part.indexOf(within);
-          return [part.slice(0, at), part.slice(at + within.length)] as const;
+          const index = part.indexOf(keySeparator);
+          return [part.slice(0, index), part.slice(index + keySeparator.length)] as const;
         }),
     ),
   ),
 ];
 
-function joined(item: Value, index: number): string {
+function joinElement(item: Value, index: number): string {
   if (typeof item === 'string') return item;
   if (typeof item === 'number' || typeof item === 'boolean') return String(item);
   if (item instanceof Float64) return String(item.value);
-  throw new FunctionError(`a list of texts was expected, but element ${index} is ${describe(item)}`);
+  throw new FunctionError(`a list of texts was expected, but element ${index} is ${describeValue(item)}`);
 }
 
 /**
  * Like Go, maps each character separately: JavaScript would turn ß into SS, and treat the last Σ of a word differently.
  */
-function mapped(bytes: string, how: 'toUpperCase' | 'toLowerCase'): string {
+function mapCase(bytes: string, method: 'toUpperCase' | 'toLowerCase'): string {
   const text = wellFormed(bytes);
-  const whole = text[how]();
-  if (whole.length === text.length && !whole.includes('ς')) return whole;
+  const converted = text[method]();
+  if (converted.length === text.length && !converted.includes('ς')) return converted;
   return Array.from(text, (char) => {
-    if (char === 'İ' && how === 'toLowerCase') return 'i';
-    const changed = char[how]();
+    if (char === 'İ' && method === 'toLowerCase') return 'i';
+    const changed = char[method]();
     return changed.length === char.length ? changed : char;
   }).join('');
 }
 
-function negative({ language }: FunctionContext, sentence: string): FunctionError {
-  return new FunctionError(language === 'go' ? 'strings: negative Repeat count' : sentence);
+function negativeCountError({ language }: FunctionContext, message: string): FunctionError {
+  return new FunctionError(language === 'go' ? 'strings: negative Repeat count' : message);
 }
 
-function indented(context: FunctionContext, spaces: number, text: string): string {
-  if (spaces < 0) throw negative(context, `an indentation of ${spaces} is negative`);
+function indent(context: FunctionContext, spaces: number, text: string): string {
+  if (spaces < 0) throw negativeCountError(context, `an indentation of ${spaces} is negative`);
   if (text === '') return '';
   const lines = text.split('\n');
   context.reserve(text.length + lines.length * spaces);
@@ -116,7 +111,7 @@ function indented(context: FunctionContext, spaces: number, text: string): strin
 }
 
 /** Splits at `_`, `-` and spaces, and where an upper-case letter begins a word: HTTPServer becomes HTTP and Server. */
-function words(text: string): string[] {
+function splitWords(text: string): string[] {
   return text
     .replace(/(\p{Lu})(?=\p{Lu}\p{Ll})/gu, '$1 ')
     .replace(/([^\p{Lu}_\- ])(?=\p{Lu})/gu, '$1 ')
@@ -125,5 +120,5 @@ function words(text: string): string[] {
 }
 
 function lowerWords(text: string): string[] {
-  return words(text).map((word) => word.toLowerCase());
+  return splitWords(text).map((word) => word.toLowerCase());
 }

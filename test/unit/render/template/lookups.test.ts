@@ -12,9 +12,9 @@ import type { Template } from '../../../../src/render/template/types.js';
 import { callWith, contextFor } from './functions/support.js';
 import { compile, render, renderContext } from './support.js';
 
-/** Timers that fire when told to. */
-class HandClock implements Clock {
-  readonly due: (() => void)[] = [];
+/** A clock whose timers the test fires by hand. */
+class ManualClock implements Clock {
+  readonly timers: (() => void)[] = [];
   monotonicMs(): number {
     return 0;
   }
@@ -22,25 +22,25 @@ class HandClock implements Clock {
     return 0;
   }
   schedule(_delayMs: number, task: () => void): { cancel(): void } {
-    this.due.push(task);
+    this.timers.push(task);
     return {
       cancel: () => {
-        const at = this.due.indexOf(task);
-        if (at >= 0) this.due.splice(at, 1);
+        const index = this.timers.indexOf(task);
+        if (index >= 0) this.timers.splice(index, 1);
       },
     };
   }
   async yield(): Promise<void> {}
 }
 
-class Directory implements Resolver {
-  readonly asked: Lookup[] = [];
-  readonly #answers: Readonly<Record<string, unknown>>;
-  constructor(lookupCache: Readonly<Record<string, unknown>>) {
-    this.#answers = lookupCache;
+class FakeResolver implements Resolver {
+  readonly requests: Lookup[] = [];
+  readonly #results: Readonly<Record<string, unknown>>;
+  constructor(results: Readonly<Record<string, unknown>>) {
+    this.#results = results;
   }
   async resolve<T extends Lookup['type']>(lookup: Lookup & { type: T }): Promise<LookupResults[T]> {
-    this.asked.push(lookup);
+    this.requests.push(lookup);
     const name =
       'host' in lookup
         ? lookup.host
@@ -49,39 +49,42 @@ class Directory implements Resolver {
           : 'path' in lookup
             ? lookup.path
             : lookup.type;
-    const answer = this.#answers[name];
-    if (answer instanceof Error) throw answer;
-    return answer as LookupResults[T];
+    const result = this.#results[name];
+    if (result instanceof Error) throw result;
+    return result as LookupResults[T];
   }
 }
 
-const limits = (clock = new HandClock()): { timeoutMs: number; clock: Clock } => ({ timeoutMs: 100, clock });
+const options = (clock = new ManualClock()): { timeoutMs: number; clock: Clock } => ({
+  timeoutMs: 100,
+  clock,
+});
 
 describe('renderWithLookups', () => {
-  test('fetches what a template turns out to need, and renders again', async () => {
+  test('performs the lookups that a template requests, and renders again', async () => {
     const template = await compile(
       '{{#each (lookupIP "db")}}{{this}} {{/each}}{{hostname}} {{len (lookupIPV6 "db")}}',
     );
-    const directory = new Directory({ db: ['10.0.0.2', '::1', '10.0.0.1'], hostname: 'h' });
-    const clock = new HandClock();
+    const resolver = new FakeResolver({ db: ['10.0.0.2', '::1', '10.0.0.1'], hostname: 'h' });
+    const clock = new ManualClock();
     const lookups = new Set<string>();
     const context = {
       ...renderContext({}),
       onLookup: (lookup: Lookup) => void lookups.add(JSON.stringify(lookup)),
     };
-    expect((await renderWithLookups(template, context, directory, limits(clock))).text).toBe(
+    expect((await renderWithLookups(template, context, resolver, options(clock))).text).toBe(
       '10.0.0.1 10.0.0.2 ::1 h 1',
     );
     expect([...lookups]).toEqual(['{"type":"address","host":"db"}', '{"type":"hostname"}']);
-    expect(directory.asked).toHaveLength(2);
-    expect(clock.due).toEqual([]);
+    expect(resolver.requests).toHaveLength(2);
+    expect(clock.timers).toEqual([]);
   });
 
-  test('independent needs take one pass, whatever their number', async () => {
+  test('any number of independent lookups needs only one more run', async () => {
     const template = await compile(
       '{{#each (seq 1 100) as |i|}}{{join (lookupIP (printf "h%d" i)) ","}};{{/each}}',
     );
-    const lookupCache = Object.fromEntries(
+    const results = Object.fromEntries(
       Array.from({ length: 100 }, (_, i) => [`h${i + 1}`, [`10.0.0.${i + 1}`]]),
     );
     let runs = 0;
@@ -95,85 +98,90 @@ describe('renderWithLookups', () => {
     const { text } = await renderWithLookups(
       counted,
       renderContext({}),
-      new Directory(lookupCache),
-      limits(),
+      new FakeResolver(results),
+      options(),
     );
     expect(text.split(';')).toHaveLength(101);
     expect(runs).toBe(2);
   });
 
-  test('an error that an empty answer led to is not one', async () => {
+  test('an error caused by a placeholder result is ignored', async () => {
     const template = await compile('{{index (lookupIP "db") 0}}');
     const { text } = await renderWithLookups(
       template,
       renderContext({}),
-      new Directory({ db: ['10.0.0.1'] }),
-      limits(),
+      new FakeResolver({ db: ['10.0.0.1'] }),
+      options(),
     );
     expect(text).toBe('10.0.0.1');
   });
 
-  test('needs may follow from one another, up to 8 passes', async () => {
+  test('lookups may depend on one another, for up to 8 runs', async () => {
     const chain = (length: number): string =>
       Array.from({ length }).reduce<string>((inner) => `(index (lookupIP ${inner}) 0)`, '"h"');
     const next = new Proxy({}, { get: (_, name) => [`${String(name)}x`] });
     const template = await compile(`{{print ${chain(7)}}}`);
-    expect((await renderWithLookups(template, renderContext({}), new Directory(next), limits())).text).toBe(
-      'hxxxxxxx',
-    );
+    expect(
+      (await renderWithLookups(template, renderContext({}), new FakeResolver(next), options())).text,
+    ).toBe('hxxxxxxx');
     const deeper = await compile(`{{print ${chain(8)}}}`);
-    await expect(renderWithLookups(deeper, renderContext({}), new Directory(next), limits())).rejects.toThrow(
-      /after 8 passes/,
-    );
+    await expect(
+      renderWithLookups(deeper, renderContext({}), new FakeResolver(next), options()),
+    ).rejects.toThrow(/after 8 runs/);
   });
 
-  test('a lookup that failed is an error with its place; a name without addresses is an empty list', async () => {
+  test('a lookup that failed is an error with its position; a name without addresses is an empty list', async () => {
     const template = await compile('x\n{{#lookupIP "db"}}{{this}}{{else}}none{{/lookupIP}}');
     await expect(
-      renderWithLookups(template, renderContext({}), new Directory({ db: new Error('SERVFAIL') }), limits()),
+      renderWithLookups(
+        template,
+        renderContext({}),
+        new FakeResolver({ db: new Error('SERVFAIL') }),
+        options(),
+      ),
     ).rejects.toMatchObject({
       code: 'template',
       message: 't.hbs:2:4: lookupIP: the addresses of db: SERVFAIL',
     });
     expect(
-      (await renderWithLookups(template, renderContext({}), new Directory({ db: [] }), limits())).text,
+      (await renderWithLookups(template, renderContext({}), new FakeResolver({ db: [] }), options())).text,
     ).toBe('x\nnone');
   });
 
-  test('a resolver that never answers ends at the timeout', async () => {
+  test('a resolver that never responds times out', async () => {
     const template = await compile('{{hostname}}');
-    const clock = new HandClock();
-    const silent: Resolver = { resolve: () => new Promise(() => {}) };
-    const outcome = renderWithLookups(template, renderContext({}), silent, limits(clock));
-    clock.due[0]?.();
-    await expect(outcome).rejects.toThrow('no answer within 100 ms');
+    const clock = new ManualClock();
+    const unresponsive: Resolver = { resolve: () => new Promise(() => {}) };
+    const outcome = renderWithLookups(template, renderContext({}), unresponsive, options(clock));
+    clock.timers[0]?.();
+    await expect(outcome).rejects.toThrow('no response within 100 ms');
   });
 
-  test('a signal ends the wait', async () => {
+  test('an aborted signal cancels the render', async () => {
     const template = await compile('{{hostname}}');
     const abort = new AbortController();
-    const silent: Resolver = { resolve: () => new Promise(() => {}) };
-    const outcome = renderWithLookups(template, renderContext({}), silent, {
-      ...limits(),
+    const unresponsive: Resolver = { resolve: () => new Promise(() => {}) };
+    const outcome = renderWithLookups(template, renderContext({}), unresponsive, {
+      ...options(),
       signal: abort.signal,
     });
     abort.abort();
     await expect(outcome).rejects.toMatchObject({ code: 'cancelled' });
   });
 
-  test('answers that are kept are not fetched again', async () => {
+  test('cached results are not fetched again', async () => {
     const template = await compile('{{hostname}}');
     const lookupCache = new LookupCache();
-    const directory = new Directory({ hostname: 'h' });
-    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
-    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
-    expect(directory.asked).toHaveLength(1);
+    const resolver = new FakeResolver({ hostname: 'h' });
+    await renderWithLookups(template, renderContext({}), resolver, { ...options(), lookupCache });
+    await renderWithLookups(template, renderContext({}), resolver, { ...options(), lookupCache });
+    expect(resolver.requests).toHaveLength(1);
     lookupCache.clear();
-    await renderWithLookups(template, renderContext({}), directory, { ...limits(), lookupCache });
-    expect(directory.asked).toHaveLength(2);
+    await renderWithLookups(template, renderContext({}), resolver, { ...options(), lookupCache });
+    expect(resolver.requests).toHaveLength(2);
   });
 
-  test('the time of lookups is not taken from the deadline', async () => {
+  test('the time of lookups does not count towards the deadline', async () => {
     const template = await compile('{{hostname}}{{#each (seq 1 200)}}{{/each}}');
     let now = 0;
     const slow: Resolver = {
@@ -183,18 +191,18 @@ describe('renderWithLookups', () => {
       },
     };
     const context = { ...renderContext({}), monotonicMs: () => now, deadlineMs: 1000 };
-    expect((await renderWithLookups(template, context, slow, limits())).text).toBe('h');
+    expect((await renderWithLookups(template, context, slow, options())).text).toBe('h');
   });
 });
 
-test('a render without answers throws a MissingLookups', async () => {
+test('a render without the results of its lookups throws MissingLookups', async () => {
   await expect(render('{{fileExists "/etc/passwd"}}{{file "/etc/x"}}')).rejects.toBeInstanceOf(
     MissingLookups,
   );
 });
 
 describe('files', () => {
-  test("a file that can't be read is an error in both languages: an empty secret is no secret", async () => {
+  test("a file that can't be read is an error in both languages, so that a secret is never rendered empty", async () => {
     const lookupCache = new LookupCache();
     lookupCache.set({ type: 'file', path: '/run/secret' }, { failure: 'the file /run/secret: ENOENT' });
     lookupCache.set({ type: 'file', path: '/run/there' }, { value: 's' });
@@ -226,7 +234,7 @@ describe('network functions', () => {
       '{{#lookupSRV "mail" "tcp" "x"}}{{target}}:{{port}}/{{this.priority}}/{{weight}} {{/lookupSRV}}';
     expect(await render(source, { lookupCache })).toBe('a:2/0/5 b:1/0/0 ');
   });
-  test("lookupSRV's targets end with a dot in Go, as Go's resolver has them, and without in Handlebars", () => {
+  test("lookupSRV's targets end with a dot in Go, like those of Go's resolver, but not in Handlebars", () => {
     const lookupCache = new LookupCache();
     const record = { port: 80, priority: 1, weight: 1 };
     lookupCache.set(

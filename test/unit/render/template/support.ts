@@ -5,46 +5,48 @@ import { HandlebarsEngine } from '../../../../src/render/template/engines/handle
 import type { LookupCache } from '../../../../src/render/template/lookups.js';
 import type { RenderContext, Template } from '../../../../src/render/template/types.js';
 
-/** A store of these keys at revision 7. */
-export function mirrorOf(keys: Readonly<Record<string, string>>): Mirror {
+/** Creates a mirror with these keys at revision 7. */
+export function createMirror(keys: Readonly<Record<string, string>>): Mirror {
   const pairs = Object.entries(keys).map(([key, value]) => ({ key, value, modRevision: 1 }));
   pairs.sort((a, b) => (a.key < b.key ? -1 : 1));
   return new Mirror({ origin: 'test', revision: 7, pairs });
 }
 
-/** A disk that holds these files and can only be read. */
+/** Creates a read-only disk with these files, given by path. */
 export function readOnlyDisk(files: Readonly<Record<string, string>>): Disk {
-  const refuse = (): never => {
+  const failReadOnly = (): never => {
     throw new Error('this disk is read only');
   };
   return {
     list: async (directory) => {
       if (Object.hasOwn(files, directory))
         throw Object.assign(new Error(`ENOTDIR: ${directory}`), { code: 'ENOTDIR' });
-      const below = Object.keys(files).filter((path) => path.startsWith(`${directory}/`));
-      return [...new Set(below.map((path) => path.slice(directory.length + 1).split('/')[0] ?? ''))].sort();
+      const descendants = Object.keys(files).filter((path) => path.startsWith(`${directory}/`));
+      return [
+        ...new Set(descendants.map((path) => path.slice(directory.length + 1).split('/')[0] ?? '')),
+      ].sort();
     },
     exists: async (path) => Object.hasOwn(files, path),
-    makeDirectory: async () => refuse(),
+    makeDirectory: async () => failReadOnly(),
     open: async (path) => {
       const text = files[path];
       if (text === undefined) throw Object.assign(new Error(`ENOENT: ${path}`), { code: 'ENOENT' });
-      return readOnly(Buffer.from(text), refuse);
+      return readOnlyFile(Buffer.from(text), failReadOnly);
     },
-    stream: refuse,
-    rename: async () => refuse(),
-    remove: async () => refuse(),
-    syncDirectory: async () => refuse(),
+    stream: failReadOnly,
+    rename: async () => failReadOnly(),
+    remove: async () => failReadOnly(),
+    syncDirectory: async () => failReadOnly(),
   };
 }
 
-function readOnly(bytes: Buffer, refuse: () => never): DiskFile {
+function readOnlyFile(bytes: Buffer, failReadOnly: () => never): DiskFile {
   return {
     size: async () => bytes.length,
     read: async (position, length) => bytes.subarray(position, position + length),
-    write: async () => refuse(),
-    truncate: async () => refuse(),
-    sync: async () => refuse(),
+    write: async () => failReadOnly(),
+    truncate: async () => failReadOnly(),
+    sync: async () => failReadOnly(),
     close: async () => {},
   };
 }
@@ -58,7 +60,7 @@ export interface RenderSetup {
   readonly item?: { readonly key: string; readonly name: string };
   readonly maxBytes?: number;
   readonly lookupCache?: LookupCache;
-  /** The clock's readings, in turn, then the last again; the deadline is 1000. */
+  /** Successive readings of the clock in milliseconds; the last one repeats. The deadline is at 1000. */
   readonly clock?: readonly number[];
   /** Further templates, by their path under templates/. */
   readonly files?: Readonly<Record<string, string>>;
@@ -68,7 +70,7 @@ export function renderContext(setup: RenderSetup): RenderContext & { readonly ke
   const readings = [...(setup.clock ?? [0])];
   const prefix = setup.prefix ?? '';
   return {
-    keys: new MirrorView(mirrorOf(setup.keys ?? {}), {
+    keys: new MirrorView(createMirror(setup.keys ?? {}), {
       prefix,
       subtrees: setup.subtrees ?? [prefix],
       missingKey: setup.missingKey ?? 'error',
@@ -85,12 +87,12 @@ export function renderContext(setup: RenderSetup): RenderContext & { readonly ke
   };
 }
 
-/** The template `t.hbs` of the directory `templates`. */
+/** Compiles `source` as `t.hbs`, with `templates` as the templates directory. */
 export async function compile(source: string, setup: RenderSetup = {}): Promise<Template> {
-  const others = Object.entries(setup.files ?? {}).map(
+  const includedFiles = Object.entries(setup.files ?? {}).map(
     ([name, text]) => [`templates/${name}`, text] as const,
   );
-  const disk = readOnlyDisk({ 't.hbs': source, ...Object.fromEntries(others) });
+  const disk = readOnlyDisk({ 't.hbs': source, ...Object.fromEntries(includedFiles) });
   return new HandlebarsEngine(disk).compile('t.hbs', 'templates');
 }
 
@@ -98,7 +100,7 @@ export async function render(source: string, setup: RenderSetup = {}): Promise<s
   return (await compile(source, setup)).render(renderContext(setup)).text;
 }
 
-/** The sentence of the error that compiling or rendering ends in. */
+/** Returns the message of the `template` error with which compiling or rendering fails. */
 export async function renderError(source: string, setup: RenderSetup = {}): Promise<string> {
   let text: string;
   try {
@@ -110,7 +112,7 @@ export async function renderError(source: string, setup: RenderSetup = {}): Prom
   throw new Error(`rendered ${JSON.stringify(text)} where an error was expected`);
 }
 
-/** As {@link renderError}, but it must come at load, before there is any data. */
+/** Like {@link renderError}, but compiling must fail. */
 export async function compileError(source: string, setup: RenderSetup = {}): Promise<string> {
   try {
     await compile(source, setup);

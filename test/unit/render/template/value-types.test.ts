@@ -51,11 +51,11 @@ describe.each<[string, readonly string[], readonly string[]]>([
   ],
   ['number', ['0', '-2.5', '1000000'], ['007', '1.', '.5', '1e3', 'NaN', '1'.repeat(16)]],
   ['-1..256', ['-1', '0', '256'], ['-2', '-0', '257', '1.5']],
-])('the type %s', (type, accepted, refused) => {
+])('the type %s', (type, accepted, rejected) => {
   const check = parseValueType(type);
 
-  test('accepts its values, and refuses others', () => {
-    expect([...accepted, ...refused].filter((value) => check(value) === undefined)).toEqual(accepted);
+  test('accepts its values, and rejects others', () => {
+    expect([...accepted, ...rejected].filter((value) => check(value) === undefined)).toEqual(accepted);
   });
 
   test('refuses anything before or after a value', () => {
@@ -88,12 +88,12 @@ test.each<[string, readonly string[], readonly string[]]>([
       '{"host":"10.0.0.1","port":80,"host":"the last one counts"}',
     ],
   ],
-])('the type %s accepts only JSON of that form', (type, accepted, refused) => {
+])('the type %s accepts only JSON of that form', (type, accepted, rejected) => {
   const check = parseValueType(type);
-  expect([...accepted, ...refused].filter((value) => check(value) === undefined)).toEqual(accepted);
+  expect([...accepted, ...rejected].filter((value) => check(value) === undefined)).toEqual(accepted);
 });
 
-test('a fault names the field, and not its value', () => {
+test('an error names the field, and not its value', () => {
   expect(parseValueType(FIELDS)(node({ port: 'SECRET' }))).toBe(
     'its field port must be a whole number from 1 to 65535',
   );

@@ -1,42 +1,49 @@
 import { ConfetdError, messageOf } from '../../../../lib/index.js';
 import { MissingLookups } from '../../lookups.js';
 import type { Time, Value } from '../../values.js';
-import type { GoFunction } from './builtins/go-function.js';
 import type { Evaluate, Frame } from './frame.js';
-import { fits, type GoType, nilOf, showType, showTypeOf, takesNil } from './go-types.js';
 import {
   type BoolNode,
+  formatNode,
   type Node,
   type NumberNode,
   type OperandNode,
   type StringNode,
-  showNode,
 } from './parse/nodes.js';
-import { ExecError, type Run } from './run.js';
+import { ExecError, type GoRun } from './run.js';
+import {
+  acceptsNil,
+  formatType,
+  formatValueType,
+  type GoFunction,
+  type GoType,
+  isAssignable,
+  zeroValue,
+} from './signature.js';
 
 /** Compiles an operand; returns undefined for a literal. */
 export type CompileOperand = (node: OperandNode) => Evaluate | undefined;
 
-/** A compiled call with its arguments. `receiver` is set for methods. */
+/** A compiled call. `final` is the value of the pipeline's previous command; `receiver` is set for methods. */
 export type Call = (frame: Frame, final: Value, receiver?: Time) => Value;
 
 /**
- * Compiles a call of `fn` with Go's rules: the number of arguments is checked first, then each argument in turn against
- * its type. `place` is the node to which errors of the function refer.
+ * Compiles a call of `fn` with Go's rules: the number of arguments is checked first, then the type of each argument.
+ * Errors of the function are reported at `errorNode`. `hasFinal` is true if a pipeline supplies the last argument.
  */
 export function compileCall(
   fn: GoFunction,
-  place: Node,
+  errorNode: Node,
   operands: readonly OperandNode[],
   hasFinal: boolean,
   compile: CompileOperand,
 ): Call {
   const { name, fixed, variadic } = fn;
   const count = operands.length;
-  const given = count + (hasFinal ? 1 : 0);
-  if (variadic === undefined ? given !== fixed.length : given < fixed.length) {
+  const totalCount = count + (hasFinal ? 1 : 0);
+  if (variadic === undefined ? totalCount !== fixed.length : totalCount < fixed.length) {
     const got =
-      variadic === undefined ? `${fixed.length} got ${given}` : `at least ${fixed.length} got ${count}`;
+      variadic === undefined ? `${fixed.length} got ${totalCount}` : `at least ${fixed.length} got ${count}`;
     return (frame) => frame.run.fail(`wrong number of args for ${name}: want ${got}`);
   }
   const typeAt = (index: number): GoType => fixed[index] ?? variadic ?? 'value';
@@ -46,32 +53,32 @@ export function compileCall(
     const { run } = frame;
     const values: Value[] = receiver === undefined ? [] : [receiver];
     for (const arg of args) values.push(arg(frame));
-    if (hasFinal) values.push(checked(run, final, finalType));
+    if (hasFinal) values.push(checkArgument(run, final, finalType));
     run.beforeCall(values);
     try {
       const result = fn.run(run, values);
       run.afterCall(result);
       return result;
     } catch (error) {
-      return failed(run, place, name, error);
+      return throwCallError(run, errorNode, name, error);
     }
   };
 }
 
-function failed(run: Run, place: Node, name: string, error: unknown): never {
+function throwCallError(run: GoRun, errorNode: Node, name: string, error: unknown): never {
   // Errors that already have a position, request a lookup or come from a stack overflow are handled at the end of the
   // render.
   if (error instanceof ExecError || error instanceof MissingLookups || error instanceof ConfetdError)
     throw error;
   if (error instanceof RangeError && error.message.includes('call stack')) throw error;
-  run.node = place;
+  run.node = errorNode;
   const message = error instanceof RangeError ? 'the result is too large' : messageOf(error);
   return run.fail(`error calling ${name}: ${message}`, error);
 }
 
 /** Compiles `and` and `or`: the first decisive argument is the result, and later ones aren't evaluated. */
 export function compileShortCircuit(
-  decides: (value: Value) => boolean,
+  isDecisive: (value: Value) => boolean,
   name: string,
   operands: readonly OperandNode[],
   hasFinal: boolean,
@@ -86,19 +93,19 @@ export function compileShortCircuit(
     let value: Value;
     for (const arg of args) {
       value = arg(frame);
-      if (decides(value)) return value;
+      if (isDecisive(value)) return value;
     }
     return hasFinal ? final : value;
   };
 }
 
 /** Checks and converts a value for a parameter of this type. */
-function checked(run: Run, value: Value, type: GoType): Value {
+function checkArgument(run: GoRun, value: Value, type: GoType): Value {
   if (value === undefined) {
-    return takesNil(type) ? nilOf(type) : run.fail(`invalid value; expected ${showType(type)}`);
+    return acceptsNil(type) ? zeroValue(type) : run.fail(`invalid value; expected ${formatType(type)}`);
   }
-  if (value === null ? type === 'interface {}' || type === 'value' : fits(value, type)) return value;
-  return run.fail(`wrong type for value; expected ${showType(type)}; got ${showTypeOf(value, false)}`);
+  if (value === null ? type === 'interface {}' || type === 'value' : isAssignable(value, type)) return value;
+  return run.fail(`wrong type for value; expected ${formatType(type)}; got ${formatValueType(value, false)}`);
 }
 
 function compileArgument(node: OperandNode, type: GoType, compile: CompileOperand): Evaluate {
@@ -106,38 +113,40 @@ function compileArgument(node: OperandNode, type: GoType, compile: CompileOperan
   if (operand !== undefined) {
     return (frame) => {
       frame.run.node = node;
-      return checked(frame.run, operand(frame), type);
+      return checkArgument(frame.run, operand(frame), type);
     };
   }
-  const constant = literal(node as BoolNode | NumberNode | StringNode, type);
+  const constant = typedConstant(node as BoolNode | NumberNode | StringNode, type);
   return (frame) => {
     frame.run.node = node;
-    return 'refused' in constant ? frame.run.fail(constant.refused) : constant.value;
+    return 'error' in constant ? frame.run.fail(constant.error) : constant.value;
   };
 }
 
-type Constant = { readonly value: Value } | { readonly refused: string };
+type Constant = { readonly value: Value } | { readonly error: string };
 
 /** Converts a literal, including `nil`, for a parameter of this type. */
-function literal(node: OperandNode, type: GoType): Constant {
-  const expected = (what: string): Constant => ({ refused: `expected ${what}; found ${showNode(node)}` });
+function typedConstant(node: OperandNode, type: GoType): Constant {
+  const expected = (kind: string): Constant => ({ error: `expected ${kind}; found ${formatNode(node)}` });
   if (node.type === 'nil') {
-    return takesNil(type) ? { value: nilOf(type) } : { refused: `cannot assign nil to ${showType(type)}` };
+    return acceptsNil(type)
+      ? { value: zeroValue(type) }
+      : { error: `cannot assign nil to ${formatType(type)}` };
   }
   if (type === 'value' || type === 'interface {}') {
-    return constantOf(node as BoolNode | NumberNode | StringNode);
+    return untypedConstant(node as BoolNode | NumberNode | StringNode);
   }
   if (type === 'string') return node.type === 'string' ? { value: node.text } : expected('string');
   if (type === 'bool') return node.type === 'bool' ? { value: node.value } : expected('bool');
   const number = node.type === 'number' ? node.number : undefined;
   if (type === 'int') return number?.int === undefined ? expected('integer') : { value: number.int };
-  return { refused: `can't handle ${showNode(node)} for arg of type ${showType(type)}` };
+  return { error: `can't handle ${formatNode(node)} for arg of type ${formatType(type)}` };
 }
 
 /** Converts a literal without an expected type; its form determines the type. */
-export function constantOf(node: BoolNode | NumberNode | StringNode): Constant {
+export function untypedConstant(node: BoolNode | NumberNode | StringNode): Constant {
   if (node.type === 'bool') return { value: node.value };
   if (node.type === 'string') return { value: node.text };
   const { value } = node.number;
-  return value === undefined ? { refused: `${node.text} overflows int` } : { value };
+  return value === undefined ? { error: `${node.text} overflows int` } : { value };
 }

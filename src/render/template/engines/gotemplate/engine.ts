@@ -4,8 +4,13 @@ import { ConfetdError, isWithin, messageOf } from '../../../../lib/index.js';
 import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
-import { type Inclusion, inclusions } from './inclusions.js';
-import { type Contents, cleanName, Library } from './library.js';
+import {
+  cleanIncludePath,
+  type FileContents,
+  findIncludeCalls,
+  type IncludeCall,
+  IncludeLibrary,
+} from './includes.js';
 import { lineAt, ParseError } from './parse/token-stream.js';
 import { Program } from './program.js';
 import { goTemplate } from './template.js';
@@ -15,7 +20,7 @@ export interface GoTemplateOptions {
   readonly realPath?: (path: string) => Promise<string>;
 }
 
-/** `.tmpl`: Go's text/template with confd's functions. */
+/** The engine for `.tmpl` files: Go's text/template with confd's functions. */
 export class GoTemplateEngine implements TemplateEngine {
   readonly extension = '.tmpl';
   readonly #disk: TemplateDisk;
@@ -29,55 +34,64 @@ export class GoTemplateEngine implements TemplateEngine {
   async compile(path: string, directory: string): Promise<Template> {
     const main = await this.#parse(path, undefined);
     const files = new Set([path]);
-    const library = new Library();
-    const self = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
-    const open = inclusions(main);
-    let computed: Inclusion | undefined;
-    for (let asked = open.shift(); asked !== undefined; asked = open.shift()) {
-      const { name } = asked;
+    const library = new IncludeLibrary();
+    const mainPath = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
+    const queue = findIncludeCalls(main);
+    let computed: IncludeCall | undefined;
+    for (let call = queue.shift(); call !== undefined; call = queue.shift()) {
+      const { name } = call;
       if (name === undefined) {
-        computed ??= asked;
+        computed ??= call;
         continue;
       }
-      const below = cleanName(name);
-      if (below === undefined) throw refusal(asked, `include path "${name}" is outside template directory`);
-      if (library.has(below) || below === self) continue;
+      const relativePath = cleanIncludePath(name);
+      if (relativePath === undefined)
+        throw includeError(call, `include path "${name}" is outside template directory`);
+      if (library.has(relativePath) || relativePath === mainPath) continue;
       if (library.size >= MAX_FILES)
-        throw refusal(asked, `the template includes more than ${MAX_FILES} files`);
-      const file = `${directory}/${below}`;
-      const other = await this.#parse(file, asked);
-      library.add(below, other);
+        throw includeError(call, `the template includes more than ${MAX_FILES} files`);
+      const file = `${directory}/${relativePath}`;
+      const program = await this.#parse(file, call);
+      library.add(relativePath, program);
       files.add(file);
-      open.push(...inclusions(other));
+      queue.push(...findIncludeCalls(program));
     }
     if (computed !== undefined) {
       for (const file of await this.#readDirectory(library, directory, computed)) files.add(file);
     }
-    return goTemplate([...files], main, library, self);
+    return goTemplate([...files], main, library, mainPath);
   }
 
   /** Reads all files that a computed name could refer to. */
-  async #readDirectory(library: Library, directory: string, asked: Inclusion): Promise<readonly string[]> {
-    const read = async (path: string): Promise<Contents> => {
+  async #readDirectory(
+    library: IncludeLibrary,
+    directory: string,
+    includedAt: IncludeCall,
+  ): Promise<readonly string[]> {
+    const read = async (path: string): Promise<FileContents> => {
       try {
         return { text: await this.#read(path, undefined) };
       } catch (error) {
-        return { fault: messageOf(error) };
+        return { error: messageOf(error) };
       }
     };
     try {
-      return await library.readDirectory(this.#disk, directory, read, await this.#leaving(directory));
+      return await library.readDirectory(this.#disk, directory, read, await this.#createLinkCheck(directory));
     } catch (error) {
       const name = 'include with a computed name';
-      throw refusal(asked, `${name} needs every file of the templates directory: ${messageOf(error)}`, error);
+      throw includeError(
+        includedAt,
+        `${name} needs every file of the templates directory: ${messageOf(error)}`,
+        error,
+      );
     }
   }
 
   /**
-   * Returns a function that detects links out of the templates directory, because their targets could be arbitrarily
-   * large.
+   * Returns a function that gives an error message for a symbolic link that leads out of the templates directory. Such
+   * links aren't followed, because their targets could be arbitrarily large.
    */
-  async #leaving(directory: string): Promise<(path: string) => Promise<string | undefined>> {
+  async #createLinkCheck(directory: string): Promise<(path: string) => Promise<string | undefined>> {
     const { realPath } = this.#options;
     if (realPath === undefined) return async () => undefined;
     const root = await realPath(directory);
@@ -89,32 +103,34 @@ export class GoTemplateEngine implements TemplateEngine {
     };
   }
 
-  /** `asked` is the position at which another file includes this one. */
-  async #parse(path: string, asked: Inclusion | undefined): Promise<Program> {
-    const source = { name: basename(path), text: await this.#read(path, asked) };
+  /** `includedAt` is the call that includes this file; undefined for the main file. */
+  async #parse(path: string, includedAt: IncludeCall | undefined): Promise<Program> {
+    const source = { name: basename(path), text: await this.#read(path, includedAt) };
     try {
       return new Program(source);
     } catch (error) {
-      if (error instanceof ParseError) throw unprocessable(path, error.message, error);
+      if (error instanceof ParseError) throw confdError(path, error.message, error);
       throw error;
     }
   }
 
-  async #read(path: string, asked: Inclusion | undefined): Promise<string> {
-    const refused = (why: string, cause?: unknown): ConfetdError =>
-      asked === undefined ? unprocessable(path, why, cause) : refusal(asked, `${path} ${why}`, cause);
-    const bytes = await readTemplateFile(this.#disk, path, refused);
-    if (!isUtf8(bytes)) throw refused(`is not UTF-8: see line ${invalidUtf8Position(bytes).line}`);
+  async #read(path: string, includedAt: IncludeCall | undefined): Promise<string> {
+    const createError = (reason: string, cause?: unknown): ConfetdError =>
+      includedAt === undefined
+        ? confdError(path, reason, cause)
+        : includeError(includedAt, `${path} ${reason}`, cause);
+    const bytes = await readTemplateFile(this.#disk, path, createError);
+    if (!isUtf8(bytes)) throw createError(`is not UTF-8: see line ${invalidUtf8Position(bytes).line}`);
     return bytes.toString('utf8');
   }
 }
 
 /** Wraps Go's error message in confd's. */
-function unprocessable(path: string, why: string, cause: unknown): ConfetdError {
-  return new ConfetdError('template', `Unable to process template ${path}, ${why}`, { cause });
+function confdError(path: string, reason: string, cause: unknown): ConfetdError {
+  return new ConfetdError('template', `Unable to process template ${path}, ${reason}`, { cause });
 }
 
-function refusal({ source, at }: Inclusion, why: string, cause?: unknown): ConfetdError {
-  const place = `template: ${source.name}:${lineAt(source.text, at)}`;
-  return new ConfetdError('template', `${place}: ${why}`, { cause });
+function includeError({ source, offset }: IncludeCall, reason: string, cause?: unknown): ConfetdError {
+  const position = `template: ${source.name}:${lineAt(source.text, offset)}`;
+  return new ConfetdError('template', `${position}: ${reason}`, { cause });
 }

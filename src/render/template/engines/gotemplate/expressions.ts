@@ -1,12 +1,12 @@
-import { isMap, isTrue, Time, type Value } from '../../values.js';
-import { type Call, compileCall, compileShortCircuit, constantOf } from './calls.js';
-import { fieldOf, refusesArguments, timeMethods } from './fields.js';
+import { isMap, isTruthy, Time, type Value } from '../../values.js';
+import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
+import { argumentsError, evaluateField, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
 import { goFunctions } from './functions.js';
-import { type CommandNode, type Node, type OperandNode, type PipeNode, showNode } from './parse/nodes.js';
+import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
 import type { Scope } from './scope.js';
 
-/** The fields after a value; the last one may be called as a method. */
+/** A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. */
 type Chain = (frame: Frame, receiver: Value, boxed: boolean, final: Value) => Value;
 
 /**
@@ -23,33 +23,33 @@ export class ExpressionCompiler {
   /** Compiles a pipeline. Variables that it declares stay in scope. */
   pipeline(node: PipeNode): Evaluate {
     const commands = node.commands.map((command, index) => this.#command(command, index > 0));
-    const [first, ...others] = commands;
-    const store = this.#store(node);
+    const [first, ...rest] = commands;
+    const assign = this.#compileAssignment(node);
     if (first === undefined) throw new Error('a pipeline without a command was parsed');
-    if (others.length === 0 && store === undefined) {
+    if (rest.length === 0 && assign === undefined) {
       return (frame) => {
         frame.run.node = node;
-        return unboxed(first(frame, undefined));
+        return unbox(first(frame, undefined));
       };
     }
     return (frame) => {
       frame.run.node = node;
-      let value = unboxed(first(frame, undefined));
-      for (const command of others) value = unboxed(command(frame, value));
-      store?.(frame, value);
+      let value = unbox(first(frame, undefined));
+      for (const command of rest) value = unbox(command(frame, value));
+      assign?.(frame, value);
       return value;
     };
   }
 
   /** Returns the slots of a compiled pipeline's variables, in order. */
-  slotsOf(node: PipeNode): readonly (number | undefined)[] {
-    return node.variables.map(({ name }) => this.#scope.slotOf(name));
+  variableSlots(node: PipeNode): readonly (number | undefined)[] {
+    return node.variables.map(({ name }) => this.#scope.findSlot(name));
   }
 
-  #store(node: PipeNode): ((frame: Frame, value: Value) => void) | undefined {
+  #compileAssignment(node: PipeNode): ((frame: Frame, value: Value) => void) | undefined {
     if (node.variables.length === 0) return undefined;
-    const stores = node.variables.map(({ name }) => {
-      const slot = node.assigns ? this.#scope.slotOf(name) : this.#scope.declare(name);
+    const assignments = node.variables.map(({ name }) => {
+      const slot = node.assigns ? this.#scope.findSlot(name) : this.#scope.declare(name);
       return (frame: Frame, value: Value): void => {
         if (slot === undefined) frame.run.fail(`undefined variable: ${name}`);
         frame.variables[slot] = value;
@@ -57,7 +57,7 @@ export class ExpressionCompiler {
       };
     });
     return (frame, value) => {
-      for (const store of stores) store(frame, value);
+      for (const assign of assignments) assign(frame, value);
     };
   }
 
@@ -76,7 +76,7 @@ export class ExpressionCompiler {
         const operand = this.#operand(first.node) as Evaluate;
         return (frame, final) => {
           frame.run.node = first.node;
-          return chain(frame, unboxed(operand(frame)), false, final);
+          return chain(frame, unbox(operand(frame)), false, final);
         };
       }
       case 'identifier': {
@@ -88,35 +88,42 @@ export class ExpressionCompiler {
       }
       case 'variable': {
         const read = this.#variable(first.name);
-        if (first.fields.length === 0) return this.#alone(first, args, hasFinal, read);
+        if (first.fields.length === 0) return this.#withoutArguments(first, args, hasFinal, read);
         return this.#variableChain(first, read, args, hasFinal);
       }
       case 'pipe':
-        return this.#alone(first, args, hasFinal, this.pipeline(first));
+        return this.#withoutArguments(first, args, hasFinal, this.pipeline(first));
       case 'dot':
-        return this.#alone(first, args, hasFinal, (frame) => frame.dot);
+        return this.#withoutArguments(first, args, hasFinal, (frame) => frame.dot);
       case 'nil':
-        return this.#alone(first, args, hasFinal, (frame) => frame.run.fail('nil is not a command'));
+        return this.#withoutArguments(first, args, hasFinal, (frame) =>
+          frame.run.fail('nil is not a command'),
+        );
       case 'bool':
       case 'number':
       case 'string': {
-        const constant = constantOf(first);
-        return this.#alone(first, args, hasFinal, (frame) =>
-          'refused' in constant ? frame.run.fail(constant.refused) : constant.value,
+        const constant = untypedConstant(first);
+        return this.#withoutArguments(first, args, hasFinal, (frame) =>
+          'error' in constant ? frame.run.fail(constant.error) : constant.value,
         );
       }
     }
   }
 
   /** Compiles a value that takes no arguments. */
-  #alone(node: OperandNode, args: readonly OperandNode[], hasFinal: boolean, evaluate: Evaluate): Command {
-    // An error in parentheses refers to the node inside them, or to the one evaluated before.
+  #withoutArguments(
+    node: OperandNode,
+    args: readonly OperandNode[],
+    hasFinal: boolean,
+    evaluate: Evaluate,
+  ): Command {
+    // As in Go, an error in a parenthesized pipeline is reported at the last node evaluated, not at the parentheses.
     const isPipe = node.type === 'pipe';
     if (args.length > 0 || hasFinal) {
       return (frame) => {
         if (!isPipe) frame.run.node = node;
         if (node.type === 'variable') evaluate(frame);
-        return frame.run.fail(`can't give argument to non-function ${showNode(node)}`);
+        return frame.run.fail(`can't give argument to non-function ${formatNode(node)}`);
       };
     }
     if (isPipe) return evaluate;
@@ -136,28 +143,28 @@ export class ExpressionCompiler {
       const call = this.#call(node.name, node, [], false);
       return (frame) => call(frame, undefined);
     }
-    const command = this.#command({ type: 'command', at: node.at, operands: [node] }, false);
+    const command = this.#command({ type: 'command', offset: node.offset, operands: [node] }, false);
     return (frame) => command(frame, undefined);
   };
 
-  #call(name: string, place: Node, args: readonly OperandNode[], hasFinal: boolean): Call {
+  #call(name: string, errorNode: Node, args: readonly OperandNode[], hasFinal: boolean): Call {
     if (name === 'and') {
-      return compileShortCircuit((value) => !isTrue(value), name, args, hasFinal, this.#operand);
+      return compileShortCircuit((value) => !isTruthy(value), name, args, hasFinal, this.#operand);
     }
-    if (name === 'or') return compileShortCircuit(isTrue, name, args, hasFinal, this.#operand);
-    const known = goFunctions.get(name);
-    if (known === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
-    return compileCall(known, place, args, hasFinal, this.#operand);
+    if (name === 'or') return compileShortCircuit(isTruthy, name, args, hasFinal, this.#operand);
+    const fn = goFunctions.get(name);
+    if (fn === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
+    return compileCall(fn, errorNode, args, hasFinal, this.#operand);
   }
 
   #variable(name: string): Evaluate {
-    const slot = this.#scope.slotOf(name);
-    const outer = this.#scope.outerSlotOf(name);
+    const slot = this.#scope.findSlot(name);
+    const outer = this.#scope.findOuterSlot(name);
     if (slot === undefined) return (frame) => frame.run.fail(`undefined variable: ${name}`);
     return (frame) => {
       let value = frame.variables[slot];
-      // Its declaration was skipped (`and false ($x := 1)`), in which case Go uses the variable of the outer scope, if
-      // there is one.
+      // If the declaration was skipped (`and false ($x := 1)`), Go falls back to the outer scope's variable of that
+      // name.
       if (value === UNSET && outer !== undefined) value = frame.variables[outer];
       return value === UNSET ? frame.run.fail(`undefined variable: ${name}`) : (value as Value);
     };
@@ -170,7 +177,7 @@ export class ExpressionCompiler {
     hasFinal: boolean,
   ): Command {
     const chain = this.#chain(node.fields, node, args, hasFinal);
-    const slot = this.#scope.slotOf(node.name) ?? 0;
+    const slot = this.#scope.findSlot(node.name) ?? 0;
     return (frame, final) => {
       frame.run.node = node;
       return chain(frame, read(frame), frame.boxed[slot] === true, final);
@@ -198,21 +205,25 @@ export class ExpressionCompiler {
   }
 
   #lastField(name: string, node: Node, args: readonly OperandNode[], hasFinal: boolean): Chain {
-    const calls = args.length > 0 || hasFinal;
+    const hasArguments = args.length > 0 || hasFinal;
     const method = timeMethods.get(name);
     const call = method === undefined ? undefined : compileCall(method, node, args, hasFinal, this.#operand);
-    if (!calls && call === undefined) {
-      return (frame, receiver, boxed) => fieldOf(frame.run, receiver, name, boxed);
+    if (!hasArguments && call === undefined) {
+      return (frame, receiver, boxed) => evaluateField(frame.run, receiver, name, boxed);
     }
     return (frame, receiver, boxed, final) => {
       if (call !== undefined && receiver instanceof Time) return call(frame, final, receiver);
-      const refusal = calls ? refusesArguments(receiver, name) : undefined;
-      return refusal === undefined ? fieldOf(frame.run, receiver, name, boxed) : frame.run.fail(refusal);
+      const message = hasArguments ? argumentsError(receiver, name) : undefined;
+      return message === undefined
+        ? evaluateField(frame.run, receiver, name, boxed)
+        : frame.run.fail(message);
     };
   }
 }
 
-/** Converts a value that is passed along a pipeline: Go unwraps an `interface {}`, and a nil contains nothing. */
-function unboxed(value: Value): Value {
+/**
+ * Converts a value that is passed along a pipeline. Go unwraps an `interface {}` there, which turns nil into no value.
+ */
+function unbox(value: Value): Value {
   return value === null ? undefined : value;
 }

@@ -1,12 +1,12 @@
 import type { Value } from '../../values.js';
-import type { Run } from './run.js';
+import type { GoRun } from './run.js';
 
 /** Marks a variable that hasn't been declared yet. */
 export const UNSET = Symbol('not declared');
 
 /** The state of one template call: its dot and its variables. */
 export class Frame {
-  readonly run: Run;
+  readonly run: GoRun;
   dot: Value;
   /**
    * Whether the dot came directly from a list or map, which makes it an `interface {}` in Go. Only affects error
@@ -14,25 +14,25 @@ export class Frame {
    */
   dotBoxed = false;
   readonly variables: (Value | typeof UNSET)[];
-  /** The same flag for variables that loops declare. */
+  /** Like {@link dotBoxed}, for the variable in each slot. Only variables that `range` declares can be boxed. */
   readonly boxed: boolean[] = [];
 
-  constructor(run: Run, dot: Value, variables: number) {
+  constructor(run: GoRun, dot: Value, slotCount: number) {
     this.run = run;
     this.dot = dot;
     this.variables = [dot];
-    while (this.variables.length < variables) this.variables.push(UNSET);
+    while (this.variables.length < slotCount) this.variables.push(UNSET);
   }
 }
 
-/** How a statement ended. */
-export type Signal = typeof NEXT | typeof BREAK | typeof CONTINUE;
+/** What follows a statement: the next statement, or a `break` or `continue` of the enclosing `range`. */
+export type ControlFlow = typeof NEXT | typeof BREAK | typeof CONTINUE;
 export const NEXT = 0;
 export const BREAK = 1;
 export const CONTINUE = 2;
 
 /** A compiled statement. */
-export type Step = (frame: Frame) => Signal;
+export type Step = (frame: Frame) => ControlFlow;
 /** A compiled expression. `undefined` means no value; `null` is Go's nil in an `interface {}`. */
 export type Evaluate = (frame: Frame) => Value;
 /** A compiled command of a pipeline; `final` is the value of the previous command. */

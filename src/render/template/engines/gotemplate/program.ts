@@ -1,11 +1,10 @@
 import { goQuote } from '../../../../lib/text/index.js';
 import type { Value } from '../../values.js';
 import { Frame } from './frame.js';
-import type { Trees } from './parse/parser.js';
-import { parseGoTemplate } from './parse/parser.js';
+import { parseGoTemplate, type Trees } from './parse/parser.js';
 import type { Source } from './parse/token-stream.js';
-import type { Run, Running } from './run.js';
-import { type Body, type CallTemplate, compileBody } from './statements.js';
+import type { ActiveTemplate, GoRun } from './run.js';
+import { type CallTemplate, type CompiledBody, compileBody } from './statements.js';
 
 /** Maximum depth of templates that call one another. Go allows 100,000, but the stack here is smaller. */
 const MAX_DEPTH = 500;
@@ -14,15 +13,18 @@ const MAX_DEPTH = 500;
 export class Program {
   readonly source: Source;
   readonly trees: Trees;
-  readonly #templates = new Map<string, { readonly running: Running; readonly body: Body }>();
+  readonly #templates = new Map<
+    string,
+    { readonly activeTemplate: ActiveTemplate; readonly body: CompiledBody }
+  >();
 
-  /** Throws a ParseError. */
+  /** @throws {ParseError} If the file doesn't parse. */
   constructor(source: Source) {
     this.source = source;
     this.trees = parseGoTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
     for (const [name, root] of this.trees) {
-      this.#templates.set(name, { running: { name, source }, body: compileBody(root, call) });
+      this.#templates.set(name, { activeTemplate: { name, source }, body: compileBody(root, call) });
     }
   }
 
@@ -31,18 +33,18 @@ export class Program {
   }
 
   /** Runs one of the templates; its output is added to the run. */
-  call(run: Run, name: string, dot: () => Value): void {
-    const called = this.#templates.get(name);
-    if (called === undefined) throw run.error(`template ${goQuote(name)} not defined`);
+  call(run: GoRun, name: string, dot: () => Value): void {
+    const template = this.#templates.get(name);
+    if (template === undefined) throw run.error(`template ${goQuote(name)} not defined`);
     if (run.depth >= MAX_DEPTH) throw run.error(`exceeded maximum template depth (${MAX_DEPTH})`);
     const value = dot();
     run.checkLimits();
-    const { node, running } = run;
-    run.running = called.running;
+    const { node, activeTemplate } = run;
+    run.activeTemplate = template.activeTemplate;
     run.depth++;
-    called.body.step(new Frame(run, value, called.body.variables));
+    template.body.step(new Frame(run, value, template.body.variables));
     run.depth--;
-    run.running = running;
+    run.activeTemplate = activeTemplate;
     run.node = node;
   }
 }

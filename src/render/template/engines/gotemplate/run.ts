@@ -3,11 +3,11 @@ import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value } from '../../values.js';
-import { type Node, showNode } from './parse/nodes.js';
+import { formatNode, type Node } from './parse/nodes.js';
 import { lineAt, type Source } from './parse/token-stream.js';
 
 /** Maximum length of a node, or of the message, in an error. */
-const MAX_SHOWN = 8192;
+const MAX_SHOWN_LENGTH = 8192;
 
 /** A render error with Go's message and position. */
 export class ExecError extends Error {
@@ -15,41 +15,41 @@ export class ExecError extends Error {
   /** See ConfetdError.summary. */
   readonly summary: string;
 
-  constructor(place: string, message: string, cause: unknown) {
-    super(`${place}: ${message}`, { cause });
-    this.summary = summaryAt(place, cause);
+  constructor(position: string, message: string, cause: unknown) {
+    super(`${position}: ${message}`, { cause });
+    this.summary = summaryAt(position, cause);
   }
 }
 
-/** The running template: its name and its file. */
-export interface Running {
+/** The template that is being executed: its name and its file. */
+export interface ActiveTemplate {
   readonly name: string;
   readonly source: Source;
 }
 
-/** Runs another template of the same file (`executeTemplate`), or another file (`include`), and returns its output. */
-export type CallTemplate = (run: Run, name: string, data: Value) => string;
+/** Renders another template of the same file (`executeTemplate`) or another file (`include`), and returns its output. */
+type IncludeTemplate = (run: GoRun, name: string, data: Value) => string;
 
 /** The state of one render, with the output so far. */
-export class Run extends RenderRun {
+export class GoRun extends RenderRun {
   readonly language = 'go';
-  readonly #include: CallTemplate;
+  readonly #include: IncludeTemplate;
   /** The node that was evaluated last, to which errors refer. */
   node: Node | undefined;
-  running: Running;
+  activeTemplate: ActiveTemplate;
   /** Current depth of template calls. */
   depth = 0;
   /** Files that are currently being included, outermost first. */
   readonly including: string[] = [];
   #text = '';
 
-  constructor(context: RenderContext, running: Running, include: CallTemplate) {
+  constructor(context: RenderContext, activeTemplate: ActiveTemplate, include: IncludeTemplate) {
     super(context);
-    this.running = running;
+    this.activeTemplate = activeTemplate;
     this.#include = include;
   }
 
-  /** The output. Characters that were split into bytes may have been joined again. */
+  /** The output. Bytes that were printed separately but form valid UTF-8 together are decoded. */
   get text(): string {
     return hasLoneBytes(this.#text) ? byteText(bytesOf(this.#text)) : this.#text;
   }
@@ -59,17 +59,17 @@ export class Run extends RenderRun {
   }
 
   write(text: string): void {
-    this.printed(text.length);
+    this.countOutput(text.length);
     this.#text += text;
   }
 
-  /** Returns the output of `body` without what was written before. */
+  /** Runs `body` and returns its output instead of adding it to the render's output. */
   capture(body: () => void): string {
-    const before = this.#text;
+    const outerText = this.#text;
     this.#text = '';
     body();
     const text = this.#text;
-    this.#text = before;
+    this.#text = outerText;
     return text;
   }
 
@@ -80,18 +80,20 @@ export class Run extends RenderRun {
 
   error(message: string, cause?: unknown): ExecError {
     const { node } = this;
-    const { name, source } = this.running;
-    const shown = truncated(message, MAX_SHOWN);
+    const { name, source } = this.activeTemplate;
+    const shown = truncated(message, MAX_SHOWN_LENGTH);
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
-    const { at } = node;
+    const { offset } = node;
     // The column counts bytes, starting at 0.
-    const column = Buffer.byteLength(source.text.slice(source.text.lastIndexOf('\n', at - 1) + 1, at));
-    const place = `${source.name}:${lineAt(source.text, at)}:${at === 0 ? 0 : column}`;
-    const code = truncated(showNode(node), MAX_SHOWN);
-    return new ExecError(`template: ${place}: executing ${goQuote(name)} at <${code}>`, shown, cause);
+    const column = Buffer.byteLength(
+      source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1, offset),
+    );
+    const position = `${source.name}:${lineAt(source.text, offset)}:${offset === 0 ? 0 : column}`;
+    const code = truncated(formatNode(node), MAX_SHOWN_LENGTH);
+    return new ExecError(`template: ${position}: executing ${goQuote(name)} at <${code}>`, shown, cause);
   }
 
-  protected refuse(message: string): never {
+  protected abort(message: string): never {
     this.fail(message);
   }
 }

@@ -20,12 +20,12 @@ export class Scope {
   }
 
   /** Returns the slot of a name's innermost declaration. */
-  slotOf(name: string): number | undefined {
+  findSlot(name: string): number | undefined {
     return this.#slots.get(name)?.at(-1);
   }
 
   /** Returns the slot of a name outside its innermost declaration, which may be skipped at run time. */
-  outerSlotOf(name: string): number | undefined {
+  findOuterSlot(name: string): number | undefined {
     return this.#slots.get(name)?.at(-2);
   }
 

@@ -1,22 +1,22 @@
-import { sortedEntries } from '../../text/format/format.js';
-import { isList, isMap, isTrue, listType, type Value } from '../../values.js';
-import { printed } from './builtins/text.js';
+import { sortedEntries } from '../../fmt/format.js';
+import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
+import { printValue } from './builtins/text.js';
 import { ExpressionCompiler } from './expressions.js';
-import { BREAK, CONTINUE, type Evaluate, type Frame, NEXT, type Signal, type Step } from './frame.js';
+import { BREAK, CONTINUE, type ControlFlow, type Evaluate, type Frame, NEXT, type Step } from './frame.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
-import type { Run } from './run.js';
+import type { GoRun } from './run.js';
 import { Scope } from './scope.js';
 
 /** Runs another template of the program; `dot` is evaluated only after the template has been found. */
-export type CallTemplate = (run: Run, name: string, dot: () => Value) => void;
+export type CallTemplate = (run: GoRun, name: string, dot: () => Value) => void;
 
 /** The compiled statements of a template, and the number of its variables. */
-export interface Body {
+export interface CompiledBody {
   readonly step: Step;
   readonly variables: number;
 }
 
-export function compileBody(root: Statements, call: CallTemplate): Body {
+export function compileBody(root: Statements, call: CallTemplate): CompiledBody {
   const scope = new Scope();
   const step = new StatementCompiler(scope, call).list(root);
   return { step, variables: scope.size };
@@ -40,8 +40,8 @@ class StatementCompiler {
     if (steps.length === 1) return only;
     return (frame) => {
       for (const step of steps) {
-        const signal = step(frame);
-        if (signal !== NEXT) return signal;
+        const flow = step(frame);
+        if (flow !== NEXT) return flow;
       }
       return NEXT;
     };
@@ -73,14 +73,14 @@ class StatementCompiler {
           const value = pipeline(frame);
           if (prints) {
             frame.run.node = node;
-            frame.run.write(printed(frame.run, value));
+            frame.run.write(printValue(frame.run, value));
           }
           return NEXT;
         };
       }
       case 'if':
       case 'with':
-        return this.#choice(node);
+        return this.#ifOrWith(node);
       case 'range':
         return this.#range(node);
       case 'template':
@@ -92,29 +92,29 @@ class StatementCompiler {
     }
   }
 
-  #choice(node: BranchNode): Step {
+  #ifOrWith(node: BranchNode): Step {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
     const body = this.#scoped(node.list);
-    const otherwise = this.list(node.elseList);
+    const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    if (node.type === 'if') return (frame) => (isTrue(pipeline(frame)) ? body(frame) : otherwise(frame));
+    if (node.type === 'if') return (frame) => (isTruthy(pipeline(frame)) ? body(frame) : elseBody(frame));
     return (frame) => {
       const value = pipeline(frame);
-      return isTrue(value) ? withDot(frame, value, false, body) : otherwise(frame);
+      return isTruthy(value) ? withDot(frame, value, false, body) : elseBody(frame);
     };
   }
 
   #range(node: BranchNode): Step {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
-    const slots = this.#expressions.slotsOf(node.pipe);
+    const slots = this.#expressions.variableSlots(node.pipe);
     const elementSlot = slots.at(-1);
     const indexSlot = slots.length > 1 ? slots[0] : undefined;
     const body = this.#scoped(node.list);
-    const otherwise = this.list(node.elseList);
+    const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    const once = (frame: Frame, index: Value, element: Value, boxed: boolean): Signal => {
+    const iterate = (frame: Frame, index: Value, element: Value, boxed: boolean): ControlFlow => {
       frame.run.tick();
       if (elementSlot !== undefined) {
         frame.variables[elementSlot] = element;
@@ -131,24 +131,25 @@ class StatementCompiler {
       if (isList(value) && value.length > 0) {
         const boxed = listType(value) === '[]interface {}';
         for (let index = 0; index < value.length; index++) {
-          if (once(frame, index, value[index], boxed) === BREAK) break;
+          if (iterate(frame, index, value[index], boxed) === BREAK) break;
         }
         return NEXT;
       }
       if (isMap(value)) {
         const entries = sortedEntries(value);
-        for (const [key, item] of entries) if (once(frame, key, item, true) === BREAK) break;
+        for (const [key, item] of entries) if (iterate(frame, key, item, true) === BREAK) break;
         if (entries.length > 0) return NEXT;
       } else if (typeof value === 'number' || typeof value === 'bigint') {
         // Since Go 1.24, `range 3` counts from 0 to 2.
         if (indexSlot !== undefined)
           frame.run.fail(`can't use ${value} to iterate over more than one variable`);
-        for (let count = 0; count < value; count++) if (once(frame, undefined, count, false) === BREAK) break;
+        for (let count = 0; count < value; count++)
+          if (iterate(frame, undefined, count, false) === BREAK) break;
         if (value > 0) return NEXT;
       } else if (value !== undefined && !isList(value)) {
-        frame.run.fail(`range can't iterate over ${printed(frame.run, value)}`);
+        frame.run.fail(`range can't iterate over ${printValue(frame.run, value)}`);
       }
-      return otherwise(frame);
+      return elseBody(frame);
     };
   }
 
@@ -164,12 +165,12 @@ class StatementCompiler {
   }
 }
 
-function withDot(frame: Frame, dot: Value, boxed: boolean, body: Step): Signal {
-  const { dot: before, dotBoxed } = frame;
+function withDot(frame: Frame, dot: Value, boxed: boolean, body: Step): ControlFlow {
+  const { dot: outerDot, dotBoxed } = frame;
   frame.dot = dot;
   frame.dotBoxed = boxed;
-  const signal = body(frame);
-  frame.dot = before;
+  const flow = body(frame);
+  frame.dot = outerDot;
   frame.dotBoxed = dotBoxed;
-  return signal;
+  return flow;
 }

@@ -2,21 +2,21 @@
 
 const UNSTRIPPED = { open: false, close: false };
 
-/** The name of a helper or block parameter, or the context if there are no parts. */
+/** A path that names a helper or a block parameter. Without parts, it refers to the current context. */
 export function path(...parts: string[]): hbs.AST.PathExpression {
-  return { ...bare('PathExpression'), data: false, depth: 0, parts, original: parts.join('.') };
+  return { ...withoutLocation('PathExpression'), data: false, depth: 0, parts, original: parts.join('.') };
 }
 
 export function dataPath(name: string): hbs.AST.PathExpression {
-  return { ...bare('PathExpression'), data: true, depth: 0, parts: [name], original: `@${name}` };
+  return { ...withoutLocation('PathExpression'), data: true, depth: 0, parts: [name], original: `@${name}` };
 }
 
 export function number(value: number): hbs.AST.NumberLiteral {
-  return { ...bare('NumberLiteral'), value, original: value };
+  return { ...withoutLocation('NumberLiteral'), value, original: value };
 }
 
 export function text(value: string): hbs.AST.StringLiteral {
-  return { ...bare('StringLiteral'), value, original: value };
+  return { ...withoutLocation('StringLiteral'), value, original: value };
 }
 
 /** `(helper site args…)`. */
@@ -25,7 +25,12 @@ export function call(
   site: number,
   args: readonly hbs.AST.Expression[],
 ): hbs.AST.SubExpression {
-  return { ...bare('SubExpression'), path: path(helper), params: [number(site), ...args], ...noHash() };
+  return {
+    ...withoutLocation('SubExpression'),
+    path: path(helper),
+    params: [number(site), ...args],
+    ...noHash(),
+  };
 }
 
 /** `{{helper site args…}}`, which replaces another mustache and keeps its whitespace control. */
@@ -44,10 +49,10 @@ export function mustache(
 }
 
 /**
- * Creates a node without a location. Handlebars would otherwise add it to the arguments of every call, which costs more
- * than the calls themselves. Sites replace the locations.
+ * Creates a node without a location. Handlebars would otherwise pass the location to every helper call, which costs
+ * more than the call itself. Errors get their position from the call's site instead (sites.ts).
  */
-function bare<T extends string>(type: T): { type: T; loc: hbs.AST.SourceLocation } {
+function withoutLocation<T extends string>(type: T): { type: T; loc: hbs.AST.SourceLocation } {
   return { type } as { type: T; loc: hbs.AST.SourceLocation };
 }
 

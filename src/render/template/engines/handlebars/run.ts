@@ -4,16 +4,16 @@ import type { RenderContext } from '../../types.js';
 import type { Value } from '../../values.js';
 
 /** Maximum nesting of partials, which may be recursive if their data allows it. */
-const MAX_PARTIALS = 32;
+const MAX_PARTIAL_DEPTH = 32;
 
 /** Renders a partial of the template. */
-export type Include = (name: string, data: Value) => string;
+type Include = (name: string, data: Value) => string;
 
 /** The state of one render. */
-export class Run extends RenderRun {
+export class HandlebarsRun extends RenderRun {
   readonly language = 'handlebars';
   readonly include: Include;
-  #partials = 0;
+  #partialDepth = 0;
 
   constructor(context: RenderContext, include: Include) {
     super(context);
@@ -22,16 +22,16 @@ export class Run extends RenderRun {
 
   enterPartial(): void {
     this.checkLimits();
-    if (this.#partials >= MAX_PARTIALS)
-      this.refuse(`more than ${MAX_PARTIALS} nested partials: do they include themselves?`);
-    this.#partials++;
+    if (this.#partialDepth >= MAX_PARTIAL_DEPTH)
+      this.abort(`more than ${MAX_PARTIAL_DEPTH} nested partials: do they include themselves?`);
+    this.#partialDepth++;
   }
 
   leavePartial(): void {
-    this.#partials--;
+    this.#partialDepth--;
   }
 
-  protected refuse(message: string): never {
+  protected abort(message: string): never {
     throw new FunctionError(message);
   }
 }

@@ -1,13 +1,13 @@
-import type { Yields } from '../../function.js';
+import type { ResultType } from '../../function.js';
 
 /** Static type of a value. `root` is the empty data with which a template begins. */
-export type Static = Exclude<Yields, 'list' | 'operand' | 'any'> | 'root' | 'unknown';
+export type StaticType = Exclude<ResultType, 'list' | 'operand' | 'any'> | 'root' | 'unknown';
 
 /** A value that can be accessed by name: a block parameter of the compiled template, or its context. */
-export interface Reference {
+export interface Binding {
   /** The block parameter; undefined for the file's own context. */
   readonly param: string | undefined;
-  readonly type: Static;
+  readonly type: StaticType;
 }
 
 /** The data variables of a loop. */
@@ -20,26 +20,26 @@ export type LoopVariable = 'index' | 'key' | 'first' | 'last';
 const LOOP_PARAMS = ['item', 'second', 'index', 'key', 'first', 'last'] as const;
 
 /**
- * The names that are visible at a position. Every value of a block becomes a block parameter of the compiled template,
- * with a name that is unique in the file and can't be written by users. `../` therefore always refers to the enclosing
- * block in the file, regardless of the data, and no name shadows another.
+ * The names that are visible at a position. Every value that a block introduces becomes a block parameter of the
+ * compiled template, with a name that is unique in the file and that no template can spell. `../` therefore always
+ * refers to the enclosing block in the file, regardless of the data, and no name shadows another.
  */
 export class Scope {
   readonly #outer: Scope | undefined;
-  readonly #names: ReadonlyMap<string, Reference>;
-  readonly #kind: 'root' | 'loop' | 'with' | 'aside';
+  readonly #names: ReadonlyMap<string, Binding>;
+  readonly #kind: 'root' | 'loop' | 'with' | 'branch';
   readonly #id: number;
-  #params = 1;
-  readonly self: Reference;
+  #paramCount = 1;
+  readonly self: Binding;
   /** Number of enclosing blocks. */
   readonly depth: number;
 
   private constructor(
     outer: Scope | undefined,
-    kind: 'root' | 'loop' | 'with' | 'aside',
+    kind: 'root' | 'loop' | 'with' | 'branch',
     id: number,
-    self: Reference,
-    names: ReadonlyMap<string, Reference>,
+    self: Binding,
+    names: ReadonlyMap<string, Binding>,
   ) {
     this.#outer = outer;
     this.#kind = kind;
@@ -49,54 +49,55 @@ export class Scope {
     this.depth = outer === undefined ? 0 : outer.depth + 1;
   }
 
-  static root(type: Static): Scope {
+  static root(type: StaticType): Scope {
     return new Scope(undefined, 'root', 0, { param: undefined, type }, new Map());
   }
 
   /** Returns the scope inside an `each`; `id` is unique in the file. */
-  loop(id: number, names: readonly string[], item: Static): Scope {
-    const self: Reference = { param: `#item${id}`, type: item };
+  loop(id: number, names: readonly string[], item: StaticType): Scope {
+    const self: Binding = { param: `#item${id}`, type: item };
     const [first, second] = names;
-    const known = new Map<string, Reference>();
-    if (first !== undefined) known.set(first, self);
-    if (second !== undefined) known.set(second, { param: `#second${id}`, type: 'unknown' });
-    const scope = new Scope(this, 'loop', id, self, known);
-    if (second !== undefined) scope.#params = 2;
+    const bindings = new Map<string, Binding>();
+    if (first !== undefined) bindings.set(first, self);
+    if (second !== undefined) bindings.set(second, { param: `#second${id}`, type: 'unknown' });
+    const scope = new Scope(this, 'loop', id, self, bindings);
+    if (second !== undefined) scope.#paramCount = 2;
     return scope;
   }
 
   /** Returns the scope inside a `with`. */
-  with(id: number, names: readonly string[], type: Static): Scope {
-    const self: Reference = { param: `#item${id}`, type };
+  with(id: number, names: readonly string[], type: StaticType): Scope {
+    const self: Binding = { param: `#item${id}`, type };
     return new Scope(this, 'with', id, self, new Map(names.map((name) => [name, self] as const)));
   }
 
   /** Returns the scope inside an `if` or after an `else`: one level deeper, without new names. */
-  aside(): Scope {
-    return new Scope(this, 'aside', 0, this.self, new Map());
+  branch(): Scope {
+    return new Scope(this, 'branch', 0, this.self, new Map());
   }
 
   /** Finds a block parameter. */
-  find(name: string): Reference | undefined {
+  find(name: string): Binding | undefined {
     return this.#names.get(name) ?? this.#outer?.find(name);
   }
 
   /** Returns the scope some levels up; `..` is one level. */
   up(levels: number): Scope | undefined {
-    if (this.#kind === 'aside') return this.#outer?.up(levels);
+    if (this.#kind === 'branch') return this.#outer?.up(levels);
     return levels === 0 ? this : this.#outer?.up(levels - 1);
   }
 
   /** Returns the block parameter for a data variable of the innermost enclosing loop. */
   loopVariable(name: LoopVariable): string | undefined {
     if (this.#kind !== 'loop') return this.#outer?.loopVariable(name);
-    this.#params = Math.max(this.#params, LOOP_PARAMS.indexOf(name) + 1);
+    this.#paramCount = Math.max(this.#paramCount, LOOP_PARAMS.indexOf(name) + 1);
     return `#${name}${this.#id}`;
   }
 
   /** Returns the block parameters to pass, which are known only after the whole block has been compiled. */
   params(): string[] {
-    if (this.#kind === 'loop') return LOOP_PARAMS.slice(0, this.#params).map((name) => `#${name}${this.#id}`);
+    if (this.#kind === 'loop')
+      return LOOP_PARAMS.slice(0, this.#paramCount).map((name) => `#${name}${this.#id}`);
     return this.#kind === 'with' ? [`#item${this.#id}`] : [];
   }
 

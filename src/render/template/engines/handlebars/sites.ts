@@ -10,8 +10,8 @@ export interface Site {
   readonly text: string;
 }
 
-/** A partial or template that a file includes, and where. */
-export interface Reference {
+/** The name of a partial that a file includes, and the position that includes it. */
+export interface PartialReference {
   readonly name: string;
   readonly site: Site;
 }
@@ -33,20 +33,21 @@ export class Sites {
 }
 
 /** Creates a `template` error that begins with its position. */
-export function failure(site: Site, message: string, cause?: unknown): ConfetdError {
-  const place = `${site.file}:${site.line}:${site.column}`;
-  const summary = summaryAt(site.text === '' ? place : `${place}: ${site.text}`, cause);
-  return new ConfetdError('template', `${place}: ${message}`, { cause, summary });
+export function templateError(site: Site, message: string, cause?: unknown): ConfetdError {
+  const position = `${site.file}:${site.line}:${site.column}`;
+  const summary = summaryAt(site.text === '' ? position : `${position}: ${site.text}`, cause);
+  return new ConfetdError('template', `${position}: ${message}`, { cause, summary });
 }
 
 /**
  * Adds the position to an error that was thrown during a call. Errors that already have one, or that request a lookup,
  * are returned unchanged.
  */
-export function located(error: unknown, site: Site, what: string): Error {
+export function withPosition(error: unknown, site: Site, callee: string): Error {
   if (error instanceof ConfetdError || error instanceof MissingLookups) return error;
-  const begin = what === '' ? '' : `${what}: `;
-  if (error instanceof FunctionError) return failure(site, begin + error.message, error);
-  if (error instanceof RangeError) return failure(site, `${begin}too deeply nested, or too large`, error);
-  return failure(site, begin + messageOf(error), error);
+  const prefix = callee === '' ? '' : `${callee}: `;
+  if (error instanceof FunctionError) return templateError(site, prefix + error.message, error);
+  if (error instanceof RangeError)
+    return templateError(site, `${prefix}too deeply nested, or too large`, error);
+  return templateError(site, prefix + messageOf(error), error);
 }

@@ -1,23 +1,30 @@
 import { didYouMean } from '../../../../lib/text/index.js';
-import type { TemplateFunction, Yields } from '../../function.js';
+import type { ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { call, mustache, number, path, text } from './ast.js';
-import { type Compiled, Expressions, isScoped, STATIC_TEXT } from './expressions.js';
+import { type CompiledExpression, ExpressionCompiler, isScoped, TYPE_DESCRIPTIONS } from './expressions.js';
 import { partialName } from './partial-name.js';
-import { Scope, type Static } from './scope.js';
-import { failure, type Reference, type Sites } from './sites.js';
+import { Scope, type StaticType } from './scope.js';
+import { type PartialReference, type Sites, templateError } from './sites.js';
 
-export interface Strict {
+export interface StrictProgram {
   readonly program: hbs.AST.Program;
-  readonly references: readonly Reference[];
+  readonly references: readonly PartialReference[];
 }
 
 /**
- * Makes Handlebars strict: rejects whatever can be recognized as wrong before rendering, and rewrites the rest so that
- * Handlebars' own lookups are never used. Every mustache becomes a call of `print`, every function a call of its
- * checked wrapper, and every name a block parameter or an own field.
+ * Makes Handlebars strict: rejects every mistake that can be detected before rendering, and rewrites the rest so that
+ * Handlebars' own lookups are never used. Every mustache becomes a call of `#print` or `#raw`, every function a call of
+ * its checked wrapper, and every name a block parameter or an own field.
+ *
+ * @throws {ConfetdError} `template`, with the position of the mistake.
  */
-export function makeStrict(program: hbs.AST.Program, file: string, sites: Sites, root: Static): Strict {
+export function makeStrict(
+  program: hbs.AST.Program,
+  file: string,
+  sites: Sites,
+  root: StaticType,
+): StrictProgram {
   const pass = new StrictPass(file, sites);
   return { program: pass.program(program, Scope.root(root)), references: pass.references };
 }
@@ -28,12 +35,12 @@ const MAX_DEPTH = 100;
 type Block = 'each' | 'if' | 'unless' | 'with';
 
 class StrictPass {
-  readonly references: Reference[] = [];
-  readonly #expressions: Expressions;
-  #blocks = 0;
+  readonly references: PartialReference[] = [];
+  readonly #expressions: ExpressionCompiler;
+  #nextBlockId = 0;
 
   constructor(file: string, sites: Sites) {
-    this.#expressions = new Expressions(file, sites, this.references);
+    this.#expressions = new ExpressionCompiler(file, sites, this.references);
   }
 
   program(program: hbs.AST.Program, scope: Scope): hbs.AST.Program {
@@ -53,41 +60,41 @@ class StrictPass {
       case 'CommentStatement':
         return node;
       case 'PartialBlockStatement':
-        throw this.#fail(
+        throw this.#error(
           node,
           'partials with a block are not supported: pass values with {{> name key=value}}',
         );
       default:
-        throw this.#fail(node, 'decorators and inline partials are not supported: use a separate file');
+        throw this.#error(node, 'decorators and inline partials are not supported: use a separate file');
     }
   }
 
   #mustache(node: hbs.AST.MustacheStatement, scope: Scope): hbs.AST.Statement {
     const name = node.path as hbs.AST.PathExpression;
     if (name.type !== 'PathExpression') {
-      throw this.#fail(node.path, 'a literal needs no {{ }}: write its text directly');
+      throw this.#error(node.path, 'a literal needs no {{ }}: write its text directly');
     }
     if (isBlock(name.original)) {
-      throw this.#fail(
+      throw this.#error(
         name,
         `${name.original} is a block: write {{#${name.original} …}}…{{/${name.original}}}`,
       );
     }
     const value = this.#expressions.callOrPath(node, scope);
     const unprintable = UNPRINTABLE[value.type];
-    if (unprintable !== undefined) throw this.#fail(name, `${value.text} is ${unprintable}`);
+    if (unprintable !== undefined) throw this.#error(name, `${value.text} is ${unprintable}`);
     // `@nl` is printed raw, because its line break is intended.
     const raw = !node.escaped || name.original === '@nl';
-    return mustache(node, raw ? '#raw' : '#print', this.#expressions.site(name, value.text), value.node);
+    return mustache(node, raw ? '#raw' : '#print', this.#expressions.addSite(name, value.text), value.node);
   }
 
   #block(node: hbs.AST.BlockStatement, scope: Scope): hbs.AST.Statement {
-    if (scope.depth >= MAX_DEPTH) throw this.#fail(node, `blocks are nested more than ${MAX_DEPTH} deep`);
+    if (scope.depth >= MAX_DEPTH) throw this.#error(node, `blocks are nested more than ${MAX_DEPTH} deep`);
     const name = node.path as hbs.AST.PathExpression;
-    const { block, value } = this.#subject(node, scope);
-    const site = this.#expressions.site(name, value.text);
+    const { block, value } = this.#blockOperand(node, scope);
+    const site = this.#expressions.addSite(name, value.text);
     const names = this.#paramNames(node, block);
-    const inner = this.#inner(block, names, value.type, scope);
+    const inner = this.#innerScope(block, names, value.type, scope);
     const program = node.program ? { program: this.program(node.program, inner) } : {};
     const rewritten = {
       ...node,
@@ -95,39 +102,39 @@ class StrictPass {
       params: [number(site), value.node],
       hash: undefined,
       ...program,
-      ...(node.inverse ? { inverse: this.program(node.inverse, scope.aside()) } : {}),
+      ...(node.inverse ? { inverse: this.program(node.inverse, scope.branch()) } : {}),
     };
     return withoutLocation(rewritten);
   }
 
   /** Returns the value of a block: `{{#gets "/x/*"}}` is short for `{{#each (gets "/x/*")}}`. */
-  #subject(node: hbs.AST.BlockStatement, scope: Scope): { block: Block; value: Compiled } {
+  #blockOperand(node: hbs.AST.BlockStatement, scope: Scope): { block: Block; value: CompiledExpression } {
     const name = node.path as hbs.AST.PathExpression;
-    const word = name.original;
-    if (name.type === 'PathExpression' && isBlock(word)) {
-      if (node.hash) throw this.#fail(node.hash, `${word} takes no name=value arguments`);
-      const [param, ...more] = node.params;
-      if (param === undefined || more.length > 0) {
-        throw this.#fail(
+    const blockName = name.original;
+    if (name.type === 'PathExpression' && isBlock(blockName)) {
+      if (node.hash) throw this.#error(node.hash, `${blockName} takes no name=value arguments`);
+      const [param, ...extraParams] = node.params;
+      if (param === undefined || extraParams.length > 0) {
+        throw this.#error(
           name,
-          `${word} takes 1 argument, not ${node.params.length}: put a call in parentheses, as in {{#${word} (gets "/x/*")}}`,
+          `${blockName} takes 1 argument, not ${node.params.length}: put a call in parentheses, as in {{#${blockName} (gets "/x/*")}}`,
         );
       }
       const value = this.#expressions.expression(param, scope, true);
-      if (word === 'each' && NOT_A_LIST.includes(value.type))
-        throw this.#fail(
+      if (blockName === 'each' && NON_ITERABLE_TYPES.includes(value.type))
+        throw this.#error(
           param,
-          `each needs a list or a map, and ${value.text} is ${STATIC_TEXT[value.type]}`,
+          `each needs a list or a map, and ${value.text} is ${TYPE_DESCRIPTIONS[value.type]}`,
         );
-      return { block: word, value };
+      return { block: blockName, value };
     }
-    const known = this.#function(node, scope);
+    const fn = this.#function(node, scope);
     const value = this.#expressions.callOrPath(node, scope);
-    const block = BLOCK_OF[known.yields];
+    const block = BLOCK_BY_RESULT_TYPE[fn.resultType];
     if (block === undefined) {
-      throw this.#fail(
+      throw this.#error(
         name,
-        `${word} gives neither a list nor true or false, so it can't open a block: write {{#if (${word} …)}} or {{#with (${word} …)}}`,
+        `${blockName} gives neither a list nor true or false, so it can't open a block: write {{#if (${blockName} …)}} or {{#with (${blockName} …)}}`,
       );
     }
     return { block, value };
@@ -135,55 +142,56 @@ class StrictPass {
 
   #function(node: hbs.AST.BlockStatement, scope: Scope): TemplateFunction {
     const name = node.path as hbs.AST.PathExpression;
-    const word = name.original;
+    const blockName = name.original;
     const parts = name.type === 'PathExpression' ? name.parts : undefined;
-    const bare = parts?.length === 1 && !name.data && !isScoped(name) && scope.find(word) === undefined;
-    const known = bare ? functions.get(word) : undefined;
-    if (known !== undefined) return known;
-    const unknown = `unknown block ${word}${bare ? didYouMean(word, [...BLOCKS, ...functions.keys()]) : ''}`;
-    if (bare && node.params.length > 0) throw this.#fail(name, unknown);
-    throw this.#fail(
+    const isBare =
+      parts?.length === 1 && !name.data && !isScoped(name) && scope.find(blockName) === undefined;
+    const fn = isBare ? functions.get(blockName) : undefined;
+    if (fn !== undefined) return fn;
+    const unknown = `unknown block ${blockName}${isBare ? didYouMean(blockName, [...BLOCKS, ...functions.keys()]) : ''}`;
+    if (isBare && node.params.length > 0) throw this.#error(name, unknown);
+    throw this.#error(
       name,
-      `${unknown}: for a value write {{#each ${word}}}, {{#if ${word}}} or {{#with ${word}}}`,
+      `${unknown}: for a value write {{#each ${blockName}}}, {{#if ${blockName}}} or {{#with ${blockName}}}`,
     );
   }
 
   #paramNames(node: hbs.AST.BlockStatement, block: Block): readonly string[] {
     const names = node.program?.blockParams ?? [];
-    const most = block === 'each' ? 2 : block === 'with' ? 1 : 0;
-    if (names.length > most) {
-      throw this.#fail(
+    const maxParams = block === 'each' ? 2 : block === 'with' ? 1 : 0;
+    if (names.length > maxParams) {
+      throw this.#error(
         node.path,
-        `${block} gives ${most} block parameters, not the ${names.length} of |${names.join(' ')}|`,
+        `${block} gives ${maxParams} block parameters, not the ${names.length} of |${names.join(' ')}|`,
       );
     }
     if ((node.inverse?.blockParams ?? []).length > 0)
-      throw this.#fail(node.path, 'an else part has no block parameters');
+      throw this.#error(node.path, 'an else part has no block parameters');
     if (new Set(names).size < names.length)
-      throw this.#fail(node.path, `|${names.join(' ')}| uses the same name twice`);
+      throw this.#error(node.path, `|${names.join(' ')}| uses the same name twice`);
     return names;
   }
 
-  #inner(block: Block, names: readonly string[], type: Static, scope: Scope): Scope {
-    const id = this.#blocks++;
+  #innerScope(block: Block, names: readonly string[], type: StaticType, scope: Scope): Scope {
+    const id = this.#nextBlockId++;
     switch (block) {
       case 'each':
-        return scope.loop(id, names, ITEM[type] ?? 'unknown');
+        return scope.loop(id, names, ITEM_TYPES[type] ?? 'unknown');
       case 'with':
         return scope.with(id, names, type);
       case 'if':
       case 'unless':
-        return scope.aside();
+        return scope.branch();
     }
   }
 
   #partial(node: hbs.AST.PartialStatement, scope: Scope): hbs.AST.Statement {
     const { name: nameNode } = node;
     const name = partialName(nameNode);
-    if (typeof name === 'object') throw this.#fail(nameNode, name.wrong);
+    if (typeof name === 'object') throw this.#error(nameNode, name.error);
     if (node.params.length > 1)
-      throw this.#fail(nameNode, `{{> ${name}}} takes 1 value at most, not ${node.params.length}`);
-    this.references.push({ name, site: this.#expressions.place(nameNode, name) });
+      throw this.#error(nameNode, `{{> ${name}}} takes 1 value at most, not ${node.params.length}`);
+    this.references.push({ name, site: this.#expressions.position(nameNode, name) });
     const [param] = node.params;
     const data =
       param === undefined ? this.#expressions.self(scope) : this.#expressions.expression(param, scope, false);
@@ -191,7 +199,7 @@ class StrictPass {
       text(pair.key),
       this.#expressions.expression(pair.value, scope, false).node,
     ]);
-    const site = this.#expressions.site(nameNode, `{{> ${name}}}`);
+    const site = this.#expressions.addSite(nameNode, `{{> ${name}}}`);
     return withoutLocation({
       ...node,
       name: path(name),
@@ -200,8 +208,8 @@ class StrictPass {
     });
   }
 
-  #fail(node: hbs.AST.Node, message: string): Error {
-    return failure(this.#expressions.place(node, ''), message);
+  #error(node: hbs.AST.Node, message: string): Error {
+    return templateError(this.#expressions.position(node, ''), message);
   }
 }
 
@@ -211,14 +219,14 @@ function isBlock(name: string): name is Block {
   return (BLOCKS as readonly string[]).includes(name);
 }
 
-/** See {@link bare} in ast.ts. */
+/** Removes a node's location, for the reason given in ast.ts. */
 function withoutLocation<T extends object>(node: T): hbs.AST.Statement {
   const { loc: _, ...rest } = node as T & { loc?: unknown };
   return rest as unknown as hbs.AST.Statement;
 }
 
-/** The block that a function opens, by its result. */
-const BLOCK_OF: Partial<Record<Yields, Block>> = {
+/** The block that `{{#function …}}` stands for, by the function's result type. */
+const BLOCK_BY_RESULT_TYPE: Partial<Record<ResultType, Block>> = {
   pairs: 'each',
   texts: 'each',
   numbers: 'each',
@@ -227,11 +235,15 @@ const BLOCK_OF: Partial<Record<Yields, Block>> = {
   operand: 'if',
 };
 
-const ITEM: Partial<Record<Static, Static>> = { pairs: 'pair', texts: 'text', numbers: 'number' };
+const ITEM_TYPES: Partial<Record<StaticType, StaticType>> = {
+  pairs: 'pair',
+  texts: 'text',
+  numbers: 'number',
+};
 
-const NOT_A_LIST: readonly Static[] = ['pair', 'text', 'number', 'boolean'];
+const NON_ITERABLE_TYPES: readonly StaticType[] = ['pair', 'text', 'number', 'boolean'];
 
-const UNPRINTABLE: Partial<Record<Static, string>> = {
+const UNPRINTABLE: Partial<Record<StaticType, string>> = {
   pair: 'a pair: print its .key or its .value',
   pairs: 'a list: loop over it with {{#each …}}',
   texts: 'a list: loop over it with {{#each …}}, or print (join … ",")',

@@ -2,14 +2,14 @@ import { assert } from '../../../../lib/index.js';
 import { FunctionError } from '../../function.js';
 import type { RenderContext, RenderResult, Template } from '../../types.js';
 import { newMap } from '../../values.js';
-import { helperNames, makeHelpers } from './helpers.js';
+import { createHelpers, helperNames } from './helpers.js';
 import { Handlebars } from './parse.js';
-import { checkedName } from './partial-name.js';
-import { Run } from './run.js';
-import { located, type Sites } from './sites.js';
+import { validatePartialName } from './partial-name.js';
+import { HandlebarsRun } from './run.js';
+import { type Sites, withPosition } from './sites.js';
 
 /** Compiled code, in the form in which Handlebars calls partials. */
-type Code = (context: unknown, options: object) => string;
+type CompiledProgram = (context: unknown, options: object) => string;
 
 /** Restricts templates to own properties. */
 const NO_PROTOTYPES = {
@@ -25,15 +25,15 @@ const COMPILE_OPTIONS: CompileOptions = {
 };
 
 /** Compiles a strict tree immediately instead of on first use. */
-function compileProgram(program: hbs.AST.Program): Code {
-  const compiled = Handlebars.compile(program, COMPILE_OPTIONS) as unknown as Code & {
+function compileProgram(program: hbs.AST.Program): CompiledProgram {
+  const compiled = Handlebars.compile(program, COMPILE_OPTIONS) as unknown as CompiledProgram & {
     _setup(options: object): void;
   };
   compiled._setup({ partial: true });
   return compiled;
 }
 
-/** Compiles the strict trees of a template and of its partials by name. */
+/** Compiles the strict syntax trees of a template and of its partials, which `programs` has by name. */
 export function handlebarsTemplate(
   files: readonly string[],
   main: hbs.AST.Program,
@@ -41,23 +41,23 @@ export function handlebarsTemplate(
   sites: Sites,
 ): Template {
   const start = { file: files[0] ?? '', line: 1, column: 1, text: '' };
-  let running: Run | undefined;
-  const current = (): Run => {
-    assert(running !== undefined, 'a helper was called outside of a render');
-    return running;
+  let activeRun: HandlebarsRun | undefined;
+  const currentRun = (): HandlebarsRun => {
+    assert(activeRun !== undefined, 'a helper was called outside of a render');
+    return activeRun;
   };
-  const helpers = makeHelpers(current, sites);
-  const partials: Record<string, Code> = Object.create(null);
-  let code: Code;
+  const helpers = createHelpers(currentRun, sites);
+  const partials: Record<string, CompiledProgram> = Object.create(null);
+  let code: CompiledProgram;
   try {
     code = compileProgram(main);
-    for (const [name, program] of programs) partials[name] = asPartial(compileProgram(program), current);
+    for (const [name, program] of programs) partials[name] = asPartial(compileProgram(program), currentRun);
   } catch (error) {
-    throw located(error, start, 'the template cannot be compiled');
+    throw withPosition(error, start, 'the template cannot be compiled');
   }
 
   function render(context: RenderContext): RenderResult {
-    if (running !== undefined) throw new Error('a template was rendered from within its own render');
+    if (activeRun !== undefined) throw new Error('a template was rendered from within its own render');
     const data = Object.assign(Object.create(null), {
       revision: context.keys.revision,
       src: context.src,
@@ -70,29 +70,29 @@ export function handlebarsTemplate(
     // With `partial: true`, Handlebars uses the helpers as they are. Otherwise it would wrap each of them again for
     // every render, add its own, and create a `root` that templates could access.
     const options = { partial: true, helpers, partials, data, hooks: {}, protoAccessControl: NO_PROTOTYPES };
-    running = new Run(context, (name, value) => {
-      const checked = checkedName(name);
-      const partial = typeof checked === 'string' ? partials[checked] : undefined;
+    activeRun = new HandlebarsRun(context, (name, value) => {
+      const partialPath = validatePartialName(name);
+      const partial = typeof partialPath === 'string' ? partials[partialPath] : undefined;
       if (partial === undefined) throw new FunctionError(`there is no ${name}`);
-      current().enterPartial();
+      currentRun().enterPartial();
       return partial(value === undefined ? newMap([]) : value, options);
     });
     try {
-      return running.complete(
+      return activeRun.complete(
         () => code(newMap([]), options),
-        (error) => located(error, start, 'render'),
+        (error) => withPosition(error, start, 'render'),
       );
     } finally {
-      running = undefined;
+      activeRun = undefined;
     }
   }
 
   return { files, render };
 }
 
-function asPartial(code: Code, current: () => Run): Code {
+function asPartial(code: CompiledProgram, currentRun: () => HandlebarsRun): CompiledProgram {
   return (context, options) => {
-    const run = current();
+    const run = currentRun();
     try {
       const text = code(context, options);
       run.reserve(text.length);

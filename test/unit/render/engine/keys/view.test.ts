@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
-import { mirrorOf } from '../../template/support.js';
+import { createMirror } from '../../template/support.js';
 
 const keys = {
   '/prod': 'root',
@@ -15,9 +15,9 @@ const keys = {
   '/production/services/web/a': 'other',
   '/top': '6',
 };
-const all = (): MirrorView => new MirrorView(mirrorOf(keys), { prefix: '', subtrees: [''] });
+const all = (): MirrorView => new MirrorView(createMirror(keys), { prefix: '', subtrees: [''] });
 const prod = (subtrees: readonly string[] = ['/prod']): MirrorView =>
-  new MirrorView(mirrorOf(keys), { prefix: '/prod', subtrees });
+  new MirrorView(createMirror(keys), { prefix: '/prod', subtrees });
 const names = (view: MirrorView, pattern: string): string[] => view.glob(pattern).map((pair) => pair.key);
 
 describe('order', () => {
@@ -26,7 +26,7 @@ describe('order', () => {
   const of = (prefix: string): MirrorView => {
     const leaves = sorted.map((name) => [`${prefix}/l/${name}`, name]);
     const directories = sorted.map((name) => [`${prefix}/f/${name}/x`, name]);
-    const mirror = mirrorOf(
+    const mirror = createMirror(
       Object.fromEntries([...leaves, ...directories, [`${prefix}/~`, ''], [prefix || '/', '']]),
     );
     return new MirrorView(mirror, { prefix, subtrees: [prefix] });
@@ -166,7 +166,7 @@ describe('dependencies', () => {
         (present, changed, [kind, of], prefix, inside) => {
           const subtrees = inside.length === 0 ? [prefix] : inside.map((path) => prefix + path);
           const ask = (store: readonly string[]): [string, MirrorView] => {
-            const mirror = mirrorOf(Object.fromEntries(store.map((name) => [name, 'v'])));
+            const mirror = createMirror(Object.fromEntries(store.map((name) => [name, 'v'])));
             const view = new MirrorView(mirror, { prefix, subtrees });
             return [JSON.stringify(view[kind](of) ?? null), view];
           };

@@ -12,7 +12,7 @@ const run = promisify(execFile);
 const nginx = peer('nginx') ?? '';
 const haproxy = peer('haproxy') ?? '';
 
-/** Without validation, nginx or HAProxy would refuse the file for each of these, or read more than a server from it. */
+/** Without validation, nginx or HAProxy would reject the file for each of these keys, or read more than a server from it. */
 const BAD: Readonly<Record<string, string>> = {
   '/services/web/flag': '127.0.0.1:1 backup',
   '/services/web/line': '127.0.0.1:1\n',
@@ -61,34 +61,34 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
-async function file(name: string, text: string): Promise<string> {
+async function writeScratchFile(name: string, text: string): Promise<string> {
   const path = join(directory, name);
   await writeFile(path, text);
   return path;
 }
 
-async function sample(name: string, setup: RenderSetup): Promise<string> {
+async function renderSample(name: string, setup: RenderSetup): Promise<string> {
   const text = await readFile(join('templates', name), 'utf8');
   return name.endsWith('.tmpl') ? renderGo(text, setup) : render(text, setup);
 }
 
-describe.each(Object.entries(STORES))('the samples, from a store that is or has: %s', (_, keys) => {
+describe.each(Object.entries(STORES))('the sample templates with these keys: %s', (_, keys) => {
   test.skipIf(nginx === '')('nginx accepts nginx.conf', async () => {
-    const path = await file('nginx.conf', await sample('nginx.conf.tmpl', { keys }));
+    const path = await writeScratchFile('nginx.conf', await renderSample('nginx.conf.tmpl', { keys }));
     const { stderr } = await run(nginx, ['-p', directory, '-t', '-c', path]);
     expect(stderr).toContain('test is successful');
   });
 
   test.skipIf(haproxy === '')('haproxy accepts haproxy.cfg', async () => {
-    const path = await file('haproxy.cfg', await sample('haproxy.cfg.hbs', { keys }));
+    const path = await writeScratchFile('haproxy.cfg', await renderSample('haproxy.cfg.hbs', { keys }));
     await run(haproxy, ['-c', '-f', path]);
   });
 });
 
 test('every instance is in both samples', async () => {
   const keys = STORES['many services'] ?? {};
-  const forNginx = await sample('nginx.conf.tmpl', { keys });
-  const forHaproxy = await sample('haproxy.cfg.hbs', { keys });
+  const forNginx = await renderSample('nginx.conf.tmpl', { keys });
+  const forHaproxy = await renderSample('haproxy.cfg.hbs', { keys });
   for (const [key, value] of Object.entries(keys)) {
     const name = key.slice(key.lastIndexOf('/') + 1);
     expect(forNginx).toContain(`    server ${value}; # ${name}\n`);
@@ -104,7 +104,9 @@ test('the samples change with their keys only, not with the revision: an unchang
 
 test.each(['nginx.conf.tmpl', 'haproxy.cfg.hbs'])('bad registrations leave no trace in %s', async (name) => {
   const good = { '/services/web/a': '127.0.0.1:8001' };
-  expect(await sample(name, { keys: { ...good, ...BAD } })).toBe(await sample(name, { keys: good }));
+  expect(await renderSample(name, { keys: { ...good, ...BAD } })).toBe(
+    await renderSample(name, { keys: good }),
+  );
 });
 
 const MANUAL = `{{#each (lsdir "/services") as |service|}}

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { goFunctions } from '../../../../../src/render/template/engines/gotemplate/functions.js';
-import type { Run } from '../../../../../src/render/template/engines/gotemplate/run.js';
+import type { GoRun } from '../../../../../src/render/template/engines/gotemplate/run.js';
 import { functions } from '../../../../../src/render/template/functions/registry.js';
 import { Float64, KeyValue, newMap, Time, type Value } from '../../../../../src/render/template/values.js';
 import { callWith, contextFor, go } from './support.js';
@@ -11,7 +11,7 @@ const plain = (value: Value): unknown =>
     JSON.stringify(value, (_, item: unknown) => (item instanceof Float64 ? item.value : item)) ?? 'null',
   );
 
-test('the registry has what confd, its active fork and consul-template have', () => {
+test('the registry has the functions of confd, its maintained fork and consul-template', () => {
   const names =
     'exists get gets getv getvs ls lsdir base dir split join replace toUpper toLower contains trimSuffix trimPrefix ' +
     'json jsonArray map base64Encode base64Decode parseBool atoi getenv datetime fileExists add sub mul div mod seq ' +
@@ -36,14 +36,14 @@ describe('store', () => {
     expect(callWith(store, 'get', '/a/x')).toEqual(new KeyValue('/a/x', '2'));
     expect(() => callWith(store, 'get', '/foo')).toThrow(/^key does not exist: \/foo$/);
   });
-  test('getv and its default, which may be empty and does not stand in for an empty value', () => {
+  test('getv and its default, which may be empty and does not replace an empty value', () => {
     expect(callWith(store, 'getv', '/a/x', 'd')).toBe('2');
     expect(callWith(store, 'getv', '/no', 'd')).toBe('d');
     expect(callWith(store, 'getv', '/no', '')).toBe('');
     expect(callWith(store, 'getv', '/b', 'd')).toBe('');
     expect(() => callWith(store, 'getv', '/foo')).toThrow(/^key does not exist: \/foo$/);
   });
-  test('gets by key, getvs by value', () => {
+  test('gets sorts by key, getvs by value', () => {
     expect(callWith(store, 'gets', '/a/*')).toEqual([new KeyValue('/a/x', '2'), new KeyValue('/a/y', '10')]);
     expect(callWith(store, 'getvs', '/a/*')).toEqual(['10', '2']);
     expect(callWith(store, 'gets', '/no/*')).toEqual([]);
@@ -54,7 +54,7 @@ describe('store', () => {
     expect(callWith(store, 'ls', '/a/x')).toEqual(['x']);
     expect(callWith(store, 'lsdir', '/a')).toEqual(['d']);
   });
-  test("confd's answers at the top are for Go templates; Handlebars gets what one expects", () => {
+  test("at the root, Go templates keep confd's quirks and Handlebars lists everything", () => {
     expect(callWith(store, 'ls', '/')).toEqual(['b', 'top']);
     expect(callWith(store, 'ls', '')).toEqual([]);
     expect(callWith(store, 'lsdir', '/')).toEqual([]);
@@ -113,7 +113,7 @@ describe('strings and paths', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     expect(() => go('repeat', -1, 'a')).toThrow('negative');
     expect(() => callWith(contextFor('handlebars'), 'indent', -1, 'a')).toThrow(
       'an indentation of -1 is negative',
@@ -144,7 +144,7 @@ describe('numbers', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toStrictEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     expect(() => go('div', 1, 0)).toThrow('integer divide by zero');
     expect(() => go('mod', 1, 0)).toThrow('integer divide by zero');
     expect(() => go('add', Number.MAX_SAFE_INTEGER, 1)).toThrow('2^53');
@@ -215,7 +215,7 @@ describe('data', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     expect(() => go('index', ['a'], 1)).toThrow('index out of range: 1');
     expect(() => go('index', ['a'], 'x')).toThrow('indexed by a whole number');
     expect(() => go('index', 5, 0)).toThrow("can't be indexed");
@@ -223,7 +223,7 @@ describe('data', () => {
     expect(() => go('parseBool', 'yes')).toThrow('invalid syntax');
     expect(() => go('sortByLength', [1])).toThrow('a list of texts');
   });
-  test('reverse leaves its argument as it was', () => {
+  test('reverse doesn’t modify its argument', () => {
     const list = [1, 2];
     go('reverse', list);
     expect(list).toEqual([1, 2]);
@@ -261,28 +261,28 @@ describe('logic', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     const strict = contextFor('handlebars');
     expect(callWith(strict, 'eq', 1, new Float64(1))).toBe(true);
     expect(() => callWith(strict, 'eq', 'a', 1)).toThrow("can't be compared with the number 1");
     expect(() => callWith(strict, 'lt', true, false)).toThrow('invalid type for comparison');
     expect(() => callWith(strict, 'eq', [1], [1])).toThrow("a list can't be compared");
   });
-  test('the texts false and 0 are true in Go, as they are there, and refused in Handlebars', () => {
-    expect(goFunctions.get('not')?.run(contextFor('go') as Run, ['false'])).toBe(false);
+  test('the texts false and 0 are true in Go templates, and rejected in Handlebars', () => {
+    expect(goFunctions.get('not')?.run(contextFor('go') as GoRun, ['false'])).toBe(false);
     expect(() => callWith(contextFor('handlebars'), 'not', 'false')).toThrow('parseBool');
   });
 });
 
 describe('environment and time', () => {
   const context = contextFor('go', { env: { A: 'x', EMPTY: '' } });
-  test('getenv: the default also stands in for an empty variable', () => {
+  test('getenv: the default also replaces an empty variable', () => {
     expect(callWith(context, 'getenv', 'A', 'd')).toBe('x');
     expect(callWith(context, 'getenv', 'EMPTY', 'd')).toBe('d');
     expect(callWith(context, 'getenv', 'NONE')).toBe('');
     expect(callWith(context, 'getenv', 'toString', 'd')).toBe('d');
   });
-  test('datetime stands still', () => {
+  test('datetime is constant during a render', () => {
     expect(callWith(context, 'datetime')).toEqual(new Time(Date.UTC(2015, 0, 23, 13, 34, 56, 93)));
     expect(go('print', go('datetime'))).toBe('2015-01-23 13:34:56.093 +0000 UTC');
     expect(go('datetime', 'Jan 2, 2006 at 3:04pm (MST)')).toBe('Jan 23, 2015 at 1:34pm (UTC)');

@@ -8,7 +8,7 @@ const hbs = (name: string, ...args: readonly Value[]): Value =>
   callWith(contextFor('handlebars'), name, ...args);
 const float = (value: number): Float64 => new Float64(value);
 
-describe('Handlebars makes no difference between whole numbers and those of JSON', () => {
+describe('Handlebars doesn’t distinguish integers from JSON numbers', () => {
   test.each(['print', 'html', 'js', 'urlquery'])(
     '%s shows them as {{x}} does, without an exponent',
     async (name) => {
@@ -21,7 +21,7 @@ describe('Handlebars makes no difference between whole numbers and those of JSON
     },
   );
 
-  test('print still puts blanks between numbers, and none beside text', () => {
+  test('print still puts spaces between numbers, and none beside text', () => {
     expect(hbs('print', float(1_000_000), 2, 'a', float(3))).toBe('1000000 2a3');
     expect(hbs('println', float(1_000_000), 'a')).toBe('1000000 a\n');
   });
@@ -30,11 +30,11 @@ describe('Handlebars makes no difference between whole numbers and those of JSON
     expect(hbs('printf', '%x %X %x', float(255), float(255), '1')).toBe('ff FF 31');
   });
 
-  test('join takes them', () => {
+  test('join accepts both', () => {
     expect(hbs('join', [float(80), float(2.5), 3, 'x'], ',')).toBe('80,2.5,3,x');
   });
 
-  test('index and loop take them, and the text of a whole number', () => {
+  test('index and loop accept both, and an integer as text', () => {
     const list = ['a', 'b'];
     expect(hbs('index', list, float(1))).toBe('b');
     expect(hbs('index', list, '1')).toBe('b');
@@ -45,7 +45,7 @@ describe('Handlebars makes no difference between whole numbers and those of JSON
     expect(() => go('loop', float(2))).toThrow('a whole number was expected');
   });
 
-  test('index says what it was to go into', () => {
+  test('an error of index names the value that was indexed', () => {
     expect(() => hbs('index', newMap([]), 'x', 'y')).toThrow(
       'an absent value can\'t be indexed by the text "y"',
     );
@@ -60,15 +60,15 @@ describe('order', () => {
   });
 });
 
-describe('sentences', () => {
-  test('a function names itself once', async () => {
-    for (const [call, sentence] of [
+describe('error messages', () => {
+  test('the name of the function appears once', async () => {
+    for (const [call, message] of [
       ['(parseInt "x")', 't.hbs:1:3: parseInt: strconv.ParseInt: parsing "x": invalid syntax'],
       ['(parseFloat "x")', 't.hbs:1:3: parseFloat: strconv.ParseFloat: parsing "x": invalid syntax'],
       ['(toTOML "x")', 't.hbs:1:3: toTOML: a map was expected, not the text "x"'],
       ['(index (loop "x") 0)', 't.hbs:1:10: loop: a whole number was expected, not the text "x"'],
     ] as const) {
-      expect(await renderError(`{{${call.slice(1, -1)}}}`)).toBe(sentence);
+      expect(await renderError(`{{${call.slice(1, -1)}}}`)).toBe(message);
     }
     const keys = { '/x/a': '1', '/x/a/b': '2' };
     expect(await renderError('{{toJson (explode (tree "/x"))}}', { keys })).toBe(
@@ -81,20 +81,20 @@ describe('sentences', () => {
     ['{\n  "a": 1,\n  }', 'not valid JSON at line 3, column 3'],
     ['db1,db2', 'not valid JSON at line 1, column 1'],
     ['{"é": x}', 'not valid JSON at line 1, column 7'],
-    ['{"a"', 'not valid JSON: it ends too early'],
-    ['', 'not valid JSON: it ends too early'],
-  ])('where %j is no JSON', (text, sentence) => {
-    expect(() => hbs('fromJson', text)).toThrow(new RegExp(`^${sentence}$`));
+    ['{"a"', 'not valid JSON: unexpected end of input'],
+    ['', 'not valid JSON: unexpected end of input'],
+  ])('invalid JSON %j is reported with its position', (text, message) => {
+    expect(() => hbs('fromJson', text)).toThrow(new RegExp(`^${message}$`));
   });
 
-  test('a fault of YAML ends with its place', () => {
+  test('a YAML error ends with its position', () => {
     expect(() => hbs('parseYAML', 'a: [1')).toThrow(/at line 1, column 6$/);
   });
 
-  test('a key without its slash is told so', async () => {
-    const sentence = 'key does not exist: app/name: a key begins with a slash, as in "/app/name"';
-    expect(await renderError('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(sentence);
-    expect(await renderError('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(sentence);
+  test('a key without a leading slash gets a hint', async () => {
+    const message = 'key does not exist: app/name: a key begins with a slash, as in "/app/name"';
+    expect(await renderError('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(message);
+    expect(await renderError('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(message);
     expect(() => go('getv', 'app/name')).toThrow(/^key does not exist: app\/name$/);
     expect(await render('{{getv "app/name" "d"}}')).toBe('d');
   });

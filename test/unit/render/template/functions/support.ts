@@ -21,13 +21,13 @@ export function contextFor(language: 'handlebars' | 'go', setup: RenderSetup = {
   };
 }
 
-/** Calls a function as Go's engine does; its arguments have their parameters' types already. */
+/** Calls a function of the registry for a Go template. The arguments must already have their parameters' types. */
 export function go(name: string, ...args: readonly Value[]): Value {
   return callWith(contextFor('go'), name, ...args);
 }
 
 export function callWith(context: FunctionContext, name: string, ...args: readonly Value[]): Value {
-  const known = functions.get(name);
-  if (known === undefined) throw new Error(`there is no function ${name}`);
-  return known.run(context, args);
+  const fn = functions.get(name);
+  if (fn === undefined) throw new Error(`there is no function ${name}`);
+  return fn.run(context, args);
 }

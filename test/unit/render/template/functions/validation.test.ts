@@ -19,7 +19,7 @@ describe.each([
     return (await compile(source)).render({ ...renderContext({}), keys: view });
   }
 
-  test('a skipped key is named once, as it is in the store, and its value never', async () => {
+  test('a skipped key is reported once, with its prefix and without its value', async () => {
     const call = '{{len (validGets "/s/*" "port")}}';
     expect(await render(call + call, { '/s/a': '80', '/s/b': 'SECRET' })).toEqual({
       text: '11',

@@ -1,8 +1,8 @@
 import { FunctionError } from '../../../function.js';
-import { asInt } from '../../../values.js';
-import { goFunction } from './go-function.js';
+import { normalizeInt } from '../../../values.js';
+import { goFunction } from '../signature.js';
 
-/** Each operation for numbers, and for what they can't represent exactly. */
+/** Each operation has a fast version for safe integers and an exact version for the rest of the 64-bit range. */
 const OPERATIONS: readonly [
   name: string,
   fast: (a: number, b: number) => number,
@@ -26,6 +26,6 @@ export const arithmeticBuiltins = OPERATIONS.map(([name, fast, exact]) =>
       // Adding 0 turns -0 into 0.
       if (Number.isSafeInteger(result)) return result + 0;
     }
-    return asInt(BigInt.asIntN(64, exact(BigInt(a), BigInt(b))));
+    return normalizeInt(BigInt.asIntN(64, exact(BigInt(a), BigInt(b))));
   }),
 );

@@ -1,33 +1,33 @@
 import { byteLength, bytesOf, byteText } from '../../../../../lib/text/index.js';
+import { typeName } from '../../../fmt/format.js';
 import { FunctionError } from '../../../function.js';
-import { typeName } from '../../../text/format/format.js';
 import { isAbsent, isList, isMap, listType, typedList, Uint, type Value } from '../../../values.js';
-import { goFunction } from './go-function.js';
+import { goFunction } from '../signature.js';
 
-/** Checks an index; `capacity` itself is a valid value. */
-function position(index: Value, capacity: number): number {
-  const place = index instanceof Uint ? index.value : index;
-  if (isAbsent(place)) throw new FunctionError('cannot index slice/array with nil');
-  if (typeof place === 'bigint') throw new FunctionError(`index out of range: ${place}`);
-  if (typeof place !== 'number' || !Number.isInteger(place)) {
-    throw new FunctionError(`cannot index slice/array with type ${typeName(place)}`);
+/** Returns an index as a number from 0 to `capacity` inclusive, or throws Go's error. */
+function checkIndex(index: Value, capacity: number): number {
+  const position = index instanceof Uint ? index.value : index;
+  if (isAbsent(position)) throw new FunctionError('cannot index slice/array with nil');
+  if (typeof position === 'bigint') throw new FunctionError(`index out of range: ${position}`);
+  if (typeof position !== 'number' || !Number.isInteger(position)) {
+    throw new FunctionError(`cannot index slice/array with type ${typeName(position)}`);
   }
-  if (place < 0 || place > capacity) throw new FunctionError(`index out of range: ${place}`);
-  return place;
+  if (position < 0 || position > capacity) throw new FunctionError(`index out of range: ${position}`);
+  return position;
 }
 
-function element(item: Value, index: Value): Value {
+function indexOnce(item: Value, index: Value): Value {
   if (isAbsent(item)) throw new FunctionError('index of nil pointer');
   if (typeof item === 'string') {
     const bytes = bytesOf(item);
-    const byte = bytes[position(index, bytes.length)];
+    const byte = bytes[checkIndex(index, bytes.length)];
     if (byte === undefined) throw new FunctionError('reflect: string index out of range');
     return new Uint(byte, 8);
   }
   if (isList(item)) {
-    const place = position(index, item.length);
-    if (place === item.length) throw new FunctionError('reflect: slice index out of range');
-    return item[place];
+    const position = checkIndex(index, item.length);
+    if (position === item.length) throw new FunctionError('reflect: slice index out of range');
+    return item[position];
   }
   if (!isMap(item)) throw new FunctionError(`can't index item of type ${typeName(item)}`);
   if (isAbsent(index)) throw new FunctionError('value is nil; should be of type string');
@@ -46,7 +46,7 @@ function slice(item: Value, indexes: readonly Value[]): Value {
     throw new FunctionError(`can't slice item of type ${typeName(item)}`);
   }
   const { length } = content;
-  const [from = 0, to = length, capacity = length] = indexes.map((index) => position(index, length));
+  const [from = 0, to = length, capacity = length] = indexes.map((index) => checkIndex(index, length));
   if (from > to) throw new FunctionError(`invalid slice index: ${from} > ${to}`);
   if (to > capacity) throw new FunctionError(`invalid slice index: ${to} > ${capacity}`);
   if (Buffer.isBuffer(content)) return byteText(content.subarray(from, to));
@@ -56,7 +56,7 @@ function slice(item: Value, indexes: readonly Value[]): Value {
 export const collectionBuiltins = [
   goFunction('index', ['value', 'value...'], (_, [item, ...indexes]) => {
     if (isAbsent(item)) throw new FunctionError('index of untyped nil');
-    return indexes.reduce<Value>(element, item);
+    return indexes.reduce<Value>(indexOnce, item);
   }),
   goFunction('slice', ['value', 'value...'], (_, [item, ...indexes]) => slice(item, indexes)),
   goFunction('len', ['value'], (_, [item]) => {
@@ -67,8 +67,8 @@ export const collectionBuiltins = [
     if (isMap(item)) return Object.keys(item).length;
     throw new FunctionError(`len of type ${typeName(item)}`);
   }),
-  // As in confd, lists of these two types are changed themselves, and other values are returned unchanged. Unlike in
-  // confd, other lists, such as the results of gets, are reversed as well.
+  // As in confd, []string and []memkv.KVPair are reversed in place, and values that aren't lists are returned
+  // unchanged. Unlike in confd, other lists, such as the results of `gets`, are reversed too.
   goFunction('reverse', ['interface {}'], (_, [list]) => {
     if (!isList(list)) return list;
     const type = listType(list);

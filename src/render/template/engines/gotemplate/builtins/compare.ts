@@ -1,7 +1,7 @@
 import { compareBytes } from '../../../../../lib/text/index.js';
+import { typeName } from '../../../fmt/format.js';
+import { sprintf } from '../../../fmt/printf.js';
 import { FunctionError } from '../../../function.js';
-import { typeName } from '../../../text/format/format.js';
-import { sprintf } from '../../../text/format/printf.js';
 import {
   Complex128,
   Float64,
@@ -12,12 +12,15 @@ import {
   Uint,
   type Value,
 } from '../../../values.js';
-import { type GoFunction, goFunction } from './go-function.js';
+import { type GoFunction, goFunction } from '../signature.js';
+
+/** Maximum length of a value in an error message. */
+const MAX_SHOWN_LENGTH = 1_000_000;
 
 /** The kinds that Go's comparison functions distinguish. */
-type Kind = 'bool' | 'complex' | 'int' | 'float' | 'string' | 'uint' | 'invalid';
+type BasicKind = 'bool' | 'complex' | 'int' | 'float' | 'string' | 'uint' | 'invalid';
 
-function kindOf(value: Value): Kind {
+function basicKind(value: Value): BasicKind {
   if (typeof value === 'boolean') return 'bool';
   if (typeof value === 'string') return 'string';
   if (typeof value === 'bigint') return 'int';
@@ -27,16 +30,16 @@ function kindOf(value: Value): Kind {
   return value instanceof Complex128 ? 'complex' : 'invalid';
 }
 
-function numberOf(value: Value): number | bigint {
+function numericValue(value: Value): number | bigint {
   if (value instanceof Float64 || value instanceof Uint) return value.value;
   return value as number | bigint;
 }
 
 function equal(a: Value, b: Value): boolean {
-  const kind = kindOf(a);
-  const other = kindOf(b);
-  if (kind !== other) {
-    if (isWhole(kind) && isWhole(other)) return sameNumber(a, b);
+  const kind = basicKind(a);
+  const otherKind = basicKind(b);
+  if (kind !== otherKind) {
+    if (isInteger(kind) && isInteger(otherKind)) return sameNumber(a, b);
     if (isAbsent(a) || isAbsent(b)) return false;
     throw new FunctionError('incompatible types for comparison');
   }
@@ -52,47 +55,44 @@ function equal(a: Value, b: Value): boolean {
 /** Structs are equal if their fields are. Lists and maps can only be compared with nil. */
 function sameStruct(a: Value, b: Value): boolean {
   if (isAbsent(a) || isAbsent(b)) return isAbsent(a) && isAbsent(b);
-  if (shapeOf(a) !== shapeOf(b)) {
-    const shown = sprintf('%s: %s, %s: %v', [a, typeName(a), typeName(b), b], undefined, MAX_SHOWN);
+  if (reflectKind(a) !== reflectKind(b)) {
+    const shown = sprintf('%s: %s, %s: %v', [a, typeName(a), typeName(b), b], undefined, MAX_SHOWN_LENGTH);
     throw new FunctionError(`non-comparable types ${shown.text}`);
   }
   if (a instanceof KeyValue && b instanceof KeyValue) return a.key === b.key && a.value === b.value;
   if (a instanceof Time && b instanceof Time) return a.unixMs === b.unixMs;
   if (a instanceof ServiceRecord) return a === b;
   throw new FunctionError(
-    `non-comparable type ${sprintf('%s', [b], undefined, MAX_SHOWN).text}: ${typeName(b)}`,
+    `non-comparable type ${sprintf('%s', [b], undefined, MAX_SHOWN_LENGTH).text}: ${typeName(b)}`,
   );
 }
 
-/** Maximum length of a value in an error. */
-const MAX_SHOWN = 1_000_000;
-
 /** Returns Go's reflect kind of a value that isn't of a basic type. */
-function shapeOf(value: Value): string {
+function reflectKind(value: Value): string {
   if (value instanceof KeyValue || value instanceof Time) return 'struct';
   if (value instanceof ServiceRecord) return 'pointer';
   return Array.isArray(value) ? 'slice' : 'map';
 }
 
-function isWhole(kind: Kind): boolean {
+function isInteger(kind: BasicKind): boolean {
   return kind === 'int' || kind === 'uint';
 }
 
 function sameNumber(a: Value, b: Value): boolean {
   // A number and a bigint are never equal, because only safe integers are stored as numbers.
-  return numberOf(a) === numberOf(b);
+  return numericValue(a) === numericValue(b);
 }
 
 function less(a: Value, b: Value): boolean {
-  const kind = kindOf(a);
-  const other = kindOf(b);
-  if (kind === 'invalid' || other === 'invalid') throw new FunctionError('invalid type for comparison');
-  if (kind !== other && !(isWhole(kind) && isWhole(other))) {
+  const kind = basicKind(a);
+  const otherKind = basicKind(b);
+  if (kind === 'invalid' || otherKind === 'invalid') throw new FunctionError('invalid type for comparison');
+  if (kind !== otherKind && !(isInteger(kind) && isInteger(otherKind))) {
     throw new FunctionError('incompatible types for comparison');
   }
   if (kind === 'bool' || kind === 'complex') throw new FunctionError('invalid type for comparison');
   if (typeof a === 'string' && typeof b === 'string') return compareBytes(a, b) < 0;
-  return numberOf(a) < numberOf(b);
+  return numericValue(a) < numericValue(b);
 }
 
 const lessOrEqual = (a: Value, b: Value): boolean => less(a, b) || equal(a, b);

@@ -1,12 +1,12 @@
+import { formatPlain } from '../../../fmt/format.js';
+import { sprint, sprintf, sprintln } from '../../../fmt/printf.js';
 import { escapeHtml, escapeJs, escapeQuery } from '../../../functions/print.js';
-import { formatPlain } from '../../../text/format/format.js';
-import { sprint, sprintf, sprintln } from '../../../text/format/printf.js';
-import { isTrue, type Value } from '../../../values.js';
-import type { Run } from '../run.js';
-import { type GoFunction, goFunction } from './go-function.js';
+import { isTruthy, type Value } from '../../../values.js';
+import type { GoRun } from '../run.js';
+import { type GoFunction, goFunction } from '../signature.js';
 
 /** Returns the input of html, js and urlquery: formatted like print, but with `<no value>` for nil. */
-function plain(run: Run, args: readonly Value[]): string {
+function escaperInput(run: GoRun, args: readonly Value[]): string {
   const [only] = args;
   if (args.length === 1 && typeof only === 'string') return only;
   return sprint(
@@ -17,8 +17,8 @@ function plain(run: Run, args: readonly Value[]): string {
 
 function escaper(name: string, encode: (text: string) => string): GoFunction {
   return goFunction(name, ['interface {}...'], (run, args) => {
-    const text = plain(run, args);
-    // Reserves only once: the output is at most six times as long.
+    const text = escaperInput(run, args);
+    // Reserving the input's length is enough to bound the allocation: escaping makes a text at most six times as long.
     run.reserve(text.length);
     return encode(text);
   });
@@ -35,11 +35,11 @@ export const textBuiltins = [
   escaper('html', escapeHtml),
   escaper('js', escapeJs),
   escaper('urlquery', escapeQuery),
-  goFunction('not', ['value'], (_, [value]) => !isTrue(value)),
+  goFunction('not', ['value'], (_, [value]) => !isTruthy(value)),
 ];
 
 /** Formats a value as an action prints it. */
-export function printed(run: Run, value: Value): string {
+export function printValue(run: GoRun, value: Value): string {
   if (typeof value === 'string') return value;
   return value === undefined || value === null ? '<no value>' : formatPlain(value, run.maxSize);
 }

@@ -1,16 +1,16 @@
 import { goQuote } from '../../../../../lib/text/index.js';
 import type { NumberLiteral } from './numbers.js';
 
-/** Position of a node: `at` is the offset to which errors refer. */
-interface Place {
-  readonly at: number;
+/** A node at which errors can be reported. `offset` counts UTF-16 code units from the start of the file. */
+interface Positioned {
+  readonly offset: number;
 }
 
-export interface TextNode extends Place {
+export interface TextNode extends Positioned {
   readonly type: 'text';
   readonly text: string;
 }
-export interface ActionNode extends Place {
+export interface ActionNode extends Positioned {
   readonly type: 'action';
   readonly pipe: PipeNode;
 }
@@ -20,7 +20,7 @@ export interface BranchNode {
   readonly list: Statements;
   readonly elseList: Statements;
 }
-export interface TemplateNode extends Place {
+export interface TemplateNode extends Positioned {
   readonly type: 'template';
   readonly name: string;
   readonly pipe: PipeNode | undefined;
@@ -31,51 +31,51 @@ export interface JumpNode {
 export type StatementNode = TextNode | ActionNode | BranchNode | TemplateNode | JumpNode;
 export type Statements = readonly StatementNode[];
 
-export interface PipeNode extends Place {
+export interface PipeNode extends Positioned {
   readonly type: 'pipe';
   readonly assigns: boolean;
   readonly variables: readonly VariableNode[];
   readonly commands: readonly CommandNode[];
 }
-export interface CommandNode extends Place {
+export interface CommandNode extends Positioned {
   readonly type: 'command';
   readonly operands: readonly [OperandNode, ...OperandNode[]];
 }
-export interface IdentifierNode extends Place {
+export interface IdentifierNode extends Positioned {
   readonly type: 'identifier';
   readonly name: string;
 }
 /** A variable with optional fields, such as `$x.Field`. */
-export interface VariableNode extends Place {
+export interface VariableNode extends Positioned {
   readonly type: 'variable';
   readonly name: string;
   readonly fields: readonly string[];
 }
-export interface FieldNode extends Place {
+export interface FieldNode extends Positioned {
   readonly type: 'field';
   readonly fields: readonly string[];
 }
 /** Fields of another expression, such as `(…).Field` or `function.Field`. */
-export interface ChainNode extends Place {
+export interface ChainNode extends Positioned {
   readonly type: 'chain';
   readonly node: IdentifierNode | PipeNode;
   readonly fields: readonly string[];
 }
-export interface NumberNode extends Place {
+export interface NumberNode extends Positioned {
   readonly type: 'number';
   readonly text: string;
   readonly number: NumberLiteral;
 }
-export interface StringNode extends Place {
+export interface StringNode extends Positioned {
   readonly type: 'string';
   readonly quoted: string;
   readonly text: string;
 }
-export interface BoolNode extends Place {
+export interface BoolNode extends Positioned {
   readonly type: 'bool';
   readonly value: boolean;
 }
-export interface PlainNode extends Place {
+export interface DotOrNilNode extends Positioned {
   readonly type: 'dot' | 'nil';
 }
 export type OperandNode =
@@ -86,25 +86,25 @@ export type OperandNode =
   | NumberNode
   | StringNode
   | BoolNode
-  | PlainNode
+  | DotOrNilNode
   | PipeNode;
 
 /** A node to which an error can refer. */
 export type Node = TextNode | ActionNode | TemplateNode | CommandNode | OperandNode;
 
-/** Returns all nodes of some templates in the order of the text, except for branches and jumps. */
+/** Returns all nodes of the templates in source order. Branches and jumps are omitted, but their children aren't. */
 export function allNodes(templates: Iterable<Statements>): readonly Node[] {
-  const found: Node[] = [];
+  const nodes: Node[] = [];
   const visit = (node: Node | StatementNode): void => {
-    if ('at' in node) found.push(node);
-    partsOf(node).forEach(visit);
+    if ('offset' in node) nodes.push(node);
+    childNodes(node).forEach(visit);
   };
   for (const statements of templates) statements.forEach(visit);
-  return found;
+  return nodes;
 }
 
 /** Returns the direct children of a node. */
-function partsOf(node: Node | StatementNode): readonly (Node | StatementNode)[] {
+function childNodes(node: Node | StatementNode): readonly (Node | StatementNode)[] {
   if ('list' in node) return [node.pipe, ...node.list, ...node.elseList];
   if ('pipe' in node) return node.pipe === undefined ? [] : [node.pipe];
   if (node.type === 'pipe') return node.commands;
@@ -113,21 +113,21 @@ function partsOf(node: Node | StatementNode): readonly (Node | StatementNode)[] 
 }
 
 /** Formats a node as Go's error messages show it. */
-export function showNode(node: Node): string {
+export function formatNode(node: Node): string {
   switch (node.type) {
     case 'text':
       return node.text;
     case 'action':
-      return `{{${showNode(node.pipe)}}}`;
+      return `{{${formatNode(node.pipe)}}}`;
     case 'template':
-      return `{{template ${goQuote(node.name)}${node.pipe === undefined ? '' : ` ${showNode(node.pipe)}`}}}`;
+      return `{{template ${goQuote(node.name)}${node.pipe === undefined ? '' : ` ${formatNode(node.pipe)}`}}}`;
     case 'pipe': {
-      const variables = node.variables.map(showNode).join(', ');
-      const commands = node.commands.map(showNode).join(' | ');
+      const variables = node.variables.map(formatNode).join(', ');
+      const commands = node.commands.map(formatNode).join(' | ');
       return variables === '' ? commands : `${variables} := ${commands}`;
     }
     case 'command':
-      return node.operands.map(inParens).join(' ');
+      return node.operands.map(formatOperand).join(' ');
     case 'identifier':
       return node.name;
     case 'variable':
@@ -135,7 +135,7 @@ export function showNode(node: Node): string {
     case 'field':
       return node.fields.map((field) => `.${field}`).join('');
     case 'chain':
-      return [inParens(node.node), ...node.fields].join('.');
+      return [formatOperand(node.node), ...node.fields].join('.');
     case 'number':
       return node.text;
     case 'string':
@@ -149,6 +149,6 @@ export function showNode(node: Node): string {
   }
 }
 
-function inParens(node: OperandNode): string {
-  return node.type === 'pipe' ? `(${showNode(node)})` : showNode(node);
+function formatOperand(node: OperandNode): string {
+  return node.type === 'pipe' ? `(${formatNode(node)})` : formatNode(node);
 }

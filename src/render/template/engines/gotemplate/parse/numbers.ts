@@ -1,7 +1,7 @@
 import { goQuote, unquoteChar } from '../../../../../lib/text/index.js';
-import { asInt, Complex128, Float64, type Int } from '../../../values.js';
+import { Complex128, Float64, type Int, normalizeInt } from '../../../values.js';
 
-/** The values of a number literal. */
+/** A number literal. As in Go, its value depends on the type that is expected. */
 export interface NumberLiteral {
   /** The value if no type is expected, in which case its form determines the type; undefined beyond 63 bits. */
   readonly value: Int | Float64 | Complex128 | undefined;
@@ -10,7 +10,7 @@ export interface NumberLiteral {
 }
 
 /** Parses a number literal, or returns an error message. */
-export function readNumber(
+export function parseNumber(
   text: string,
   type: 'number' | 'complex' | 'char constant',
 ): NumberLiteral | string {
@@ -20,39 +20,42 @@ export function readNumber(
     if (code === 'malformed') return `malformed character constant: ${text}`;
     return { value: code, int: code };
   }
-  if (type === 'complex') return readComplex(text) ?? 'syntax error scanning complex number';
+  if (type === 'complex') return parseComplex(text) ?? 'syntax error scanning complex number';
   if (text.endsWith('i')) {
     const imaginary = parseFloatText(text.slice(0, -1));
-    if (imaginary !== undefined) return complexOf(0, imaginary);
+    if (imaginary !== undefined) return complexLiteral(0, imaginary);
   }
-  const whole = parseInteger(text);
-  if (whole !== undefined) {
-    const fits = whole >= -(2n ** 63n) && whole < 2n ** 63n;
-    if (fits) return { value: asInt(whole), int: asInt(whole) };
+  const integer = parseInteger(text);
+  if (integer !== undefined) {
+    const fits = integer >= -(2n ** 63n) && integer < 2n ** 63n;
+    if (fits) return { value: normalizeInt(integer), int: normalizeInt(integer) };
     // Go allows 64-bit unsigned literals for unsigned parameters, but no function here has one.
-    if (whole > 0n && whole < 2n ** 64n && !/^[+-]/.test(text)) return { value: undefined, int: undefined };
+    if (integer > 0n && integer < 2n ** 64n && !/^[+-]/.test(text))
+      return { value: undefined, int: undefined };
   }
   const float = parseFloatText(text);
   if (float === undefined) return `illegal number syntax: ${goQuote(text)}`;
   if (!/[.eEpP]/.test(text)) return `integer overflow: ${goQuote(text)}`;
-  return { value: new Float64(float), int: wholeOf(float) };
+  return { value: new Float64(float), int: exactInteger(float) };
 }
 
 /** Returns the integer value of a float, if it has one. */
-function wholeOf(float: number): Int | undefined {
-  return Number.isInteger(float) && float >= -(2 ** 63) && float < 2 ** 63 ? asInt(BigInt(float)) : undefined;
+function exactInteger(float: number): Int | undefined {
+  return Number.isInteger(float) && float >= -(2 ** 63) && float < 2 ** 63
+    ? normalizeInt(BigInt(float))
+    : undefined;
 }
 
-function complexOf(real: number, imaginary: number): NumberLiteral {
-  return { value: new Complex128(real, imaginary), int: imaginary === 0 ? wholeOf(real) : undefined };
+function complexLiteral(real: number, imaginary: number): NumberLiteral {
+  return { value: new Complex128(real, imaginary), int: imaginary === 0 ? exactInteger(real) : undefined };
 }
 
 /** Parses a complex number such as `1+2i`. */
-function readComplex(text: string): NumberLiteral | undefined {
+function parseComplex(text: string): NumberLiteral | undefined {
   const split = /^(.*?[^eEpP])([+-].*)i$/.exec(text);
   const real = parseFloatText(split?.[1] ?? '');
   const imaginary = parseFloatText(split?.[2] ?? '');
-  return real === undefined || imaginary === undefined ? undefined : complexOf(real, imaginary);
+  return real === undefined || imaginary === undefined ? undefined : complexLiteral(real, imaginary);
 }
 
 const INTEGER =
@@ -69,8 +72,8 @@ function parseInteger(text: string): bigint | undefined {
   if (match === null || text.length > MAX_DIGITS) return undefined;
   const digits = text.slice(match[1]?.length ?? 0).replaceAll('_', '');
   const octal = match[5] === undefined ? digits : `0o${digits.slice(1)}`;
-  const size = BigInt(octal.toLowerCase());
-  return match[1] === '-' ? -size : size;
+  const magnitude = BigInt(octal.toLowerCase());
+  return match[1] === '-' ? -magnitude : magnitude;
 }
 
 const FLOAT =
@@ -89,8 +92,8 @@ function parseFloatText(text: string): number | undefined {
   }
   const hex = HEX_FLOAT.exec(text);
   if (hex === null) return undefined;
-  const [, sign, whole = '', fraction = '', power] = hex;
-  const digits = (whole + fraction).replaceAll('_', '');
+  const [, sign, integer = '', fraction = '', power] = hex;
+  const digits = (integer + fraction).replaceAll('_', '');
   if (digits === '') return undefined;
   const shift = Number(power) - 4 * fraction.replaceAll('_', '').length;
   const float = Number(BigInt(`0x${digits}`)) * 2 ** shift;

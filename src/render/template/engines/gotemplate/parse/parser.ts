@@ -7,11 +7,12 @@ import { MAX_NESTING, type Source, TokenStream } from './token-stream.js';
 export type Trees = ReadonlyMap<string, Statements>;
 
 /** The keyword that ends a list of statements. */
-type End = 'end' | 'else';
+type EndKeyword = 'end' | 'else';
 
 /**
- * Parses a file. Throws a ParseError with Go's message. Also accepts `{{else with}}` and `{{else range}}`, as newer
- * versions of Go do.
+ * Parses a file like Go's text/template/parse, including `{{else with}}`, which Go 1.23 added.
+ *
+ * @throws {ParseError} With Go's message.
  */
 export function parseGoTemplate(source: Source): Trees {
   const trees = new Map<string, Statements>();
@@ -24,7 +25,7 @@ class TreeParser {
   readonly #tokens: TokenStream;
   readonly #trees: Map<string, Statements>;
   readonly #pipelines: PipelineParser;
-  #ranges = 0;
+  #rangeDepth = 0;
   #depth = 0;
 
   constructor(tokens: TokenStream, trees: Map<string, Statements>, depth = 0) {
@@ -45,7 +46,7 @@ class TreeParser {
           this.#nested().#definition();
           continue;
         }
-        tokens.handBack(delimiter, word);
+        tokens.pushBack(delimiter, word);
       }
       const node = this.#textOrAction();
       if (typeof node === 'string') tokens.fail(`unexpected {{${node}}}`);
@@ -55,7 +56,7 @@ class TreeParser {
   }
 
   #nested(): TreeParser {
-    this.#tokens.actionAt = -1;
+    this.#tokens.actionOffset = -1;
     return new TreeParser(this.#tokens, this.#trees, this.#depth);
   }
 
@@ -75,15 +76,15 @@ class TreeParser {
   }
 
   #add(name: string, root: Statements): void {
-    const known = this.#trees.get(name);
-    if (known === undefined || isBlank(known)) this.#trees.set(name, root);
+    const existing = this.#trees.get(name);
+    if (existing === undefined || isBlank(existing)) this.#trees.set(name, root);
     else if (!isBlank(root)) {
       this.#tokens.fail(`template: multiple definition of template ${goQuote(name)}`);
     }
   }
 
   /** Parses nodes up to `{{end}}` or `{{else}}`. */
-  #list(): { list: Statements; end: End } {
+  #list(): { list: Statements; end: EndKeyword } {
     const tokens = this.#tokens;
     const list: StatementNode[] = [];
     // An error names the line of the token that was read last.
@@ -100,17 +101,17 @@ class TreeParser {
     return tokens.fail('unexpected EOF');
   }
 
-  #textOrAction(): StatementNode | End {
+  #textOrAction(): StatementNode | EndKeyword {
     const token = this.#tokens.nextNonSpace();
-    if (token.type === 'text') return { type: 'text', at: token.at, text: token.value };
+    if (token.type === 'text') return { type: 'text', offset: token.offset, text: token.value };
     if (token.type !== 'left delimiter') this.#tokens.unexpected(token, 'input');
-    this.#tokens.actionAt = token.at;
+    this.#tokens.actionOffset = token.offset;
     const node = this.#action();
-    this.#tokens.actionAt = -1;
+    this.#tokens.actionOffset = -1;
     return node;
   }
 
-  #action(): StatementNode | End {
+  #action(): StatementNode | EndKeyword {
     const tokens = this.#tokens;
     const token = tokens.nextNonSpace();
     const { type } = token;
@@ -119,18 +120,18 @@ class TreeParser {
     if (type === 'template') return this.#template();
     if (type === 'block') return this.#block();
     if (type === 'break' || type === 'continue') return this.#jump(type);
-    tokens.handBack(token);
-    return { type: 'action', at: token.at, pipe: this.#pipelines.pipeline('command') };
+    tokens.pushBack(token);
+    return { type: 'action', offset: token.offset, pipe: this.#pipelines.pipeline('command') };
   }
 
   #jump(type: 'break' | 'continue'): StatementNode {
     this.#tokens.expect(['right delimiter'], `{{${type}}}`);
-    if (this.#ranges === 0) this.#tokens.fail(`{{${type}}} outside {{range}}`);
+    if (this.#rangeDepth === 0) this.#tokens.fail(`{{${type}}} outside {{range}}`);
     return { type };
   }
 
-  /** For `{{else if}}`, the branch parses the `if`. */
-  #end(keyword: End): End {
+  /** Parses the rest of `{{end}}` or `{{else}}`. In `{{else if …}}`, the `if` is left for the enclosing branch. */
+  #end(keyword: EndKeyword): EndKeyword {
     const { type } = this.#tokens.peekNonSpace();
     const isChained = keyword === 'else' && (type === 'if' || type === 'with');
     if (!isChained) this.#tokens.expect(['right delimiter'], keyword);
@@ -141,9 +142,9 @@ class TreeParser {
     const tokens = this.#tokens;
     const mark = this.#pipelines.scope.mark();
     const pipe = this.#pipelines.pipeline(type);
-    if (type === 'range') this.#ranges++;
+    if (type === 'range') this.#rangeDepth++;
     const { list, end } = this.#list();
-    if (type === 'range') this.#ranges--;
+    if (type === 'range') this.#rangeDepth--;
     let elseList: Statements = [];
     if (end === 'else') {
       const chained = tokens.peek().type;
@@ -167,22 +168,22 @@ class TreeParser {
   /** Parses `{{block "name" pipeline}}…{{end}}`, which defines a template and calls it. */
   #block(): TemplateNode {
     const context = 'block clause';
-    const { name, at } = this.#templateName(context);
+    const { name, offset } = this.#templateName(context);
     const pipe = this.#pipelines.pipeline(context);
     this.#nested().#body(name, context);
-    return { type: 'template', at, name, pipe };
+    return { type: 'template', offset, name, pipe };
   }
 
   #template(): TemplateNode {
     const context = 'template clause';
-    const { name, at } = this.#templateName(context);
-    const pipe = this.#tokens.take('right delimiter') ? undefined : this.#pipelines.pipeline(context);
-    return { type: 'template', at, name, pipe };
+    const { name, offset } = this.#templateName(context);
+    const pipe = this.#tokens.accept('right delimiter') ? undefined : this.#pipelines.pipeline(context);
+    return { type: 'template', offset, name, pipe };
   }
 
-  #templateName(context: string): { name: string; at: number } {
-    const { value, at } = this.#tokens.expect(['string', 'raw string'], context);
-    return { name: unquote(value) ?? this.#tokens.fail('invalid syntax'), at };
+  #templateName(context: string): { name: string; offset: number } {
+    const { value, offset } = this.#tokens.expect(['string', 'raw string'], context);
+    return { name: unquote(value) ?? this.#tokens.fail('invalid syntax'), offset };
   }
 }
 

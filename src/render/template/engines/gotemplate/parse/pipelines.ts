@@ -1,9 +1,8 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
 import { isFunction } from '../functions.js';
 import { Scope } from '../scope.js';
-import type { CommandNode, OperandNode, PipeNode, VariableNode } from './nodes.js';
-import { showNode } from './nodes.js';
-import { readNumber } from './numbers.js';
+import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
+import { parseNumber } from './numbers.js';
 import { MAX_NESTING, type TokenStream } from './token-stream.js';
 import type { Token, TokenType } from './tokens.js';
 
@@ -13,7 +12,7 @@ import type { Token, TokenType } from './tokens.js';
 export class PipelineParser {
   readonly #tokens: TokenStream;
   readonly scope = new Scope();
-  #parens = 0;
+  #parenDepth = 0;
 
   constructor(tokens: TokenStream) {
     this.#tokens = tokens;
@@ -22,18 +21,18 @@ export class PipelineParser {
   /** Parses a pipeline such as `$a, $b := command | command`, up to `end`. */
   pipeline(context: string, end: TokenType = 'right delimiter'): PipeNode {
     const tokens = this.#tokens;
-    const { at } = tokens.peekNonSpace();
+    const { offset } = tokens.peekNonSpace();
     const variables: VariableNode[] = [];
     const assigns = this.#declarations(variables, context);
     const commands: CommandNode[] = [];
-    while (!tokens.take(end)) commands.push(this.#command(context));
+    while (!tokens.accept(end)) commands.push(this.#command(context));
     if (commands.length === 0) tokens.fail(`missing value for ${context}`);
     for (const [index, command] of commands.entries()) {
       if (index > 0 && ['bool', 'dot', 'nil', 'number', 'string'].includes(command.operands[0].type)) {
         tokens.fail(`non executable command in pipeline stage ${index + 1}`);
       }
     }
-    return { type: 'pipe', at, assigns, variables, commands };
+    return { type: 'pipe', offset, assigns, variables, commands };
   }
 
   /** Parses the declared variables. Returns whether they are assigned (`=`) instead of declared. */
@@ -53,38 +52,38 @@ export class PipelineParser {
         return next.type === 'assign';
       }
       if (next.type !== 'char' || next.value !== ',') {
-        tokens.handBack(...(after.type === 'space' ? [variable, after] : [variable]));
+        tokens.pushBack(...(after.type === 'space' ? [variable, after] : [variable]));
         return false;
       }
       tokens.nextNonSpace();
       this.#declare(variables, variable);
       if (context !== 'range' || variables.length >= 2) tokens.fail(`too many declarations in ${context}`);
-      const follower = tokens.peekNonSpace().type;
-      if (follower !== 'variable' && follower !== 'right delimiter' && follower !== 'right paren') {
+      const nextType = tokens.peekNonSpace().type;
+      if (nextType !== 'variable' && nextType !== 'right delimiter' && nextType !== 'right paren') {
         tokens.fail('range can only initialize variables');
       }
     }
   }
 
-  #declare(variables: VariableNode[], { at, value }: Token): void {
-    variables.push({ type: 'variable', at, name: value, fields: [] });
+  #declare(variables: VariableNode[], { offset, value }: Token): void {
+    variables.push({ type: 'variable', offset, name: value, fields: [] });
     this.scope.declare(value);
   }
 
   /** Parses operands up to a pipe, which is consumed, or to the pipeline's end, which isn't. */
   #command(context: string): CommandNode {
     const tokens = this.#tokens;
-    const { at } = tokens.peekNonSpace();
+    const { offset } = tokens.peekNonSpace();
     const first = this.#operand() ?? tokens.unexpected(tokens.next(), context);
-    const others: OperandNode[] = [];
+    const rest: OperandNode[] = [];
     while (tokens.peek().type === 'space') {
       const operand = this.#operand();
-      if (operand !== undefined) others.push(operand);
+      if (operand !== undefined) rest.push(operand);
     }
     const next = tokens.peek();
     const isLast = next.type === 'right delimiter' || next.type === 'right paren';
-    if (!isLast && !tokens.take('pipe')) tokens.unexpected(next, 'operand');
-    return { type: 'command', at, operands: [first, ...others] };
+    if (!isLast && !tokens.accept('pipe')) tokens.unexpected(next, 'operand');
+    return { type: 'command', offset, operands: [first, ...rest] };
   }
 
   /**
@@ -95,59 +94,59 @@ export class PipelineParser {
     const tokens = this.#tokens;
     const node = this.#term();
     if (node === undefined) return undefined;
-    const { at, type } = tokens.peek();
+    const { offset, type } = tokens.peek();
     if (type !== 'field') return node;
     const fields: string[] = [];
     while (tokens.peek().type === 'field') fields.push(tokens.next().value.slice(1));
-    if (node.type === 'field') return { type: 'field', at, fields: [...node.fields, ...fields] };
+    if (node.type === 'field') return { type: 'field', offset, fields: [...node.fields, ...fields] };
     if (node.type === 'variable') {
-      return { type: 'variable', at, name: node.name, fields: [...node.fields, ...fields] };
+      return { type: 'variable', offset, name: node.name, fields: [...node.fields, ...fields] };
     }
-    if (node.type === 'identifier' || node.type === 'pipe') return { type: 'chain', at, node, fields };
-    return tokens.fail(`unexpected . after term ${goQuote(showNode(node))}`);
+    if (node.type === 'identifier' || node.type === 'pipe') return { type: 'chain', offset, node, fields };
+    return tokens.fail(`unexpected . after term ${goQuote(formatNode(node))}`);
   }
 
   #term(): OperandNode | undefined {
     const tokens = this.#tokens;
     const token = tokens.nextNonSpace();
-    const { at, value } = token;
+    const { offset, value } = token;
     const type: string = token.type;
     switch (type) {
       case 'identifier':
         if (!isFunction(value)) tokens.fail(`function ${goQuote(value)} not defined`);
-        return { type: 'identifier', at, name: value };
+        return { type: 'identifier', offset, name: value };
       case '.':
-        return { type: 'dot', at };
+        return { type: 'dot', offset };
       case 'nil':
-        return { type: 'nil', at };
+        return { type: 'nil', offset };
       case 'variable':
-        if (this.scope.slotOf(value) === undefined) tokens.fail(`undefined variable ${goQuote(value)}`);
-        return { type: 'variable', at, name: value, fields: [] };
+        if (this.scope.findSlot(value) === undefined) tokens.fail(`undefined variable ${goQuote(value)}`);
+        return { type: 'variable', offset, name: value, fields: [] };
       case 'field':
-        return { type: 'field', at, fields: [value.slice(1)] };
+        return { type: 'field', offset, fields: [value.slice(1)] };
       case 'bool':
-        return { type: 'bool', at, value: value === 'true' };
+        return { type: 'bool', offset, value: value === 'true' };
       case 'char constant':
       case 'complex':
       case 'number': {
-        const number = readNumber(value, type);
+        const number = parseNumber(value, type);
         if (typeof number === 'string') return tokens.fail(number);
-        return { type: 'number', at, text: value, number };
+        return { type: 'number', offset, text: value, number };
       }
       case 'left paren': {
-        if (++this.#parens > MAX_NESTING) tokens.fail(`more than ${MAX_NESTING} nested parentheses`);
+        if (++this.#parenDepth > MAX_NESTING) tokens.fail(`more than ${MAX_NESTING} nested parentheses`);
         const pipe = this.pipeline('parenthesized pipeline', 'right paren');
-        this.#parens--;
+        this.#parenDepth--;
         return pipe;
       }
       case 'string':
       case 'raw string': {
         const text = unquote(value);
         if (text === undefined) return tokens.fail('invalid syntax');
-        return { type: 'string', at, quoted: value, text };
+        return { type: 'string', offset, quoted: value, text };
       }
     }
-    tokens.handBack(token);
+    tokens.pushBack(token);
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 import { truncated } from '../../../../../lib/text/index.js';
-import { tokensOf } from './lexer.js';
-import { showToken, type Token, type TokenType } from './tokens.js';
+import { tokenize } from './lexer.js';
+import { formatToken, type Token, type TokenType } from './tokens.js';
 
 /** A template file: its name in errors, and its text. */
 export interface Source {
@@ -17,39 +17,44 @@ export class ParseError extends Error {
 }
 
 /** Maximum length of an error message. */
-const MAX_SHOWN = 8192;
+const MAX_SHOWN_LENGTH = 8192;
 
 /** Returns the line of an offset, starting at 1; 0 for a token after the end. */
-export function lineAt(text: string, at: number): number {
-  if (at < 0) return 0;
+export function lineAt(text: string, offset: number): number {
+  if (offset < 0) return 0;
   let line = 1;
-  for (let feed = text.indexOf('\n'); feed >= 0 && feed < at; feed = text.indexOf('\n', feed + 1)) line++;
+  for (
+    let newline = text.indexOf('\n');
+    newline >= 0 && newline < offset;
+    newline = text.indexOf('\n', newline + 1)
+  )
+    line++;
   return line;
 }
 
-const AFTER_END: Token = { type: 'error', at: -1, value: '' };
+const AFTER_END: Token = { type: 'error', offset: -1, value: '' };
 
 /** The tokens of one file, with up to three tokens of lookahead. */
 export class TokenStream {
   readonly source: Source;
   /** Start of the current action; -1 outside of an action. */
-  actionAt = -1;
-  readonly #unread: Iterator<Token, undefined>;
+  actionOffset = -1;
+  readonly #lexer: Iterator<Token, undefined>;
   /** Tokens that were put back; the next one is last. */
   readonly #pending: Token[] = [];
   /** The token that was read last. As in Go, errors name its line even if the token was put back. */
-  #newest = AFTER_END;
+  #lastRead = AFTER_END;
 
   constructor(source: Source) {
     this.source = source;
-    this.#unread = tokensOf(source.text);
+    this.#lexer = tokenize(source.text);
   }
 
   next(): Token {
     const pending = this.#pending.pop();
     if (pending !== undefined) return pending;
-    this.#newest = this.#unread.next().value ?? AFTER_END;
-    return this.#newest;
+    this.#lastRead = this.#lexer.next().value ?? AFTER_END;
+    return this.#lastRead;
   }
 
   peek(): Token {
@@ -70,15 +75,15 @@ export class TokenStream {
     return token;
   }
 
-  /** Skips spaces, and reads the next token if it has this type. */
-  take(type: TokenType): boolean {
+  /** Skips spaces, and consumes the next token if it has this type. Returns whether it did. */
+  accept(type: TokenType): boolean {
     const isNext = this.peekNonSpace().type === type;
     if (isNext) this.next();
     return isNext;
   }
 
   /** Puts tokens back, so that the first of them is read next. */
-  handBack(...tokens: readonly Token[]): void {
+  pushBack(...tokens: readonly Token[]): void {
     this.#pending.push(...tokens.toReversed());
   }
 
@@ -89,12 +94,12 @@ export class TokenStream {
   }
 
   unexpected(token: Token, context: string): never {
-    if (token.type !== 'error') this.fail(`unexpected ${showToken(token)} in ${context}`);
+    if (token.type !== 'error') this.fail(`unexpected ${formatToken(token)} in ${context}`);
     const { name, text } = this.source;
-    const began = lineAt(text, this.actionAt);
+    const startLine = lineAt(text, this.actionOffset);
     let extra = '';
-    if (this.actionAt >= 0 && began !== lineAt(text, token.at)) {
-      extra = `${token.value.endsWith(' action') ? '' : ' in action'} started at ${name}:${began}`;
+    if (this.actionOffset >= 0 && startLine !== lineAt(text, token.offset)) {
+      extra = `${token.value.endsWith(' action') ? '' : ' in action'} started at ${name}:${startLine}`;
     }
     this.fail(token.value + extra);
   }
@@ -102,7 +107,7 @@ export class TokenStream {
   fail(message: string): never {
     const { name, text } = this.source;
     throw new ParseError(
-      `template: ${name}:${lineAt(text, this.#newest.at)}: ${truncated(message, MAX_SHOWN)}`,
+      `template: ${name}:${lineAt(text, this.#lastRead.offset)}: ${truncated(message, MAX_SHOWN_LENGTH)}`,
     );
   }
 }

@@ -51,13 +51,13 @@ export function isKeyword(word: string): word is Keyword {
 export interface Token {
   readonly type: TokenType;
   /** Offset of the first character; -1 for a token after the end. */
-  readonly at: number;
+  readonly offset: number;
   /** The text of the token, or the message of an error. */
   readonly value: string;
 }
 
 /** Formats a token as Go's error messages show it. */
-export function showToken({ type, value }: Token): string {
+export function formatToken({ type, value }: Token): string {
   if (type === 'eof') return 'EOF';
   if (type === 'error') return value;
   if (isKeyword(type)) return `<${value}>`;

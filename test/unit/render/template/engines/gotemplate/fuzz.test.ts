@@ -4,15 +4,17 @@ import { expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../../src/lib/errors.js';
 import { GoTemplateEngine } from '../../../../../../src/render/template/engines/gotemplate/engine.js';
 import { goFunctions } from '../../../../../../src/render/template/engines/gotemplate/functions.js';
-import type { GoType } from '../../../../../../src/render/template/engines/gotemplate/go-types.js';
+import type { GoType } from '../../../../../../src/render/template/engines/gotemplate/signature.js';
 import { MissingLookups } from '../../../../../../src/render/template/lookups.js';
 import { anyText } from '../../../../../support/any-text.js';
 import { readOnlyDisk, renderContext } from '../../support.js';
 
 const keys = { '/key': 'v', '/up/a': '1', '/up/b': '{"a":[1,null,{"b":"x"}]}' };
 
-/** Text or an error of the template, within the limits. Answers which. */
-async function outcome(template: string): Promise<'text' | 'error'> {
+/**
+ * Asserts that a template either renders within the limits or fails with a position. Returns which of the two happened.
+ */
+async function renderOrFail(template: string): Promise<'text' | 'error'> {
   const started = performance.now();
   const context = {
     ...renderContext({ keys, maxBytes: 100_000 }),
@@ -90,17 +92,17 @@ const token = fc.oneof(
   { weight: 1, arbitrary: anyText(4) },
 );
 
-test('any tokens in any order end in text or in an error with its place', async () => {
+test('any sequence of tokens renders, or fails with a position', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(token, { maxLength: 25 }), async (tokens) => {
-      await outcome(tokens.join(''));
+      await renderOrFail(tokens.join(''));
     }),
     { numRuns: 2000 },
   );
 });
 
-/** Literals and calls of a type, mostly; sometimes of any. */
-const OF_TYPE: Readonly<Partial<Record<GoType, readonly string[]>>> = {
+/** Literals and calls of each type. One in ten operands is of an arbitrary type instead. */
+const OPERANDS_BY_TYPE: Readonly<Partial<Record<GoType, readonly string[]>>> = {
   string: [
     '"a"',
     '""',
@@ -120,8 +122,8 @@ const OF_TYPE: Readonly<Partial<Record<GoType, readonly string[]>>> = {
   '[]interface {}': ['(list 1 "a" nil)', '(jsonArray "[1,null]")'],
   'map[string]interface {}': ['(map "a" 1)', '(json "{}")'],
 };
-const ANYTHING = [
-  ...Object.values(OF_TYPE).flat(),
+const ANY_OPERAND = [
+  ...Object.values(OPERANDS_BY_TYPE).flat(),
   'nil',
   '.',
   '.a',
@@ -134,38 +136,38 @@ const ANYTHING = [
 
 const call = fc
   .constantFrom(...goFunctions.values())
-  .chain((known) =>
+  .chain((fn) =>
     fc.record({
-      known: fc.constant(known),
-      more: fc.nat({ max: known.variadic === undefined ? 0 : 3 }),
-      wrong: fc.constantFrom(-1, 0, 0, 0, 0, 0, 0, 1),
-      odd: fc.array(fc.nat({ max: 9 }), { minLength: 8, maxLength: 8 }),
+      fn: fc.constant(fn),
+      variadicCount: fc.nat({ max: fn.variadic === undefined ? 0 : 3 }),
+      arityError: fc.constantFrom(-1, 0, 0, 0, 0, 0, 0, 1),
+      typeRolls: fc.array(fc.nat({ max: 9 }), { minLength: 8, maxLength: 8 }),
       picks: fc.array(fc.nat(), { minLength: 8, maxLength: 8 }),
     }),
   )
-  .map(({ known, more, wrong, odd, picks }) => {
-    const count = Math.max(0, known.fixed.length + more + wrong);
-    const operands = Array.from({ length: count }, (_, at) => {
-      const type = known.fixed[at] ?? known.variadic ?? 'value';
-      const choices = (odd[at] === 0 ? undefined : OF_TYPE[type]) ?? ANYTHING;
-      return choices[(picks[at] ?? 0) % choices.length];
+  .map(({ fn, variadicCount, arityError, typeRolls, picks }) => {
+    const count = Math.max(0, fn.fixed.length + variadicCount + arityError);
+    const operands = Array.from({ length: count }, (_, index) => {
+      const type = fn.fixed[index] ?? fn.variadic ?? 'value';
+      const choices = (typeRolls[index] === 0 ? undefined : OPERANDS_BY_TYPE[type]) ?? ANY_OPERAND;
+      return choices[(picks[index] ?? 0) % choices.length];
     });
-    return [known.name, ...operands].join(' ');
+    return [fn.name, ...operands].join(' ');
   });
 
-test('any function takes any arguments', async () => {
-  const seen = { text: 0, error: 0 };
+test('any call of any function renders, or fails with a position', async () => {
+  const counts = { text: 0, error: 0 };
   await fc.assert(
-    fc.asyncProperty(call, fc.option(call), async (one, other) => {
-      seen[await outcome(`{{${one}${other === null ? '' : ` | ${other}`}}}`)]++;
+    fc.asyncProperty(call, fc.option(call), async (first, second) => {
+      counts[await renderOrFail(`{{${first}${second === null ? '' : ` | ${second}`}}}`)]++;
     }),
     { numRuns: 3000 },
   );
-  expect(seen.text).toBeGreaterThan(100);
-  expect(seen.error).toBeGreaterThan(100);
+  expect(counts.text).toBeGreaterThan(100);
+  expect(counts.error).toBeGreaterThan(100);
 });
 
-test('templates of users with a piece cut out, doubled or put in', async () => {
+test('a mutation of a real template renders, or fails with a position', async () => {
   const templates = readFileSync('test/support/fixtures/gotemplate/generator/cases/users.txt', 'utf8').split(
     '\n----\n',
   );
@@ -175,10 +177,12 @@ test('templates of users with a piece cut out, doubled or put in', async () => {
       fc.nat(),
       fc.nat({ max: 12 }),
       fc.option(token),
-      async (template, place, size, put) => {
-        const at = place % (template.length + 1);
-        await outcome(
-          template.slice(0, at) + (put ?? template.slice(at, at + size)) + template.slice(at + size),
+      async (template, position, size, insertion) => {
+        const index = position % (template.length + 1);
+        await renderOrFail(
+          template.slice(0, index) +
+            (insertion ?? template.slice(index, index + size)) +
+            template.slice(index + size),
         );
       },
     ),

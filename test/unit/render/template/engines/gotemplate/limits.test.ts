@@ -4,11 +4,11 @@ import { GoTemplateEngine } from '../../../../../../src/render/template/engines/
 import { renderContext } from '../../support.js';
 import { compile, render, renderError } from './support.js';
 
-/** A clock that goes on by a millisecond at each look; the deadline is at 1000. */
-const ticking = { clock: Array.from({ length: 1100 }, (_, at) => at) };
+/** A clock that advances by a millisecond at each reading; the deadline is at 1000. */
+const ticking = { clock: Array.from({ length: 1100 }, (_, index) => index) };
 
-describe('endless recursion ends in an error that names template, line and column', () => {
-  test('of templates', async () => {
+describe('infinite recursion fails with an error that names template, line and column', () => {
+  test('between templates', async () => {
     expect(
       await renderError(
         '{{define "a"}}\n  {{template "b" .}}{{end}}{{define "b"}}{{template "a"}}{{end}}{{template "a"}}',
@@ -17,7 +17,7 @@ describe('endless recursion ends in an error that names template, line and colum
       'template: t.tmpl:2:13: executing "a" at <{{template "b" .}}>: exceeded maximum template depth (500)',
     );
   });
-  test('of templates deep in blocks, before the stack ends', async () => {
+  test('between templates inside deeply nested blocks, before the stack overflows', async () => {
     const deep = `{{define "t"}}${'{{if 1}}{{with 1}}'.repeat(150)}{{template "t"}}${'{{end}}'.repeat(300)}{{end}}{{template "t"}}`;
     expect(await renderError(deep)).toMatch(
       /^template: t\.tmpl:1:\d+: executing "t" at <.*>: (exceeded|the template calls itself)/,
@@ -28,7 +28,7 @@ describe('endless recursion ends in an error that names template, line and colum
       /^template: t\.tmpl:1:\d+: executing "t" at <.*>: (exceeded|the template calls itself)/,
     );
   });
-  test('what stays within the depth is rendered', async () => {
+  test('recursion within the depth limit is rendered', async () => {
     const countdown = (from: number) =>
       `{{define "t"}}{{if .}}x{{template "t" (sub . 1)}}{{end}}{{end}}{{template "t" ${from}}}`;
     expect(await render(countdown(498))).toBe('x'.repeat(498));
@@ -37,13 +37,13 @@ describe('endless recursion ends in an error that names template, line and colum
 });
 
 describe('the deadline', () => {
-  test('ends nested loops', async () => {
+  test('aborts nested loops', async () => {
     const nested = '{{range seq 1 9999}}{{range seq 1 9999}}{{range seq 1 9999}}{{end}}{{end}}{{end}}';
     expect(await renderError(nested, ticking)).toMatch(
       /^template: t\.tmpl:1:\d+: .*: the render exceeded its deadline/,
     );
   });
-  test('ends a value that holds itself many times over', async () => {
+  test('aborts the serialization of an exponentially large value', async () => {
     const doubled = '{{$x := list 1}}{{range seq 1 60}}{{$x = list $x $x}}{{end}}{{toYAML $x}}';
     expect(await renderError(doubled, { ...ticking, maxBytes: 1e9 })).toContain('deadline');
   });
@@ -99,12 +99,12 @@ describe('the limit on the output', () => {
     expect(await render('{{repeat 10 "é"}}', { maxBytes: 20 })).toBe('é'.repeat(10));
     expect(await renderError('{{repeat 10 "é"}}', { maxBytes: 19 })).toContain('limit of 19 bytes');
   });
-  test('a width beyond any number is the fault that Go makes of it', async () => {
+  test('an excessive width prints the same error as in Go', async () => {
     expect(await render('{{printf "%1000000000d" 1}}')).toBe('%!(NOVERB)%!(EXTRA int=1)');
   });
 });
 
-describe('templates beyond any sane size are refused, or rendered, in no time', () => {
+describe('huge templates are rejected or rendered quickly', () => {
   test.each([
     ['parentheses', `{{${'('.repeat(50_000)}1${')'.repeat(50_000)}}}`, 'more than 400 nested parentheses'],
     ['blocks', '{{if 1}}'.repeat(50_000), 'more than 400 nested blocks'],
@@ -112,16 +112,16 @@ describe('templates beyond any sane size are refused, or rendered, in no time', 
     ['a number', `{{${'9'.repeat(500_000)}}}`, 'illegal number syntax'],
     ['a hexadecimal number', `{{0x${'f'.repeat(500_000)}p1}}`, 'illegal number syntax'],
   ])('%s', async (_, template, message) => {
-    const said = await renderError(template);
-    expect(said).toContain(message);
-    expect(said.length).toBeLessThan(9000);
+    const actual = await renderError(template);
+    expect(actual).toContain(message);
+    expect(actual.length).toBeLessThan(9000);
   });
   test.each([
     ['commands', `{{1${' | print'.repeat(20_000)}}}`, '1'],
     ['fields', `{{.a${'.a'.repeat(20_000)}}}`, '<no value>'],
     [
       'variables',
-      `${Array.from({ length: 20_000 }, (_, at) => `{{$x${at} := ${at}}}`).join('')}{{$x19999}}`,
+      `${Array.from({ length: 20_000 }, (_, index) => `{{$x${index} := ${index}}}`).join('')}{{$x19999}}`,
       '19999',
     ],
     ['400 blocks', `${'{{with 1}}'.repeat(399)}{{.}}${'{{end}}'.repeat(399)}`, '1'],
@@ -143,7 +143,7 @@ describe('patterns that make a backtracking engine hang', () => {
   test.each(['(a*)*(a*)*(a*)*b', '(a|aa)+$', '^(([a-z])+.)+[A-Z]([a-z])+$'])('%s', async (pattern) => {
     expect(await render(`{{regexMatch ${JSON.stringify(pattern)} (getv "/text")}}`, { keys })).toBe('false');
   });
-  test('a pattern that would be huge is refused', async () => {
+  test('a pattern that would be huge is rejected', async () => {
     expect(await renderError('{{regexMatch "((a{100}){100}){100}" "a"}}')).toContain('invalid repeat count');
   });
 });
@@ -157,12 +157,12 @@ test('after an error the template renders again as before', async () => {
 });
 
 describe('files', () => {
-  const engineOf = (bytes: Buffer): GoTemplateEngine => {
+  const engineWithFile = (bytes: Buffer): GoTemplateEngine => {
     const file = { size: async () => bytes.length, read: async () => bytes, close: async () => {} };
     return new GoTemplateEngine({ open: async () => file } as unknown as Disk);
   };
-  test('one that is not UTF-8 is refused with its line', async () => {
-    const compiled = engineOf(Buffer.from('a\nb\nc\xff\n', 'latin1')).compile(
+  test('a file that is not UTF-8 is rejected with its line', async () => {
+    const compiled = engineWithFile(Buffer.from('a\nb\nc\xff\n', 'latin1')).compile(
       'templates/t.tmpl',
       'templates',
     );
@@ -170,8 +170,11 @@ describe('files', () => {
       'Unable to process template templates/t.tmpl, is not UTF-8: see line 3',
     );
   });
-  test('one that is too large is refused', async () => {
-    const compiled = engineOf(Buffer.alloc(5 * 1024 * 1024, 'x')).compile('templates/t.tmpl', 'templates');
+  test('a file that is too large is rejected', async () => {
+    const compiled = engineWithFile(Buffer.alloc(5 * 1024 * 1024, 'x')).compile(
+      'templates/t.tmpl',
+      'templates',
+    );
     await expect(compiled).rejects.toThrow('is larger than 4194304 bytes');
   });
 });

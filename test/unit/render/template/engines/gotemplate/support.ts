@@ -2,14 +2,12 @@ import { GoTemplateEngine } from '../../../../../../src/render/template/engines/
 import type { Template } from '../../../../../../src/render/template/types.js';
 import { type RenderSetup, readOnlyDisk, renderContext } from '../../support.js';
 
-export type { RenderSetup };
-
-/** The template `t.tmpl` of the directory `templates`. */
+/** Compiles `source` as `templates/t.tmpl`. */
 export async function compile(source: string, setup: RenderSetup = {}): Promise<Template> {
-  const others = Object.entries(setup.files ?? {}).map(
+  const includedFiles = Object.entries(setup.files ?? {}).map(
     ([name, text]) => [`templates/${name}`, text] as const,
   );
-  const disk = readOnlyDisk({ 'templates/t.tmpl': source, ...Object.fromEntries(others) });
+  const disk = readOnlyDisk({ 'templates/t.tmpl': source, ...Object.fromEntries(includedFiles) });
   return new GoTemplateEngine(disk).compile('templates/t.tmpl', 'templates');
 }
 
@@ -17,7 +15,7 @@ export async function render(source: string, setup: RenderSetup = {}): Promise<s
   return (await compile(source, setup)).render(renderContext(setup)).text;
 }
 
-/** The sentence of the error that compiling or rendering ends in. */
+/** Returns the message of the `template` error with which compiling or rendering fails. */
 export async function renderError(source: string, setup: RenderSetup = {}): Promise<string> {
   let text: string;
   try {

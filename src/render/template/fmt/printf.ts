@@ -1,10 +1,10 @@
-import { FunctionError } from '../../function.js';
-import { isAbsent, Uint, type Value } from '../../values.js';
-import { type Formatted, formatPlain, formatValue, typeName } from './format.js';
-import type { Spec } from './spec.js';
+import { FunctionError } from '../function.js';
+import { isAbsent, Uint, type Value } from '../values.js';
+import { type FormatResult, formatPlain, formatValue, typeName } from './format.js';
+import type { FormatSpec } from './spec.js';
 
 /** Converts an argument for a verb before it is formatted. */
-export type Adapt = (verb: string, value: Value) => Value;
+export type ArgumentAdapter = (verb: string, value: Value) => Value;
 
 /**
  * Like Go's fmt.Sprintf, including its error notation: `%!d(string=x)`, `%!d(MISSING)`, `%!(EXTRA int=1)`,
@@ -14,9 +14,9 @@ export type Adapt = (verb: string, value: Value) => Value;
 export function sprintf(
   format: string,
   args: readonly Value[],
-  adapt: Adapt = (_verb, value) => value,
+  adapt: ArgumentAdapter = (_verb, value) => value,
   maxSize = Number.POSITIVE_INFINITY,
-): Formatted {
+): FormatResult {
   return new Printer(format, args, adapt, maxSize).run();
 }
 
@@ -36,63 +36,63 @@ export function sprintln(args: readonly Value[], maxSize = Number.POSITIVE_INFIN
 }
 
 /** Go's limit for widths and precisions. */
-const MAX_NUMBER = 1_000_000;
+const MAX_WIDTH = 1_000_000;
 
 class Printer {
   readonly #format: string;
   readonly #args: readonly Value[];
-  readonly #adapt: Adapt;
+  readonly #adapt: ArgumentAdapter;
   readonly #maxSize: number;
-  readonly #faults: string[] = [];
-  #at = 0;
-  #next = 0;
+  readonly #badVerbs: string[] = [];
+  #offset = 0;
+  #nextArg = 0;
   /** Whether an explicit index was used; unused arguments are then allowed. */
   #indexed = false;
   #badIndex = false;
 
-  constructor(format: string, args: readonly Value[], adapt: Adapt, maxSize: number) {
+  constructor(format: string, args: readonly Value[], adapt: ArgumentAdapter, maxSize: number) {
     this.#format = format;
     this.#args = args;
     this.#adapt = adapt;
     this.#maxSize = maxSize;
   }
 
-  run(): Formatted {
+  run(): FormatResult {
     let text = '';
-    while (this.#at < this.#format.length) {
-      const percent = this.#format.indexOf('%', this.#at);
+    while (this.#offset < this.#format.length) {
+      const percent = this.#format.indexOf('%', this.#offset);
       if (percent < 0) {
-        text += this.#format.slice(this.#at);
+        text += this.#format.slice(this.#offset);
         break;
       }
-      text += this.#format.slice(this.#at, percent);
-      this.#at = percent + 1;
+      text += this.#format.slice(this.#offset, percent);
+      this.#offset = percent + 1;
       text += this.#verb(text.length);
       if (text.length > this.#maxSize)
         throw new FunctionError(`the text exceeds the limit of ${this.#maxSize} bytes`);
     }
-    if (!this.#indexed && this.#next < this.#args.length) {
+    if (!this.#indexed && this.#nextArg < this.#args.length) {
       const extra = this.#args
-        .slice(this.#next)
+        .slice(this.#nextArg)
         .map((arg) => (isAbsent(arg) ? '<nil>' : `${typeName(arg)}=${formatPlain(arg, this.#maxSize)}`));
-      text += this.#fault(`%!(EXTRA ${extra.join(', ')})`);
+      text += this.#recordBadVerb(`%!(EXTRA ${extra.join(', ')})`);
     }
-    return { text, faults: this.#faults };
+    return { text, badVerbs: this.#badVerbs };
   }
 
-  /** `before` is the size of the output so far. */
-  #verb(before: number): string {
+  /** Parses one verb after its `%`, and returns its output. `outputSize` is the length of the output so far. */
+  #verb(outputSize: number): string {
     this.#badIndex = false;
     const flags = this.#flags();
     let minus = flags.includes('-');
     let afterIndex = this.#index();
-    let bad = '';
+    let errors = '';
 
     let width: number | undefined;
     if (this.#peek() === '*') {
-      this.#at++;
-      width = this.#star();
-      if (width === undefined) bad += this.#fault('%!(BADWIDTH)');
+      this.#offset++;
+      width = this.#starArgument();
+      if (width === undefined) errors += this.#recordBadVerb('%!(BADWIDTH)');
       if (width !== undefined && width < 0) {
         width = -width;
         minus = true;
@@ -105,16 +105,16 @@ class Printer {
 
     let precision: number | undefined;
     // A dot at the very end is treated as the verb.
-    if (this.#peek() === '.' && this.#at + 1 < this.#format.length) {
-      this.#at++;
+    if (this.#peek() === '.' && this.#offset + 1 < this.#format.length) {
+      this.#offset++;
       if (afterIndex) this.#badIndex = true;
       afterIndex = this.#index();
       if (this.#peek() === '*') {
-        this.#at++;
-        precision = this.#star();
+        this.#offset++;
+        precision = this.#starArgument();
         if (precision === undefined || precision < 0) {
           precision = undefined;
-          bad += this.#fault('%!(BADPREC)');
+          errors += this.#recordBadVerb('%!(BADPREC)');
         }
         afterIndex = false;
       } else {
@@ -123,16 +123,16 @@ class Printer {
     }
     if (!afterIndex) this.#index();
 
-    const code = this.#format.codePointAt(this.#at);
-    if (code === undefined) return bad + this.#fault('%!(NOVERB)');
+    const code = this.#format.codePointAt(this.#offset);
+    if (code === undefined) return errors + this.#recordBadVerb('%!(NOVERB)');
     const verb = String.fromCodePoint(code);
-    this.#at += verb.length;
-    if (verb === '%') return `${bad}%`;
-    if (this.#badIndex) return bad + this.#fault(`%!${verb}(BADINDEX)`);
-    if (this.#next >= this.#args.length) return bad + this.#fault(`%!${verb}(MISSING)`);
+    this.#offset += verb.length;
+    if (verb === '%') return `${errors}%`;
+    if (this.#badIndex) return errors + this.#recordBadVerb(`%!${verb}(BADINDEX)`);
+    if (this.#nextArg >= this.#args.length) return errors + this.#recordBadVerb(`%!${verb}(MISSING)`);
     const plus = flags.includes('+');
     const sharp = flags.includes('#');
-    const spec: Spec = {
+    const spec: FormatSpec = {
       verb,
       plus: plus && verb !== 'v',
       minus,
@@ -144,60 +144,64 @@ class Printer {
       named: plus && verb === 'v',
       source: sharp && verb === 'v',
     };
-    const formatted = formatValue(spec, this.#adapt(verb, this.#args[this.#next++]), this.#maxSize - before);
-    this.#faults.push(...formatted.faults);
-    return bad + formatted.text;
+    const formatted = formatValue(
+      spec,
+      this.#adapt(verb, this.#args[this.#nextArg++]),
+      this.#maxSize - outputSize,
+    );
+    this.#badVerbs.push(...formatted.badVerbs);
+    return errors + formatted.text;
   }
 
   #flags(): string {
-    const begin = this.#at;
-    for (let flag = this.#peek(); flag !== '' && '+-# 0'.includes(flag); flag = this.#peek()) this.#at++;
-    return this.#format.slice(begin, this.#at);
+    const start = this.#offset;
+    for (let flag = this.#peek(); flag !== '' && '+-# 0'.includes(flag); flag = this.#peek()) this.#offset++;
+    return this.#format.slice(start, this.#offset);
   }
 
   /** Parses an index such as `[3]`, which selects the third argument next. Returns whether there was a valid one. */
   #index(): boolean {
     if (this.#peek() !== '[') return false;
     this.#indexed = true;
-    const rest = this.#format.length - this.#at;
-    const end = rest < 3 ? -1 : this.#format.indexOf(']', this.#at);
-    const digits = end < 0 ? '' : this.#format.slice(this.#at + 1, end);
-    this.#at = end < 0 ? this.#at + 1 : end + 1;
-    const readable = /^[0-9]+$/.test(digits) && Number(digits) <= 10 * MAX_NUMBER;
+    const rest = this.#format.length - this.#offset;
+    const end = rest < 3 ? -1 : this.#format.indexOf(']', this.#offset);
+    const digits = end < 0 ? '' : this.#format.slice(this.#offset + 1, end);
+    this.#offset = end < 0 ? this.#offset + 1 : end + 1;
+    const isNumeric = /^[0-9]+$/.test(digits) && Number(digits) <= 10 * MAX_WIDTH;
     const index = Number(digits);
-    if (readable && index >= 1 && index <= this.#args.length) this.#next = index - 1;
+    if (isNumeric && index >= 1 && index <= this.#args.length) this.#nextArg = index - 1;
     else this.#badIndex = true;
-    return readable;
+    return isNumeric;
   }
 
-  #star(): number | undefined {
-    const arg = this.#args[this.#next];
-    if (this.#next < this.#args.length) this.#next++;
+  #starArgument(): number | undefined {
+    const arg = this.#args[this.#nextArg];
+    if (this.#nextArg < this.#args.length) this.#nextArg++;
     const number = arg instanceof Uint ? arg.value : arg;
-    const fits = typeof number === 'number' && Number.isInteger(number) && Math.abs(number) <= MAX_NUMBER;
+    const fits = typeof number === 'number' && Number.isInteger(number) && Math.abs(number) <= MAX_WIDTH;
     return fits ? number : undefined;
   }
 
   /** As in Go, a number that is too long consumes the rest of the format. */
   #number(): number | undefined {
-    const begin = this.#at;
+    const start = this.#offset;
     let number = 0;
-    for (; /[0-9]/.test(this.#peek()); this.#at++) {
-      if (number > MAX_NUMBER) {
-        this.#at = this.#format.length;
+    for (; /[0-9]/.test(this.#peek()); this.#offset++) {
+      if (number > MAX_WIDTH) {
+        this.#offset = this.#format.length;
         return undefined;
       }
       number = number * 10 + Number(this.#peek());
     }
-    return this.#at === begin ? undefined : number;
+    return this.#offset === start ? undefined : number;
   }
 
   #peek(): string {
-    return this.#format.charAt(this.#at);
+    return this.#format.charAt(this.#offset);
   }
 
-  #fault(text: string): string {
-    this.#faults.push(text);
+  #recordBadVerb(text: string): string {
+    this.#badVerbs.push(text);
     return text;
   }
 }

@@ -3,7 +3,7 @@ import { LookupCache } from '../../../../../../src/render/template/lookups.js';
 import { renderContext } from '../../support.js';
 import { compile, render, renderError } from './support.js';
 
-// What Go's own text/template says stands in the corpus (test/compat/confd/gotemplate.test.ts).
+// The comparison with Go's own text/template is in test/compat/confd/gotemplate.test.ts.
 
 describe('a missing key', () => {
   test('names key, file, line, column and call', async () => {
@@ -21,19 +21,19 @@ describe('a missing key', () => {
   });
 });
 
-test('what does not parse is told in confd’s words, with the path', async () => {
+test('a syntax error has confd’s wording, with the path', async () => {
   expect(await renderError('a\n{{range}}')).toBe(
     'Unable to process template templates/t.tmpl, template: t.tmpl:2: missing value for range',
   );
 });
 
-describe('newer than the corpus’s Go', () => {
+describe('features that are newer than the Go version of the corpus', () => {
   test('else with', async () => {
     const template = '{{with .a}}a{{else with "b"}}{{.}}{{else}}c{{end}}';
     expect(await render(template)).toBe('b');
     expect(await render(template.replace('"b"', '""'))).toBe('c');
   });
-  test('the variables of a loop that assigns are those outside of it', async () => {
+  test('range with = assigns the variables of the outer scope', async () => {
     const template =
       '{{$i := "-"}}{{$e := "-"}}{{$other := 0}}{{range $i, $e = split "a,b" ","}}{{$i}}{{$e}} {{end}}{{$i}}{{$e}}{{$other}}';
     expect(await render(template)).toBe('0a 1b 1b0');
@@ -50,19 +50,19 @@ describe('include', () => {
     'self.tmpl': '{{include "self.tmpl"}}',
     'defines.tmpl': '{{define "part"}}its own{{end}}{{executeTemplate "part"}}',
   };
-  test('another file of the templates directory, with its data, as text', async () => {
+  test('returns the output of another file, rendered with the given data', async () => {
     expect(
       await render('{{include "partials/server.tmpl" "a:1"}}|{{"b" | include "outer.tmpl" | toUpper}}', {
         files,
       }),
     ).toBe('server a:1;|[SERVER B;]');
   });
-  test('without data the dot is nothing, and variables stay outside', async () => {
+  test('without data the dot has no value, and variables aren’t inherited', async () => {
     expect(await render('{{$x := 1}}{{include "partials/server.tmpl"}}', { files })).toBe(
       'server <no value>;',
     );
   });
-  test('its files are dependencies', async () => {
+  test('included files are dependencies', async () => {
     const template = await compile('{{if false}}{{include "outer.tmpl" 1}}{{end}}', { files });
     expect(template.files).toEqual([
       'templates/t.tmpl',
@@ -70,13 +70,13 @@ describe('include', () => {
       'templates/partials/server.tmpl',
     ]);
   });
-  test('an error in it names both places', async () => {
+  test('an error in an included file names both positions', async () => {
     expect(await renderError('\n{{include "bad.tmpl"}}', { files })).toBe(
       'template: t.tmpl:2:2: executing "t.tmpl" at <include "bad.tmpl">: error calling include: execute include bad.tmpl: ' +
         'template: bad.tmpl:2:2: executing "bad.tmpl" at <getv "/none">: error calling getv: key does not exist: /none',
     );
   });
-  test('a cycle is refused', async () => {
+  test('a cycle is rejected', async () => {
     expect(await renderError('{{include "a.tmpl"}}', { files })).toContain(
       'include cycle detected: a.tmpl is already being processed',
     );
@@ -93,7 +93,7 @@ describe('include', () => {
       );
     },
   );
-  test('a file that is not there is told at load', async () => {
+  test('a missing file is reported at compile time', async () => {
     expect(await renderError('{{if false}}{{include "none.tmpl"}}{{end}}', { files })).toBe(
       "template: t.tmpl:1: templates/none.tmpl can't be read: there is no such file",
     );
@@ -108,9 +108,9 @@ describe('include', () => {
     expect(await render('{{define "t"}}<{{.}}>{{end}}{{$n := "t"}}{{include $n 3}}', setup)).toBe('<3>');
     expect(await render('{{include (print "./partials//" "server.tmpl") 4}}', setup)).toBe('server 4;');
   });
-  test('then every file and directory below templates is a dependency, and a broken one only where it is named', async () => {
-    const more = { ...files, 'broken.tmpl': '{{if}}', 'latin1.txt': 'plain', '.hidden.tmpl': 'no' };
-    const template = await compile('{{include (print "latin1" ".txt")}}', { files: more });
+  test('with a computed name, every file and directory is a dependency, and an invalid file fails only if it is included', async () => {
+    const moreFiles = { ...files, 'broken.tmpl': '{{if}}', 'latin1.txt': 'plain', '.hidden.tmpl': 'no' };
+    const template = await compile('{{include (print "latin1" ".txt")}}', { files: moreFiles });
     expect(template.files).toEqual(
       expect.arrayContaining([
         'templates',
@@ -121,11 +121,11 @@ describe('include', () => {
     );
     expect(template.files).not.toContain('templates/.hidden.tmpl');
     expect(template.render(renderContext({})).text).toBe('plain');
-    expect(await renderError('\n{{include (print "broken" ".tmpl")}}', { files: more })).toBe(
+    expect(await renderError('\n{{include (print "broken" ".tmpl")}}', { files: moreFiles })).toBe(
       'template: t.tmpl:2:2: executing "t.tmpl" at <include (print "broken" ".tmpl")>: error calling include: ' +
         'parse include broken.tmpl: template: broken.tmpl:1: missing value for if',
     );
-    expect(await renderError('{{include (print "." "hidden.tmpl")}}', { files: more })).toContain(
+    expect(await renderError('{{include (print "." "hidden.tmpl")}}', { files: moreFiles })).toContain(
       'there is no template ".hidden.tmpl"',
     );
   });
@@ -138,7 +138,7 @@ describe('include', () => {
       );
     },
   );
-  test('a cycle of computed names is refused, by whatever path', async () => {
+  test('a cycle of computed names is rejected, however the paths are spelled', async () => {
     const loop = {
       'x.tmpl': '{{include (print "d/../y" ".tmpl")}}',
       'y.tmpl': '{{include (print "./x" ".tmpl")}}',
@@ -148,20 +148,20 @@ describe('include', () => {
     );
     expect(await renderError('{{include (print "t" ".tmpl")}}')).toContain('include cycle detected: t.tmpl');
   });
-  test('a directory of too many files is told at load, with the place', async () => {
-    const many = Object.fromEntries(Array.from({ length: 1_001 }, (_, at) => [`p/${at}.tmpl`, 'x']));
+  test('a directory with too many files is reported at compile time, with the position', async () => {
+    const many = Object.fromEntries(Array.from({ length: 1_001 }, (_, index) => [`p/${index}.tmpl`, 'x']));
     expect(await renderError('\n{{$n := "p/1.tmpl"}}{{include $n}}', { files: many })).toBe(
       'template: t.tmpl:2: include with a computed name needs every file of the templates directory: ' +
         'the directory templates has more than 1000 files',
     );
   });
-  test('a file is told apart from a template of the same name', async () => {
-    const same = {
+  test('a file is distinguished from a template of the same name', async () => {
+    const sameNames = {
       'p/t.tmpl': 'file {{include "t.tmpl"}}',
       'p/u.tmpl': '{{define "v.tmpl"}}own{{end}}{{include "v.tmpl"}}',
     };
-    expect(await render('{{include "p/u.tmpl"}}', { files: same })).toBe('own');
-    expect(await renderError('{{include "p/t.tmpl"}}', { files: same })).toContain(
+    expect(await render('{{include "p/u.tmpl"}}', { files: sameNames })).toBe('own');
+    expect(await renderError('{{include "p/t.tmpl"}}', { files: sameNames })).toContain(
       'include cycle detected: t.tmpl',
     );
   });
@@ -176,9 +176,9 @@ describe('include', () => {
   });
 });
 
-describe('a key that is not there, in a tree of maps', () => {
+describe('a missing key in nested maps', () => {
   const keys = { '/x': '{"a":{"b":null}}' };
-  test('is no value; nil is an error to look into', async () => {
+  test('has no value, while a field of nil is an error', async () => {
     expect(await render('{{$d := json (getv "/x")}}{{$d.a.b}} {{$d.no.such.field}}', { keys })).toBe(
       '<no value> <no value>',
     );
@@ -200,7 +200,7 @@ describe('a key that is not there, in a tree of maps', () => {
 });
 
 describe('data from outside the store', () => {
-  test('is asked for; the text that came of its lack is no text', async () => {
+  test('is requested, and output rendered without it is discarded', async () => {
     const template = await compile('{{range lookupIP "web.internal"}}{{.}} {{else}}{{getv "/none"}}{{end}}');
     expect(() => template.render(renderContext({}))).toThrow(
       'the template needs the addresses of web.internal',
@@ -213,7 +213,7 @@ describe('data from outside the store', () => {
     const lookupCache = new LookupCache();
     lookupCache.set(
       { type: 'service', service: 'db', proto: 'tcp', domain: 'local' },
-      { failure: 'no answer' },
+      { failure: 'timed out' },
     );
     expect(
       await render('{{range lookupSRV "db" "tcp" "local"}}{{.Target}}{{else}}none{{end}}', { lookupCache }),
@@ -229,7 +229,7 @@ describe('data from outside the store', () => {
   });
 });
 
-test('the keys seen are those of the resource, its prefix trimmed', async () => {
+test('a template sees only the keys of its resource, without the prefix', async () => {
   const setup = { keys: { '/app/a/x': '1', '/app/b': '2', '/other': '3' }, prefix: '/app' };
   expect(await render('{{range gets "/*"}}{{.Key}}{{end}} {{ls "/a"}} {{exists "/other"}}', setup)).toBe(
     '/b [x] false',

@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { renderPorts } from '../../../../src/main/rendering/ports.js';
-import { Templates } from '../../../../src/render/engine/config/templates.js';
-import { renderContext } from './support.js';
+import { silentLog } from '../../../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../../../src/lib/node/clock.js';
+import { renderPorts } from '../../../../../../src/main/rendering/ports.js';
+import { Templates } from '../../../../../../src/render/engine/config/templates.js';
+import { renderContext } from '../../support.js';
 
 let directory: string;
 beforeEach(() => {
@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it('a template with a computed include is compiled anew when a file below the directory changes, comes or goes', async () => {
+it('a template with a computed include is recompiled when a file below the directory is changed, added or removed', async () => {
   const put = (name: string, text: string): void => writeFileSync(join(directory, name), text);
   put('t.tmpl', '{{include (getv "/n")}}');
   put('plain.tmpl', '{{include "parts/a"}}');

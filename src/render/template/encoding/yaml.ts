@@ -1,24 +1,24 @@
 import { createRequire } from 'node:module';
+import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
-  asInt,
   Float64,
   isList,
   isMap,
   KeyValue,
   newMap,
+  normalizeInt,
   ServiceRecord,
   Time,
   Uint,
   type Value,
 } from '../values.js';
-import { fieldsOf, sortedEntries } from './format/format.js';
 
-type Library = typeof import('yaml');
+type YamlModule = typeof import('yaml');
 
 /** Loaded on first use, because it takes 30 ms of a one-shot run. */
-function library(): Library {
-  return createRequire(import.meta.url)('yaml') as Library;
+function loadYaml(): YamlModule {
+  return createRequire(import.meta.url)('yaml') as YamlModule;
 }
 
 /** Maximum number of values in one text, where each alias counts as everything that it refers to. */
@@ -28,17 +28,17 @@ const MAX_VALUES = 1_000_000;
 const MAX_DEPTH = 100;
 
 /** Parses YAML. Whole numbers become ints and others floats; all map keys become text. */
-export function parseYaml(context: FunctionContext, text: string): Value {
-  const yaml = library();
+export function unmarshalYaml(context: FunctionContext, text: string): Value {
+  const yaml = loadYaml();
   const document = yaml.parseDocument(text);
   const [error] = document.errors;
   if (error !== undefined)
     throw new FunctionError(`yaml: ${(error.message.split('\n')[0] ?? '').replace(/:$/, '')}`);
-  return converted(context, yaml, document.contents);
+  return convertDocument(context, yaml, document.contents);
 }
 
 /** Converts the library's nodes to values, in document order. */
-function converted(context: FunctionContext, yaml: Library, root: unknown): Value {
+function convertDocument(context: FunctionContext, yaml: YamlModule, root: unknown): Value {
   /** The value of each anchor; a later anchor replaces an earlier one with the same name. */
   const anchors = new Map<string, unknown>();
   let count = 0;
@@ -54,7 +54,7 @@ function converted(context: FunctionContext, yaml: Library, root: unknown): Valu
     }
     if (yaml.isNode(node) && 'anchor' in node && node.anchor !== undefined) anchors.set(node.anchor, node);
     if (yaml.isSeq(node)) return node.items.map((item) => convert(item, depth + 1));
-    if (yaml.isScalar(node)) return scalar(node.value, node.source);
+    if (yaml.isScalar(node)) return convertScalar(node.value, node.source);
     return yaml.isMap(node) ? convertMap(node.items, depth + 1) : null;
   }
 
@@ -81,34 +81,34 @@ function converted(context: FunctionContext, yaml: Library, root: unknown): Valu
   return convert(root, 0);
 }
 
-function scalar(value: unknown, source: string | undefined): Value {
+function convertScalar(value: unknown, source: string | undefined): Value {
   if (typeof value === 'number') {
-    const whole = Number.isSafeInteger(value) && !/[.eE]/.test(source?.replace(/^0x.*/i, '') ?? '');
-    return whole ? value : new Float64(value);
+    const isInteger = Number.isSafeInteger(value) && !/[.eE]/.test(source?.replace(/^0x.*/i, '') ?? '');
+    return isInteger ? value : new Float64(value);
   }
-  if (typeof value === 'bigint') return asInt(value);
+  if (typeof value === 'bigint') return normalizeInt(value);
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   return null;
 }
 
 /** Writes a value as YAML, with sorted keys. */
-export function writeYaml(context: FunctionContext, value: Value): string {
+export function marshalYaml(context: FunctionContext, value: Value): string {
   let size = 0;
-  const plain = (item: Value): unknown => {
+  const toPlain = (item: Value): unknown => {
     context.tick();
     context.reserve(++size);
     if (item instanceof Float64 || item instanceof Uint) return item.value;
     if (item instanceof Time) return new Date(item.unixMs).toISOString();
-    if (isList(item)) return item.map(plain);
+    if (isList(item)) return item.map(toPlain);
     if (item instanceof KeyValue || item instanceof ServiceRecord) {
-      return new Map(fieldsOf(item).map(([name, field]) => [name.toLowerCase(), plain(field)]));
+      return new Map(structFields(item).map(([name, field]) => [name.toLowerCase(), toPlain(field)]));
     }
     if (typeof item === 'object' && item !== null) {
-      return new Map(sortedEntries(item).map(([name, field]) => [name, plain(field)]));
+      return new Map(sortedEntries(item).map(([name, field]) => [name, toPlain(field)]));
     }
     return item ?? null;
   };
-  const text = library().stringify(plain(value), {
+  const text = loadYaml().stringify(toPlain(value), {
     aliasDuplicateObjects: false,
     // Many parsers implement YAML 1.1, where a plain `on` is true and 12:30 is a number, so such strings are quoted.
     compat: 'yaml-1.1',

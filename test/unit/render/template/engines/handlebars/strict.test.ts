@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { compileError, render, renderError } from '../support.js';
+import { compileError, render, renderError } from '../../support.js';
 
 const keys = {
   '/services/web/a': '127.0.0.1:8001',
@@ -42,7 +42,7 @@ describe('names', () => {
     ['{{add (if true) 1}}', 'ternary'],
     ['{{this}}', 'a template starts without data'],
     ['{{../x}}', 'leaves the template'],
-  ])('%s is refused at load', async (source, message) => {
+  ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
   });
 
@@ -74,7 +74,7 @@ describe('names', () => {
         await renderError(`{{#with (json (getv "/json")) as |j|}}{{j.${name}}}{{/with}}`, { keys }),
       ).toContain('is absent');
     }
-    expect(await renderError('{{#with (list 1) as |l|}}{{l.length}}{{/with}}')).toContain('(len …) counts');
+    expect(await renderError('{{#with (list 1) as |l|}}{{l.length}}{{/with}}')).toContain('write (len …)');
     expect(await renderError('{{#with (fromJson "\\"x\\"") as |t|}}{{t.length}}{{/with}}')).toContain(
       'has no field length',
     );
@@ -111,11 +111,11 @@ describe('calls', () => {
     ['{{join "a" ","}}', 'argument 1 of join must be a list'],
     ['{{getv null}}', 'null and undefined are not supported'],
     ['{{add 1 99999999999999999999}}', 'exceeds 2^53'],
-  ])('%s is refused at load', async (source, message) => {
+  ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
   });
 
-  test('an absent argument is refused but by those that take absent values', async () => {
+  test('an absent argument is rejected, except by the functions that accept absent values', async () => {
     const inside = (body: string): string => `{{#with (dict "a" "x") as |m|}}${body}{{/with}}`;
     expect(await renderError(inside('{{toUpper m.b}}'))).toContain('toUpper: argument 1 is absent');
     expect(await renderError(inside('{{eq m.b "x"}}'))).toContain('argument 1 is absent');
@@ -137,7 +137,7 @@ describe('calls', () => {
     }
   });
 
-  test('comparing text with a number is refused', async () => {
+  test('comparing text with a number is rejected', async () => {
     expect(await renderError('{{#if (eq (getv "/number") 41)}}{{/if}}', { keys })).toContain(
       'the text "41" can\'t be compared with the number 41',
     );
@@ -171,13 +171,13 @@ describe('print', () => {
     ['{{fromJson "null"}}', 'is absent'],
     ['{{reverse (gets "/services/web/*")}}', 'is a list'],
     ['{{#each (list (list 1))}}{{this}}{{/each}}', 'this is a list'],
-  ])('%s is refused', async (source, message) => {
+  ])('%s is rejected', async (source, message) => {
     const error = await renderError(source, { keys });
     expect(error).toMatch(/^t\.hbs:1:\d+: /);
     expect(error).toContain(message);
   });
 
-  test('{{x}} refuses line breaks and NUL, {{{x}}} prints them', async () => {
+  test('{{x}} rejects line breaks and NUL, {{{x}}} prints them', async () => {
     for (const key of ['/lines', '/nul']) {
       expect(await renderError(`{{getv "${key}"}}`, { keys })).toContain('t.hbs:1:3: (getv');
       expect(await render(`{{{getv "${key}"}}}{{&getv "${key}"}}`, { keys })).toBe(
@@ -192,7 +192,7 @@ describe('print', () => {
     expect(await render('{{getv "/x"}}', { keys: { '/x': 'a\tb é 😀' } })).toBe('a\tb é 😀');
   });
 
-  test('a literal is refused', async () => {
+  test('a literal is rejected', async () => {
     expect(await compileError('{{"x"}}')).toContain('write its text');
     expect(await compileError('{{5}}')).toContain('write its text');
   });
@@ -203,7 +203,7 @@ describe('print', () => {
 });
 
 describe('blocks', () => {
-  test('each refuses text, absent values, numbers and pairs', async () => {
+  test('each rejects text, absent values, numbers and pairs', async () => {
     expect(await compileError('{{#each "abc"}}{{/each}}')).toContain(
       'each needs a list or a map, and "abc" is text',
     );
@@ -234,7 +234,7 @@ describe('blocks', () => {
     expect(await renderError('{{#each (list 1)}}{{@key}}{{/each}}')).toContain('@key is absent');
   });
 
-  test('if refuses the texts false and 0', async () => {
+  test('if rejects the texts false and 0', async () => {
     for (const key of ['/flag/off', '/flag/zero']) {
       for (const block of [
         `{{#if (getv "${key}")}}{{/if}}`,
@@ -251,7 +251,7 @@ describe('blocks', () => {
     ).toBe('14');
   });
 
-  test('a list function opens each, a boolean one if, another is refused', async () => {
+  test('a function opens #each if it returns a list, #if if it returns a boolean, and otherwise no block', async () => {
     expect(await render('{{#gets "/services/web/*"}}{{base key}}={{value}} {{/gets}}', { keys })).toBe(
       'a=127.0.0.1:8001 b=127.0.0.1:8002 ',
     );
@@ -274,7 +274,7 @@ describe('blocks', () => {
     );
   });
 
-  test('block parameters are as many as the block gives, and differ', async () => {
+  test('block parameters must be distinct, and no more than the block provides', async () => {
     expect(await compileError('{{#each (ls "/") as |a b c|}}{{/each}}')).toContain(
       'each gives 2 block parameters',
     );
@@ -291,14 +291,14 @@ describe('blocks', () => {
     expect(await compileError('{{#if}}{{/if}}')).toContain('if takes 1 argument, not 0');
   });
 
-  test('with renders its else part for nothing', async () => {
+  test('with renders its else part for an empty value', async () => {
     expect(await render('{{#with (getv "/x" "") as |v|}}{{v}}{{else}}none{{/with}}')).toBe('none');
     expect(await render('{{#with (get "/number")}}{{key}}={{value}}{{/with}}', { keys })).toBe('/number=41');
     expect(await render('{{#with (add 0 0) as |n|}}{{n}}{{else}}none{{/with}}')).toBe('0');
   });
 });
 
-describe('what Handlebars has and a configuration file does not need', () => {
+describe('unsupported features of Handlebars', () => {
   test.each([
     ['{{* x}}', 'decorators'],
     ['{{#*inline "x"}}{{/inline}}', 'inline partials'],
@@ -313,7 +313,7 @@ describe('what Handlebars has and a configuration file does not need', () => {
     ['{{@index}}', '@index is known inside {{#each}} only'],
     ['{{#each (ls "/")}}{{#each (ls "/")}}{{@../index}}{{/each}}{{/each}}', 'as |item index|'],
     ['{{@src.x}}', '@src has no fields'],
-  ])('%s is refused at load', async (source, message) => {
+  ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
   });
 
@@ -322,7 +322,7 @@ describe('what Handlebars has and a configuration file does not need', () => {
   });
 });
 
-describe('errors of syntax', () => {
+describe('syntax errors', () => {
   test.each([
     ['{"a":{{x}}}', 't.hbs:1:9: }}} where }} was expected: for a brace after a value write {{x~}} }'],
     ['a\nbb {{#if true}}\n', 'the file ends before {{/if}}'],
@@ -338,11 +338,11 @@ describe('errors of syntax', () => {
     expect(await compileError(source)).toContain(message);
   });
 
-  test('the advice for a brace after a value is right', async () => {
+  test('the suggested fix for a brace after a value works', async () => {
     expect(await render('{"a":{{getv "/number"~}} }', { keys })).toBe('{"a":41}');
   });
 
-  test('what else surprises is as documented', async () => {
+  test('the documented pitfalls behave as described', async () => {
     expect(await render(`$${'{{{'}getv "/number"}}}`, { keys })).toBe('$41');
     expect(await render('a\n{{#if false}}x{{/if}}\nb')).toBe('a\n\nb');
     expect(await render('\\{{x}}')).toBe('{{x}}');

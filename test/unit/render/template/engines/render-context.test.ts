@@ -15,7 +15,7 @@ async function renderGo(source: string, setup: Parameters<typeof renderContext>[
 }
 
 describe('missing_key = "zero"', () => {
-  it('reads a key that is missing as nothing, and leaves every other answer as it is', async () => {
+  it('reads a missing key as empty text, and changes no other result', async () => {
     expect(await render('[{{getv "/no"}}] {{getv "/there"}} {{getv "/no" "d"}}', zero)).toBe('[] 1 d');
     expect(await render('{{#if (exists "/no")}}yes{{else}}no{{/if}}', zero)).toBe('no');
     expect(await renderGo('[{{getv "/no"}}] {{getv "/there"}} {{getv "/no" "d"}}', zero)).toBe('[] 1 d');
@@ -24,12 +24,12 @@ describe('missing_key = "zero"', () => {
     );
   });
 
-  it('is what has to be asked for: confd fails, and so does this', async () => {
+  it('is opt-in: by default a missing key is an error, as in confd', async () => {
     expect(await renderError('{{getv "/no"}}')).toContain('key does not exist: /no');
     await expect(renderGo('{{getv "/no"}}', {})).rejects.toThrow('key does not exist: /no');
   });
 
-  it('still counts as a question: the file follows when the key comes', async () => {
+  it('still records the missing key as a dependency', async () => {
     const template = await new HandlebarsEngine(readOnlyDisk({ 't.hbs': '{{getv "/no"}}' })).compile(
       't.hbs',
       'templates',
@@ -48,12 +48,12 @@ describe('the item of a for_each', () => {
     ).toBe('a 1');
   });
 
-  it('is an error where there is none', async () => {
+  it('is an error without a for_each', async () => {
     expect(await renderError('x {{@item}}')).toContain('t.hbs:1:5: @item is absent');
   });
 });
 
-it('a template that isn’t UTF-8 is refused at the place where it stops being so', async () => {
+it('a template that isn’t UTF-8 is rejected at its first invalid byte', async () => {
   const bytes = Buffer.concat([Buffer.from('é\nab'), Buffer.from([0xff]), Buffer.from('{{x}}')]);
   const disk: Disk = readOnlyDisk({ 't.hbs': '' });
   const file = await disk.open('t.hbs', 'read');

@@ -6,10 +6,11 @@ import {
   jsonKind,
   wellFormed,
 } from '../../../lib/text/index.js';
+import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
   Complex128,
-  describe,
+  describeValue,
   Float64,
   isAbsent,
   isList,
@@ -20,13 +21,12 @@ import {
   Uint,
   type Value,
 } from '../values.js';
-import { fieldsOf, sortedEntries } from './format/format.js';
 
 /**
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
  * type, although null is always accepted. In Go templates, errors match those of Go.
  */
-export function parseJson(text: string, context: Parsing, kind?: 'object' | 'array'): Value {
+export function unmarshalJson(text: string, context: ParseContext, kind?: 'object' | 'array'): Value {
   const { language } = context;
   let parsed: unknown;
   try {
@@ -35,31 +35,31 @@ export function parseJson(text: string, context: Parsing, kind?: 'object' | 'arr
   } catch (error) {
     const { message, at } = findJsonSyntaxError(text);
     // The message contains only the position, because the text may be a secret.
-    throw new FunctionError(language === 'go' ? message : `not valid JSON${place(text, at)}`, {
+    throw new FunctionError(language === 'go' ? message : `not valid JSON${describePosition(text, at)}`, {
       cause: error,
     });
   }
-  const found = jsonKind(parsed);
-  const value = shallow(parsed, context);
-  if (kind === undefined || found === kind || found === 'null') return value;
+  const actualKind = jsonKind(parsed);
+  const value = toValueOrDepthError(parsed, context);
+  if (kind === undefined || actualKind === kind || actualKind === 'null') return value;
   if (language === 'go') {
     const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
-    throw new FunctionError(`json: cannot unmarshal ${found} into Go value of type ${type}`);
+    throw new FunctionError(`json: cannot unmarshal ${actualKind} into Go value of type ${type}`);
   }
-  throw new FunctionError(`a JSON ${kind} was expected, not ${describe(value)}`);
+  throw new FunctionError(`a JSON ${kind} was expected, not ${describeValue(value)}`);
 }
 
 /** Converts a byte offset to a position such as ` at line 1, column 6`, which counts characters from 1. */
-function place(text: string, at: number | undefined): string {
-  if (at === undefined) return ': it ends too early';
+function describePosition(text: string, at: number | undefined): string {
+  if (at === undefined) return ': unexpected end of input';
   const before = byteText(bytesOf(text).subarray(0, at)).split('\n');
   return ` at line ${before.length}, column ${Array.from(before.at(-1) ?? '').length + 1}`;
 }
 
-type Parsing = Pick<FunctionContext, 'language' | 'tick'>;
+type ParseContext = Pick<FunctionContext, 'language' | 'tick'>;
 
 /** Rejects nesting that would overflow the call stack, with Go's error. */
-function shallow(parsed: unknown, context: Parsing): Value {
+function toValueOrDepthError(parsed: unknown, context: ParseContext): Value {
   try {
     return toValue(parsed, context);
   } catch (error) {
@@ -67,7 +67,7 @@ function shallow(parsed: unknown, context: Parsing): Value {
   }
 }
 
-function toValue(parsed: unknown, context: Parsing): Value {
+function toValue(parsed: unknown, context: ParseContext): Value {
   context.tick();
   if (typeof parsed === 'number') {
     if (!Number.isFinite(parsed))
@@ -82,8 +82,8 @@ function toValue(parsed: unknown, context: Parsing): Value {
 }
 
 /** Writes JSON like Go's json.Marshal: keys are sorted, and `<`, `>`, `&` and line separators are escaped. */
-export function writeJson(context: FunctionContext, value: Value, pad = ''): string {
-  return write(value, pad, '\n', sizeCounter(context));
+export function marshalJson(context: FunctionContext, value: Value, indent = ''): string {
+  return write(value, indent, '\n', sizeCounter(context));
 }
 
 /**
@@ -100,36 +100,43 @@ export function sizeCounter(context: FunctionContext): (text: string) => string 
   };
 }
 
-function write(value: Value, pad: string, newline: string, count: (text: string) => string): string {
+function write(value: Value, indent: string, newline: string, count: (text: string) => string): string {
   if (isAbsent(value)) return 'null';
   if (typeof value === 'string') return goJsonString(value);
-  if (typeof value === 'number') return number(value);
+  if (typeof value === 'number') return formatNumber(value);
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
-  if (value instanceof Float64 || value instanceof Uint) return number(value.value);
+  if (value instanceof Float64 || value instanceof Uint) return formatNumber(value.value);
   if (value instanceof Complex128) throw new FunctionError('json: unsupported type: complex128');
   if (value instanceof Time)
     return goJsonString(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
-  const inner = newline + pad;
+  const inner = newline + indent;
   if (isList(value)) {
-    const items = value.map((item) => count(write(item, pad, inner, count)));
-    return wrap('[', ']', items, pad, newline);
+    const items = value.map((item) => count(write(item, indent, inner, count)));
+    return wrap('[', ']', items, indent, newline);
   }
   const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
-  const entries = (isStruct ? fieldsOf(value) : sortedEntries(value)).map(
-    ([key, item]) => `${goJsonString(key)}:${pad === '' ? '' : ' '}${count(write(item, pad, inner, count))}`,
+  const entries = (isStruct ? structFields(value) : sortedEntries(value)).map(
+    ([key, item]) =>
+      `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,
   );
-  return wrap('{', '}', entries, pad, newline);
+  return wrap('{', '}', entries, indent, newline);
 }
 
-function wrap(open: string, close: string, items: readonly string[], pad: string, newline: string): string {
+function wrap(
+  open: string,
+  close: string,
+  items: readonly string[],
+  indent: string,
+  newline: string,
+): string {
   if (items.length === 0) return open + close;
-  if (pad === '') return open + items.join(',') + close;
-  const inner = newline + pad;
+  if (indent === '') return open + items.join(',') + close;
+  const inner = newline + indent;
   return `${open}${inner}${items.join(`,${inner}`)}${newline}${close}`;
 }
 
 /** Like JavaScript, Go uses an exponent below 1e-6 and from 1e21 on; it also writes e-07 as e-7. */
-function number(value: number): string {
+function formatNumber(value: number): string {
   if (!Number.isFinite(value)) throw new FunctionError(`JSON has no number for ${value}`);
   return Object.is(value, -0) ? '-0' : String(value);
 }

@@ -1,5 +1,5 @@
 /** The flags, width and precision of a verb; undefined if not given. */
-export interface Spec {
+export interface FormatSpec {
   readonly verb: string;
   readonly plus: boolean;
   readonly minus: boolean;
@@ -14,7 +14,7 @@ export interface Spec {
   readonly source: boolean;
 }
 
-export const PLAIN: Spec = {
+export const PLAIN: FormatSpec = {
   verb: 'v',
   plus: false,
   minus: false,
@@ -28,7 +28,7 @@ export const PLAIN: Spec = {
 };
 
 /** Pads text to the width in code points; with zeros if they are requested and `zeros` allows them. */
-export function pad(spec: Spec, text: string, zeros = true): string {
+export function pad(spec: FormatSpec, text: string, zeros = true): string {
   // A code point has at most two code units, so long text needs no counting.
   if (spec.width === undefined || text.length >= 2 * spec.width) return text;
   const missing = spec.width - Array.from(text).length;

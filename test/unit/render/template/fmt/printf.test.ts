@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatFloat } from '../../../../../src/lib/text/go-float.js';
-import { sprintf } from '../../../../../src/render/template/text/format/printf.js';
+import { sprintf } from '../../../../../src/render/template/fmt/printf.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
+import { callWith, contextFor, go } from '../functions/support.js';
 import { render } from '../support.js';
-import { callWith, contextFor, go } from './support.js';
 
-const f = (value: number): Float64 => new Float64(value);
+const float = (value: number): Float64 => new Float64(value);
 
 /** Each expectation is what Go's fmt prints. */
 test.each<[string, Value[], string]>([
@@ -30,11 +30,19 @@ test.each<[string, Value[], string]>([
   ['%5s', ['é'], '    é'],
   ['%05s', ['ab'], '000ab'],
   ['%t %v', [true, false], 'true false'],
-  ['%6.2f|%-8.1f|%08.3f', [f(3.1449), f(2.5), f(-3.1417)], '  3.14|2.5     |-003.142'],
-  ['%f %e %g %E', [f(1.5), f(1234.5678), f(1e6), f(0.00012)], '1.500000 1.234568e+03 1e+06 1.200000E-04'],
-  ['%g %g %g %g', [f(100000), f(123456789), f(1e21), f(0.0001)], '100000 1.23456789e+08 1e+21 0.0001'],
-  ['%.3g %.10g %+g', [f(1234.5), f(1234.5), f(2)], '1.23e+03 1234.5 +2'],
-  ['%v %v %v', [f(1000000), f(3), f(0.1)], '1e+06 3 0.1'],
+  ['%6.2f|%-8.1f|%08.3f', [float(3.1449), float(2.5), float(-3.1417)], '  3.14|2.5     |-003.142'],
+  [
+    '%f %e %g %E',
+    [float(1.5), float(1234.5678), float(1e6), float(0.00012)],
+    '1.500000 1.234568e+03 1e+06 1.200000E-04',
+  ],
+  [
+    '%g %g %g %g',
+    [float(100000), float(123456789), float(1e21), float(0.0001)],
+    '100000 1.23456789e+08 1e+21 0.0001',
+  ],
+  ['%.3g %.10g %+g', [float(1234.5), float(1234.5), float(2)], '1.23e+03 1234.5 +2'],
+  ['%v %v %v', [float(1000000), float(3), float(0.1)], '1e+06 3 0.1'],
   ['%v', [['a', 'b']], '[a b]'],
   ['%q', [['a', 'b']], '["a" "b"]'],
   ['%d', [[1, 2]], '[1 2]'],
@@ -50,15 +58,15 @@ test.each<[string, Value[], string]>([
   ],
   ['%v %+v', [new KeyValue('/a', 'x'), new KeyValue('/a', 'x')], '{/a x} {Key:/a Value:x}'],
   ['%v', [undefined], '<nil>'],
-  ['%T %T %T', ['a', 1, f(1)], 'string int float64'],
+  ['%T %T %T', ['a', 1, float(1)], 'string int float64'],
   ['100%%', [], '100%'],
   ['%*d|%-*d', [5, 1, 3, 2], '    1|2  '],
-  ['%.*f', [2, f(3.1449)], '3.14'],
+  ['%.*f', [2, float(3.1449)], '3.14'],
   ['%[2]d %[1]d', [1, 2], '2 1'],
   ['%[2]*[1]d', [1, 4], '   1'],
   ['%d', ['x'], '%!d(string=x)'],
   ['%s', [5], '%!s(int=5)'],
-  ['%d', [f(1.5)], '%!d(float64=1.5)'],
+  ['%d', [float(1.5)], '%!d(float64=1.5)'],
   ['%t', ['x'], '%!t(string=x)'],
   ['%z', [1], '%!z(int=1)'],
   ['%d %d', [1], '1 %!d(MISSING)'],
@@ -72,7 +80,7 @@ test.each<[string, Value[], string]>([
   expect(sprintf(format, args).text).toBe(expected);
 });
 
-test('floats read back as they were', () => {
+test('floats survive a round trip', () => {
   fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) => {
       for (const verb of ['e', 'f', 'g'] as const) expect(Number(formatFloat(number, verb, -1))).toBe(number);
@@ -80,12 +88,12 @@ test('floats read back as they were', () => {
   );
 });
 
-test('any format and arguments end in text', () => {
+test('sprintf returns text for any format and arguments', () => {
   const value = fc.oneof(
     fc.string(),
     fc.integer(),
     fc.boolean(),
-    fc.double().map(f),
+    fc.double().map(float),
     fc.constant(undefined),
     fc.array(fc.string(), { maxLength: 2 }),
   );
@@ -121,11 +129,11 @@ test('any format and arguments end in text', () => {
 });
 
 describe('in Handlebars', () => {
-  test('a fault is an error', () => {
+  test('a bad verb is an error', () => {
     expect(() => callWith(contextFor('handlebars'), 'printf', '%d', 'x')).toThrow('%!d(string=x)');
     expect(() => callWith(contextFor('handlebars'), 'printf', '%s')).toThrow('%!s(MISSING)');
   });
-  test("a store's decimal text is a number where one is asked for, and a number is text", async () => {
+  test('decimal text is accepted by numeric verbs, and a number by string verbs', async () => {
     const keys = { '/port': '8080', '/ratio': '0.5' };
     expect(
       await render('{{printf "%05d %.2f %s %q %x" (getv "/port") (getv "/ratio") 5 5 255}}', { keys }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { compile, compileError, render, renderError } from '../support.js';
+import { compile, compileError, render, renderContext, renderError } from '../../support.js';
 
 const files = {
   'server.hbs': 'server {{value}}; # {{base key}}',
@@ -16,7 +16,7 @@ const files = {
 const keys = { '/s/a': '1', '/s/b': '2' };
 
 describe('partials', () => {
-  test('take the data around them, or what they are given', async () => {
+  test('receive the current context, or the given value', async () => {
     expect(await render('{{#gets "/s/*"}}{{> dir/inner}}{{/gets}}', { files, keys })).toBe(
       '[server 1; # a][server 2; # b]',
     );
@@ -25,7 +25,7 @@ describe('partials', () => {
     expect(await render('{{> "dir/inner" (get "/s/a")}}', { files, keys })).toBe('[server 1; # a]');
   });
 
-  test('take further fields by name', async () => {
+  test('accept name=value arguments', async () => {
     expect(await render('{{#gets "/s/*"}}{{> named name=(base key)}} {{/gets}}', { files, keys })).toBe(
       'a=1 b=2 ',
     );
@@ -35,11 +35,11 @@ describe('partials', () => {
     );
   });
 
-  test('are indented as the line that they stand on', async () => {
+  test('are indented like the line that includes them', async () => {
     expect(await render('a\n  {{> lines}}\nb', { files })).toBe('a\n  one\n  two\nb');
   });
 
-  test('are files of the template', async () => {
+  test('are dependencies of the template', async () => {
     const template = await compile('{{> dir/inner (get "/s/a")}}{{include "list" (ls "/")}}', { files });
     expect(template.files).toEqual([
       't.hbs',
@@ -49,7 +49,7 @@ describe('partials', () => {
     ]);
   });
 
-  test('an error in one names its file, line and column', async () => {
+  test('an error in a partial names its file, line and column', async () => {
     expect(await compileError('{{> bad}}', { files })).toContain(
       'templates/bad.hbs:2:4: unknown function gest',
     );
@@ -58,7 +58,7 @@ describe('partials', () => {
     );
   });
 
-  test('a missing one is named where it is asked for', async () => {
+  test('a missing partial is reported where it is included', async () => {
     expect(await compileError('a\n{{> dir/none}}', { files })).toContain(
       "t.hbs:2:5: templates/dir/none.hbs can't be read: there is no such file",
     );
@@ -89,9 +89,9 @@ describe('partials', () => {
     );
   });
 
-  test('a partial that failed leaves nothing behind for the next render', async () => {
+  test('a partial that failed doesn’t affect the next render', async () => {
     const template = await compile('{{> server (get "/s/a")}}', { files });
-    const { renderContext } = await import('../support.js');
+
     for (let time = 0; time < 40; time++)
       expect(() => template.render(renderContext({}))).toThrow('key does not exist: /s/a');
     expect(template.render(renderContext({ keys })).text).toBe('server 1; # a');
@@ -105,7 +105,7 @@ describe('partials', () => {
 });
 
 describe('include', () => {
-  test('gives the text of another template', async () => {
+  test('returns the output of another template', async () => {
     expect(await render('{{toUpper (include "server" (get "/s/a"))}}', { files, keys })).toBe(
       'SERVER 1; # A',
     );
@@ -114,7 +114,7 @@ describe('include', () => {
     expect(await render('{{{include "lines"}}}', { files })).toBe('one\ntwo\n');
   });
 
-  test('needs a name that is known at load, inside the directory', async () => {
+  test('needs a name that is known at compile time, inside the directory', async () => {
     expect(await compileError('{{include (getv "/x")}}', { files })).toContain('in quotes');
     expect(await compileError('{{include "../x"}}', { files })).toContain('under the templates directory');
     expect(await compileError('{{include "none"}}', { files })).toContain('there is no such file');

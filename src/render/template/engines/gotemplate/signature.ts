@@ -1,5 +1,27 @@
-import { typeName } from '../../text/format/format.js';
+import { typeName } from '../../fmt/format.js';
 import { isList, isMap, listType, newMap, typedList, type Value } from '../../values.js';
+import type { GoRun } from './run.js';
+
+/** A function for Go templates. Its arguments are checked against their types before it runs. */
+export interface GoFunction {
+  readonly name: string;
+  readonly fixed: readonly GoType[];
+  /** Type of any number of further arguments; undefined if there can't be any. */
+  readonly variadic: GoType | undefined;
+  /** Throws a FunctionError, which becomes `error calling name: …`. */
+  run(run: GoRun, args: readonly Value[]): Value;
+}
+
+/** Declares a function. As in `define`, a last parameter such as `value...` stands for any number of arguments. */
+export function goFunction(
+  name: string,
+  params: readonly (GoType | `${GoType}...`)[],
+  run: GoFunction['run'],
+): GoFunction {
+  const fixed = params.map((param) => param.replace('...', '') as GoType);
+  const variadic = params.at(-1)?.endsWith('...') === true ? fixed.pop() : undefined;
+  return { name, fixed, variadic, run };
+}
 
 /**
  * A parameter's type as Go's errors name it. `value` accepts anything, even a missing value (reflect.Value); `list`
@@ -17,18 +39,18 @@ export type GoType =
   | '[]memkv.KVPair'
   | 'map[string]interface {}';
 
-export function showType(type: GoType): string {
+export function formatType(type: GoType): string {
   if (type === 'value') return 'reflect.Value';
   return type === 'list' ? '[]interface {}' : type;
 }
 
 /** Whether `nil` is valid for the type. */
-export function takesNil(type: GoType): boolean {
+export function acceptsNil(type: GoType): boolean {
   return type !== 'string' && type !== 'int' && type !== 'bool';
 }
 
 /** Returns the value of a parameter that is given `nil` or a missing value. */
-export function nilOf(type: GoType): Value {
+export function zeroValue(type: GoType): Value {
   if (type === 'interface {}') return null;
   if (type === 'map[string]interface {}') return newMap([]);
   if (type === 'list' || type === '[]interface {}') return [];
@@ -36,7 +58,7 @@ export function nilOf(type: GoType): Value {
 }
 
 /** Whether an existing value is valid for the type. */
-export function fits(value: Value, type: GoType): boolean {
+export function isAssignable(value: Value, type: GoType): boolean {
   switch (type) {
     case 'value':
     case 'interface {}':
@@ -60,6 +82,6 @@ export function fits(value: Value, type: GoType): boolean {
 }
 
 /** Returns the type of a value; `interface {}` if it came from a list or map and hasn't been unwrapped. */
-export function showTypeOf(value: Value, boxed: boolean): string {
+export function formatValueType(value: Value, boxed: boolean): string {
   return boxed || value === null ? 'interface {}' : typeName(value);
 }

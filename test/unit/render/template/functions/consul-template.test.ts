@@ -18,36 +18,36 @@ const store = contextFor('go', { keys });
 const pairs = (value: Value): string[] =>
   (value as readonly KeyValue[]).map(({ key, value: text }) => `${key}=${text}`);
 
-describe("consul-template's questions to the store", () => {
-  test('keyOrDefault: the default also stands in for an empty value; a leading slash may lack', () => {
+describe("consul-template's functions that read the store", () => {
+  test('keyOrDefault: the default also replaces an empty value; the leading slash is optional', () => {
     expect(callWith(store, 'keyOrDefault', '/app/name', 'd')).toBe('shop');
     expect(callWith(store, 'keyOrDefault', 'app/name', 'd')).toBe('shop');
     expect(callWith(store, 'keyOrDefault', '/app/empty', 'd')).toBe('d');
     expect(callWith(store, 'keyOrDefault', '/none', 'd')).toBe('d');
   });
   test.each(['/app', 'app', '/app/'])(
-    'tree %j is everything under it, by its path from there, sorted',
+    'tree %j returns all keys below the path, sorted by relative path',
     (path) => {
       const expected = ['a*b/c=star', 'db/host=db1', 'db/port=5432', 'empty=', 'name=shop'];
       expect(pairs(callWith(store, 'tree', path))).toEqual(expected);
       expect(pairs(callWith(store, 'safeTree', path))).toEqual(expected);
     },
   );
-  test('tree of the top, and of nothing', () => {
+  test('tree of the root, and of a path without keys', () => {
     expect(pairs(callWith(store, 'tree', '/'))).toHaveLength(6);
     expect(pairs(callWith(store, 'tree', ''))).toHaveLength(6);
     expect(callWith(store, 'tree', '/none')).toEqual([]);
     expect(callWith(store, 'tree', '/app/name')).toEqual([]);
   });
-  test('safeLs is what lies directly under it', () => {
+  test('safeLs returns the direct children of a path', () => {
     expect(pairs(callWith(store, 'safeLs', 'app'))).toEqual(['empty=', 'name=shop']);
     expect(pairs(callWith(store, 'safeLs', '/app/a*b'))).toEqual(['c=star']);
   });
-  test('safeLs and safeTree refuse an empty answer', () => {
+  test('safeLs and safeTree fail if they find no keys', () => {
     expect(() => callWith(store, 'safeLs', '/none')).toThrow('there is nothing under "/none"');
     expect(() => callWith(store, 'safeTree', '/none')).toThrow('there is nothing under "/none"');
   });
-  test('explode makes maps of paths', () => {
+  test('explode builds nested maps from paths', () => {
     expect(callWith(store, 'explode', callWith(store, 'tree', '/app'))).toEqual(
       map({ 'a*b': map({ c: 'star' }), db: map({ host: 'db1', port: '5432' }), empty: '', name: 'shop' }),
     );
@@ -56,7 +56,7 @@ describe("consul-template's questions to the store", () => {
     expect(Object.getPrototypeOf(go('explode', [new KeyValue('__proto__/x', '1')]))).toBeNull();
     expect(() => go('explode', ['a'])).toThrow('a list of pairs was expected');
   });
-  test('byKey groups by the first name', () => {
+  test('byKey groups by the first path segment', () => {
     const list = [
       new KeyValue('a/x', '1'),
       new KeyValue('a/y/z', '2'),
@@ -67,7 +67,7 @@ describe("consul-template's questions to the store", () => {
       map({ a: map({ x: new KeyValue('x', '1'), 'y/z': new KeyValue('y/z', '2') }) }),
     );
   });
-  test('every question is remembered as a dependency, the ones without an answer too', () => {
+  test('every read is recorded as a dependency, even if it finds nothing', () => {
     const context = contextFor('go', { keys });
     callWith(context, 'tree', '/later');
     const { dependencies } = context.keys as MirrorView;
@@ -102,7 +102,7 @@ describe('parsers', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     expect(() => go('parseInt', '1.5')).toThrow('parseInt: strconv.ParseInt: parsing "1.5": invalid syntax');
     expect(() => go('parseInt', '9'.repeat(30))).toThrow('value out of range');
     expect(() => callWith(contextFor('handlebars'), 'parseInt', '9223372036854775807')).toThrow(
@@ -116,16 +116,16 @@ describe('parsers', () => {
     expect(() => go('parseYAML', 'a: *none')).toThrow(/^yaml: /);
     expect(() => go('parseYAML', '? [a]\n: b')).toThrow('a key that is a list or a map');
   });
-  test('a few lines of YAML that stand for millions of values are refused', () => {
+  test('a few lines of YAML that expand to millions of values are rejected', () => {
     const bomb = Array.from(
       { length: 8 },
-      (_, at) => `l${at}: &l${at} [${`*l${at - 1},`.repeat(at === 0 ? 0 : 9)}x]`,
+      (_, index) => `l${index}: &l${index} [${`*l${index - 1},`.repeat(index === 0 ? 0 : 9)}x]`,
     ).join('\n');
     expect(() => go('parseYAML', bomb)).toThrow(/^yaml: /);
   });
 });
 
-describe('writers', () => {
+describe('serializers', () => {
   const value = map({
     b: [1, new Float64(1.5), 'x: y'],
     a: map({ on: true, none: null, text: 'l1\nl2' }),
@@ -142,7 +142,7 @@ describe('writers', () => {
     );
     expect(go('parseYAML', go('toYAML', value))).toEqual(value);
   });
-  test('toYAML quotes what a reader of YAML 1.1 would take for another kind of value', () => {
+  test('toYAML quotes strings that YAML 1.1 would parse as another type', () => {
     const texts = ['yes', 'off', 'n', '12:30', '2001-01-01', '1_000', '0b1', '<<'];
     expect(go('toYAML', texts)).toBe(texts.map((text) => `- "${text}"`).join('\n'));
     expect(go('toYAML', map({ on: 'x', y: true }))).toBe('"on": x\n"y": true');
@@ -173,7 +173,7 @@ describe('writers', () => {
   });
 });
 
-describe('the rest', () => {
+describe('other functions', () => {
   test.each<[string, Value[], Value]>([
     ['loop', [3], [0, 1, 2]],
     ['loop', [2, 5], [2, 3, 4]],
@@ -190,10 +190,10 @@ describe('the rest', () => {
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);
   });
-  test('what they refuse', () => {
+  test('invalid arguments are rejected', () => {
     expect(() => go('loop', 'x')).toThrow('loop: a whole number was expected');
     expect(() => go('slice', 'abc', 2, 9)).toThrow('out of range');
-    expect(() => go('slice', 5)).toThrow('has no parts');
+    expect(() => go('slice', 5)).toThrow("can't be sliced");
   });
   test('mustEnv and envOrDefault', () => {
     const context = contextFor('go', { env: { A: 'x', EMPTY: '' } });
@@ -207,7 +207,7 @@ describe('the rest', () => {
   });
 });
 
-describe('both languages have them', () => {
+describe('the same functions in both languages', () => {
   const setup = { keys, env: { A: 'x' } };
   test.each([
     [

@@ -1,5 +1,5 @@
-import { bytesOf, compareBytes, goQuote } from '../../../../lib/text/index.js';
-import { FunctionError } from '../../function.js';
+import { bytesOf, compareBytes, goQuote } from '../../../lib/text/index.js';
+import { FunctionError } from '../function.js';
 import {
   Complex128,
   Float64,
@@ -11,73 +11,81 @@ import {
   Time,
   Uint,
   type Value,
-} from '../../values.js';
+} from '../values.js';
 import { formatComplex, formatInt, formatReal } from './numbers.js';
-import { PLAIN, pad, type Spec } from './spec.js';
+import { type FormatSpec, PLAIN, pad } from './spec.js';
 import { formatTime } from './time.js';
 
-/** `faults` lists the verbs that don't fit their argument, as Go writes them (`%!d(string=x)`). */
-export interface Formatted {
+/** `badVerbs` lists the verbs that don't match their argument, in Go's notation: `%!d(string=x)`. */
+export interface FormatResult {
   readonly text: string;
-  readonly faults: readonly string[];
+  readonly badVerbs: readonly string[];
 }
 
 /**
  * Formats one argument like Go's fmt package. Throws a FunctionError if lists and maps produce more than `maxSize`
  * characters: small values that contain one another many times can become huge.
  */
-export function formatValue(spec: Spec, value: Value, maxSize = Number.POSITIVE_INFINITY): Formatted {
-  const under: Under = { faults: [], left: maxSize };
-  return { text: format(spec, value, under, 0), faults: under.faults };
+export function formatValue(
+  spec: FormatSpec,
+  value: Value,
+  maxSize = Number.POSITIVE_INFINITY,
+): FormatResult {
+  const state: FormatState = { badVerbs: [], remaining: maxSize };
+  return { text: format(spec, value, state, 0), badVerbs: state.badVerbs };
 }
 
 /** Formats a value like `%v`. */
 export function formatPlain(value: Value, maxSize = Number.POSITIVE_INFINITY): string {
   if (typeof value === 'string') return value;
-  return format(PLAIN, value, { faults: [], left: maxSize }, 0);
+  return format(PLAIN, value, { badVerbs: [], remaining: maxSize }, 0);
 }
 
 /** State while one argument is formatted. */
-interface Under {
-  readonly faults: string[];
-  /** Number of characters that its remaining parts may produce. */
-  left: number;
+interface FormatState {
+  readonly badVerbs: string[];
+  /** Number of characters that the argument's remaining elements may produce. */
+  remaining: number;
 }
 
-function format(spec: Spec, value: Value, under: Under, depth: number): string {
+function format(spec: FormatSpec, value: Value, state: FormatState, depth: number): string {
   if (depth === 0 && spec.verb === 'T') {
-    return pad(spec, isAbsent(value) ? '<nil>' : cut(spec, typeName(value)));
+    return pad(spec, isAbsent(value) ? '<nil>' : truncate(spec, typeName(value)));
   }
   if (isAbsent(value)) {
     if (depth > 0) return spec.source ? 'interface {}(nil)' : '<nil>';
-    return spec.verb === 'v' ? pad(spec, '<nil>') : fault(spec, value, under, depth);
+    return spec.verb === 'v' ? pad(spec, '<nil>') : badVerb(spec, value, state, depth);
   }
   const text = formatBasic(spec, value);
-  if (text !== null) return text ?? fault(spec, value, under, depth);
-  if (spec.verb === 'p') return fault(spec, value, under, depth);
+  if (text !== null) return text ?? badVerb(spec, value, state, depth);
+  if (spec.verb === 'p') return badVerb(spec, value, state, depth);
   if (depth >= MAX_DEPTH) return '…';
-  const inner = (item: Value): string => {
-    const part = format(spec, item, under, depth + 1);
-    under.left -= part.length + 1;
-    if (under.left < 0) throw new FunctionError('a value exceeds the output limit');
+  const formatElement = (item: Value): string => {
+    const part = format(spec, item, state, depth + 1);
+    state.remaining -= part.length + 1;
+    if (state.remaining < 0) throw new FunctionError('a value exceeds the output limit');
     return part;
   };
   const source = spec.source ? typeName(value) : '';
   if (isList(value)) {
-    const items = value.map(inner);
+    const items = value.map(formatElement);
     return spec.source ? `${source}{${items.join(', ')}}` : `[${items.join(' ')}]`;
   }
   if (value instanceof KeyValue || value instanceof ServiceRecord) {
     const named = spec.named || spec.source;
-    const fields = fieldsOf(value).map(([name, item]) => (named ? `${name}:${inner(item)}` : inner(item)));
+    const fields = structFields(value).map(([name, item]) =>
+      named ? `${name}:${formatElement(item)}` : formatElement(item),
+    );
     return `${source}{${fields.join(spec.source ? ', ' : ' ')}}`;
   }
-  const entries = sortedEntries(value as object).map(([name, item]) => `${inner(name)}:${inner(item)}`);
+  const entries = sortedEntries(value as object).map(
+    ([name, item]) => `${formatElement(name)}:${formatElement(item)}`,
+  );
   return spec.source ? `${source}{${entries.join(', ')}}` : `map[${entries.join(' ')}]`;
 }
 
-/** Returns undefined if the verb doesn't fit, and null if the value consists of parts. */
-function formatBasic(spec: Spec, value: Value): string | undefined | null {
+/** Formats a scalar. Returns undefined if the verb is invalid for its type, and null for a list, map or struct. */
+function formatBasic(spec: FormatSpec, value: Value): string | undefined | null {
   if (typeof value === 'string') return formatText(spec, value);
   if (typeof value === 'number') {
     return Number.isInteger(value) ? formatInt(spec, value) : formatReal(spec, value);
@@ -94,7 +102,7 @@ function formatBasic(spec: Spec, value: Value): string | undefined | null {
 }
 
 /** Returns the fields of a struct in Go's order. */
-export function fieldsOf(value: KeyValue | ServiceRecord): (readonly [string, Value])[] {
+export function structFields(value: KeyValue | ServiceRecord): (readonly [string, Value])[] {
   if (value instanceof KeyValue) {
     return [
       ['Key', value.key],
@@ -115,23 +123,23 @@ export function sortedEntries(map: object): [string, Value][] {
   return Object.entries(map).sort(([a], [b]) => compareBytes(a, b));
 }
 
-function formatText(spec: Spec, value: string): string | undefined {
+function formatText(spec: FormatSpec, value: string): string | undefined {
   switch (spec.verb) {
     case 'v':
-      return spec.source ? quoted(spec, cut(spec, value)) : pad(spec, cut(spec, value));
+      return spec.source ? formatQuoted(spec, truncate(spec, value)) : pad(spec, truncate(spec, value));
     case 's':
-      return pad(spec, cut(spec, value));
+      return pad(spec, truncate(spec, value));
     case 'q':
-      return quoted(spec, cut(spec, value));
+      return formatQuoted(spec, truncate(spec, value));
     case 'x':
     case 'X':
-      return hexadecimal(spec, value);
+      return formatHex(spec, value);
     default:
       return undefined;
   }
 }
 
-function cut({ precision }: Spec, value: string): string {
+function truncate({ precision }: FormatSpec, value: string): string {
   return precision === undefined || value.length <= precision
     ? value
     : Array.from(value.slice(0, 2 * precision))
@@ -139,13 +147,13 @@ function cut({ precision }: Spec, value: string): string {
         .join('');
 }
 
-function quoted(spec: Spec, value: string): string {
+function formatQuoted(spec: FormatSpec, value: string): string {
   // Text with control characters, a byte order mark or invalid UTF-8 can't be written between backquotes.
   const raw = spec.sharp && !/[`\p{Cc}\ufeff\ufffd\p{Cs}]/u.test(value.replaceAll('\t', ''));
   return pad(spec, raw ? `\`${value}\`` : goQuote(value, spec.plus));
 }
 
-function hexadecimal(spec: Spec, value: string): string {
+function formatHex(spec: FormatSpec, value: string): string {
   const bytes = bytesOf(value).subarray(0, spec.precision);
   const prefix = spec.sharp && bytes.length > 0 ? '0x' : '';
   const hex = bytes.toString('hex');
@@ -153,11 +161,11 @@ function hexadecimal(spec: Spec, value: string): string {
   return pad(spec, spec.verb === 'X' ? text.toUpperCase() : text);
 }
 
-function fault(spec: Spec, value: Value, under: Under, depth: number): string {
+function badVerb(spec: FormatSpec, value: Value, state: FormatState, depth: number): string {
   const text = isAbsent(value)
     ? `%!${spec.verb}(<nil>)`
-    : `%!${spec.verb}(${typeName(value)}=${format({ ...spec, verb: 'v' }, value, under, depth)})`;
-  under.faults.push(text);
+    : `%!${spec.verb}(${typeName(value)}=${format({ ...spec, verb: 'v' }, value, state, depth)})`;
+  state.badVerbs.push(text);
   return text;
 }
 

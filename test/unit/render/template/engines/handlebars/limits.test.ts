@@ -1,27 +1,27 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { functions } from '../../../../../src/render/template/functions/registry.js';
-import { MissingLookups } from '../../../../../src/render/template/lookups.js';
-import { compile, type RenderSetup, render, renderContext, renderError } from '../support.js';
+import { ConfetdError } from '../../../../../../src/lib/errors.js';
+import { functions } from '../../../../../../src/render/template/functions/registry.js';
+import { MissingLookups } from '../../../../../../src/render/template/lookups.js';
+import { compile, type RenderSetup, render, renderContext, renderError } from '../../support.js';
 
 describe('the deadline', () => {
-  const late = { clock: [0, 0, 2000] };
-  test('is seen by loops', async () => {
+  const expiredClock = { clock: [0, 0, 2000] };
+  test('is enforced in loops', async () => {
     expect(
       await renderError('{{#each (seq 1 1000)}}{{#each (seq 1 1000)}}{{/each}}{{/each}}', {
-        ...late,
+        ...expiredClock,
         maxBytes: 5000,
       }),
     ).toContain('deadline');
   });
-  test('is seen by print', async () => {
-    expect(await renderError('{{@revision}}'.repeat(300), late)).toContain('deadline');
+  test('is enforced in print', async () => {
+    expect(await renderError('{{@revision}}'.repeat(300), expiredClock)).toContain('deadline');
   });
-  test('is seen by seq', async () => {
-    expect(await renderError('{{len (seq 1 100000)}}', late)).toContain('deadline');
+  test('is enforced in seq', async () => {
+    expect(await renderError('{{len (seq 1 100000)}}', expiredClock)).toContain('deadline');
   });
-  test('is seen by partials', async () => {
+  test('is enforced in partials', async () => {
     const files = { 'p.hbs': '{{> q}}{{> q}}', 'q.hbs': '{{> r}}{{> r}}', 'r.hbs': '{{> p}}{{> p}}' };
     expect(await renderError('{{> p}}', { files, clock: [0, 0, 0, 0, 2000] })).toContain('deadline');
   });
@@ -42,18 +42,18 @@ describe('the limit on output', () => {
     ['partials', '{{> p}}{{> p}}'],
     ['text', 'x'.repeat(101)],
     ['bytes, not characters', 'é'.repeat(60)],
-  ])('is seen by %s', async (_, source) => {
+  ])('is enforced in %s', async (_, source) => {
     expect(await renderError(source, { ...small, files: { 'p.hbs': 'x'.repeat(101) } })).toContain(
       'limit of 100 bytes',
     );
   });
-  test('lets through what fits exactly', async () => {
+  test('allows output of exactly that size', async () => {
     expect(await render('x'.repeat(100), small)).toHaveLength(100);
   });
 });
 
-/** Renders, and lets nothing but a `template` error with its place come out. */
-async function survives(source: string, setup: RenderSetup): Promise<void> {
+/** Asserts that a template either renders or fails with a `template` error that has a position. */
+async function expectTextOrTemplateError(source: string, setup: RenderSetup): Promise<void> {
   try {
     const text = (await compile(source, setup)).render(renderContext(setup)).text;
     expect(typeof text).toBe('string');
@@ -67,7 +67,7 @@ async function survives(source: string, setup: RenderSetup): Promise<void> {
   }
 }
 
-describe('any template ends in text or in an error with its place', () => {
+describe('any template renders, or fails with a position', () => {
   const setup: RenderSetup = {
     keys: {
       '/a/b': 'false',
@@ -142,29 +142,29 @@ describe('any template ends in text or in an error with its place', () => {
           tie('statement'),
         )
         .map(
-          ([block, of, body, other]) =>
-            `{{#${block} ${of}${block === 'each' || block === 'with' ? ' as |x|' : ''}}}${body}{{else}}${other}{{/${block}}}`,
+          ([block, operand, body, other]) =>
+            `{{#${block} ${operand}${block === 'each' || block === 'with' ? ' as |x|' : ''}}}${body}{{else}}${other}{{/${block}}}`,
         ),
       fc
         .tuple(name, tie('expression'), tie('statement'))
-        .map(([block, of, body]) => `{{#${block} ${of}}}${body}{{/${block}}}`),
+        .map(([block, operand, body]) => `{{#${block} ${operand}}}${body}{{/${block}}}`),
       fc.tuple(tie('statement'), tie('statement')).map(([a, b]) => a + b),
     ),
   }));
 
-  test('made of its grammar', async () => {
+  test('generated from the grammar', async () => {
     await fc.assert(
-      fc.asyncProperty(statement, (source) => survives(source, setup)),
+      fc.asyncProperty(statement, (source) => expectTextOrTemplateError(source, setup)),
       { numRuns: 1500 },
     );
   });
-  test('calls alone', async () => {
+  test('consisting of nested calls', async () => {
     await fc.assert(
-      fc.asyncProperty(expression, (inner) => survives(`{{{print ${inner}}}}`, setup)),
+      fc.asyncProperty(expression, (inner) => expectTextOrTemplateError(`{{{print ${inner}}}}`, setup)),
       { numRuns: 500 },
     );
   });
-  test('any text', async () => {
+  test('consisting of arbitrary text', async () => {
     const piece = fc.oneof(
       fc.string({ maxLength: 8 }),
       fc.constantFrom(
@@ -188,11 +188,13 @@ describe('any template ends in text or in an error with its place', () => {
       ),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), (pieces) => survives(pieces.join(''), setup)),
+      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), (pieces) =>
+        expectTextOrTemplateError(pieces.join(''), setup),
+      ),
       { numRuns: 1500 },
     );
   });
-  test('nested beyond all reason', async () => {
+  test('nested extremely deeply', async () => {
     for (const source of [
       '{{#if true}}'.repeat(5000) + '{{/if}}'.repeat(5000),
       `{{print ${'(print '.repeat(5000)}1${')'.repeat(5000)}}}`,
@@ -200,7 +202,10 @@ describe('any template ends in text or in an error with its place', () => {
       '{{'.repeat(20_000),
       `{{fromJson (getv "/deep")}}`,
     ]) {
-      await survives(source, { ...setup, keys: { '/deep': '['.repeat(100_000) + ']'.repeat(100_000) } });
+      await expectTextOrTemplateError(source, {
+        ...setup,
+        keys: { '/deep': '['.repeat(100_000) + ']'.repeat(100_000) },
+      });
     }
   });
 });

@@ -1,7 +1,8 @@
 import { formatFloat } from '../../../lib/text/index.js';
-import { type FunctionContext, FunctionError, goPrefix } from '../function.js';
+import { sortedEntries } from '../fmt/format.js';
+import { type FunctionContext, FunctionError, goErrorPrefix } from '../function.js';
 import {
-  describe,
+  describeValue,
   Float64,
   isAbsent,
   isList,
@@ -11,36 +12,37 @@ import {
   type Value,
   type ValueMap,
 } from '../values.js';
-import { sortedEntries } from './format/format.js';
 import { sizeCounter } from './json.js';
 
 /** Writes a map as TOML with sorted keys and plain values before tables; absent values are omitted. */
-export function writeToml(context: FunctionContext, value: Value): string {
+export function marshalToml(context: FunctionContext, value: Value): string {
   const { language } = context;
   if (!isMap(value))
-    throw new FunctionError(`${goPrefix(context, 'toTOML')}a map was expected, not ${describe(value)}`);
+    throw new FunctionError(
+      `${goErrorPrefix(context, 'toTOML')}a map was expected, not ${describeValue(value)}`,
+    );
   const lines: string[] = [];
   const count = sizeCounter(context);
   const add = (line: string): void => {
     count(`${line}\n`);
     lines.push(line);
   };
-  const table = (map: ValueMap, path: readonly string[]): void => {
+  const writeTable = (map: ValueMap, path: readonly string[]): void => {
     const entries = sortedEntries(map).filter(([, item]) => !isAbsent(item));
     for (const [name, item] of entries) {
-      if (!isTable(item)) add(`${key(name)} = ${inline(item, language, count)}`);
+      if (!isTable(item)) add(`${formatKey(name)} = ${formatInline(item, language, count)}`);
     }
     for (const [name, item] of entries) {
       if (!isTable(item)) continue;
-      const inner = [...path, key(name)];
-      for (const one of isList(item) ? item : [item]) {
+      const inner = [...path, formatKey(name)];
+      for (const entry of isList(item) ? item : [item]) {
         if (lines.length > 0) add('');
         add(isList(item) ? `[[${inner.join('.')}]]` : `[${inner.join('.')}]`);
-        table(one as ValueMap, inner);
+        writeTable(entry as ValueMap, inner);
       }
     }
   };
-  table(value, []);
+  writeTable(value, []);
   return lines.join('\n');
 }
 
@@ -49,40 +51,40 @@ function isTable(value: Value): value is ValueMap | readonly Value[] {
   return isMap(value) || (isList(value) && value.length > 0 && value.every(isMap));
 }
 
-function key(name: string): string {
-  return /^[A-Za-z0-9_-]+$/.test(name) ? name : text(name);
+function formatKey(name: string): string {
+  return /^[A-Za-z0-9_-]+$/.test(name) ? name : formatString(name);
 }
 
 /** JSON's escapes are valid in TOML, which additionally requires some control characters to be escaped. */
-function text(value: string): string {
+function formatString(value: string): string {
   return JSON.stringify(value).replace(/\x7f/g, '\\u007f');
 }
 
-function inline(
+function formatInline(
   value: Value,
   language: FunctionContext['language'],
-  count: (written: string) => string,
+  count: (part: string) => string,
 ): string {
-  if (typeof value === 'string') return text(value);
+  if (typeof value === 'string') return formatString(value);
   if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
     return String(value);
   if (value instanceof Uint) return String(value.value);
-  if (value instanceof Float64) return float(value.value, language);
+  if (value instanceof Float64) return formatTomlFloat(value.value, language);
   if (value instanceof Time) return new Date(value.unixMs).toISOString();
-  const inner = (item: Value): string => count(inline(item, language, count));
+  const inner = (item: Value): string => count(formatInline(item, language, count));
   if (isList(value)) return `[${value.map(inner).join(', ')}]`;
   if (isMap(value)) {
     return `{${sortedEntries(value)
-      .map(([name, item]) => `${key(name)} = ${inner(item)}`)
+      .map(([name, item]) => `${formatKey(name)} = ${inner(item)}`)
       .join(', ')}}`;
   }
-  throw new FunctionError(`toTOML: ${describe(value)} cannot be written in TOML`);
+  throw new FunctionError(`toTOML: ${describeValue(value)} cannot be written in TOML`);
 }
 
 /**
  * In Go templates floats stay floats. Handlebars doesn't distinguish 8080 from 8080.0, and a port must be an integer.
  */
-function float(value: number, language: FunctionContext['language']): string {
+function formatTomlFloat(value: number, language: FunctionContext['language']): string {
   if (language === 'handlebars' && Number.isSafeInteger(value)) return String(value);
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';

@@ -1,0 +1,119 @@
+import { byteLength, bytesOf, byteText, compareBytes } from '../../../lib/text/index.js';
+import { sortedEntries } from '../fmt/format.js';
+import { define, type FunctionContext, FunctionError, hint } from '../function.js';
+import {
+  describeValue,
+  isAbsent,
+  isList,
+  isMap,
+  KeyValue,
+  newMap,
+  type Value,
+  type ValueMap,
+} from '../values.js';
+import { toInteger } from './numbers.js';
+
+/** Functions that build, inspect, sort and reverse lists and maps. */
+export const collectionFunctions = [
+  define('map', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
+  define('dict', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
+  define('list', ['any...'], 'list', (_, ...items) => items),
+  define('hasKey', ['map', 'text'], 'boolean', (_, map, key) => Object.hasOwn(map, key)),
+  define('keys', ['map'], 'texts', (_, map) => Object.keys(map).sort(compareBytes)),
+  define('values', ['map'], 'list', (_, map) => sortedEntries(map).map(([, value]) => value)),
+  define('append', ['list', 'any'], 'list', (context, list, item) => {
+    context.reserve(list.length + 1);
+    return [...list, item];
+  }),
+  define('pluck', ['text', 'map...'], 'list', (_, key, ...maps) =>
+    maps.filter((map) => Object.hasOwn(map, key)).map((map) => map[key]),
+  ),
+  define('len', ['any'], 'number', (_, value) => {
+    if (typeof value === 'string') return byteLength(value);
+    if (isList(value)) return value.length;
+    if (isMap(value)) return Object.keys(value).length;
+    throw new FunctionError(`${describeValue(value)} has no length`);
+  }),
+  define('index', ['any', 'any...'], 'any', (_, value, ...keys) => keys.reduce<Value>(indexOnce, value)),
+  define('slice', ['any', 'int?', 'int?'], 'any', (_, value, from, to) => {
+    if (typeof value !== 'string' && !isList(value))
+      throw new FunctionError(`${describeValue(value)} can't be sliced`);
+    const length = typeof value === 'string' ? byteLength(value) : value.length;
+    const start = from ?? 0;
+    const end = to ?? length;
+    if (start < 0 || end > length || start > end) {
+      throw new FunctionError(`slice ${start} to ${end} is out of range (there are ${length})`);
+    }
+    return typeof value === 'string'
+      ? byteText(bytesOf(value).subarray(start, end))
+      : value.slice(start, end);
+  }),
+  define('reverse', ['list'], 'list', (_, list) => list.toReversed()),
+  define('sortByLength', ['list'], 'texts', (context, list) =>
+    sortByLength(context, list, (item) => (typeof item === 'string' ? item : undefined), 'texts'),
+  ),
+  define('sortKVByLength', ['list'], 'pairs', (context, list) =>
+    sortByLength(context, list, (item) => (item instanceof KeyValue ? item.key : undefined), 'pairs'),
+  ),
+];
+
+function buildMap(context: FunctionContext, entries: readonly Value[]): ValueMap {
+  if (entries.length % 2 !== 0) {
+    throw new FunctionError(`invalid map call${hint(context, 'a value is missing after the last key')}`);
+  }
+  const pairs: [string, Value][] = [];
+  for (let index = 0; index < entries.length; index += 2) {
+    const key = entries[index];
+    if (typeof key !== 'string') {
+      throw new FunctionError(`map keys must be strings${hint(context, `not ${describeValue(key)}`)}`);
+    }
+    pairs.push([key, entries[index + 1]]);
+  }
+  return newMap(pairs);
+}
+
+/**
+ * Returns a list's element (indexes start at 0), a map's value (undefined if missing), or a byte of a string, as in Go.
+ */
+function indexOnce(value: Value, key: Value): Value {
+  if (isMap(value)) {
+    if (typeof key !== 'string')
+      throw new FunctionError(`a map is indexed by text, not by ${describeValue(key)}`);
+    return Object.hasOwn(value, key) ? value[key] : undefined;
+  }
+  if (!isList(value) && typeof value !== 'string') {
+    const description = isAbsent(value) ? 'an absent value' : describeValue(value);
+    throw new FunctionError(`${description} can't be indexed by ${describeValue(key)}`);
+  }
+  const position = toInteger(key);
+  if (position === undefined) {
+    throw new FunctionError(`a list is indexed by a whole number, not by ${describeValue(key)}`);
+  }
+  const elements = typeof value === 'string' ? bytesOf(value) : value;
+  if (position < 0 || position >= elements.length) {
+    throw new FunctionError(`index out of range: ${position} (there are ${elements.length}, counted from 0)`);
+  }
+  return elements[position];
+}
+
+/**
+ * Sorts by length in bytes, as Go counts it; the sort is stable. In Go templates, the given list is sorted as well, as in
+ * confd.
+ */
+function sortByLength(
+  { language }: FunctionContext,
+  list: readonly Value[],
+  sortKey: (item: Value) => string | undefined,
+  expectedItems: string,
+): readonly Value[] {
+  const sorted = list
+    .map((item) => {
+      const text = sortKey(item);
+      if (text === undefined) throw new FunctionError(`a list of ${expectedItems} was expected`);
+      return { item, length: Buffer.byteLength(text) };
+    })
+    .sort((a, b) => a.length - b.length)
+    .map(({ item }) => item);
+  if (language === 'go') (list as Value[]).splice(0, list.length, ...sorted);
+  return sorted;
+}

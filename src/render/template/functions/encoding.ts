@@ -1,0 +1,112 @@
+import { createHmac, hash } from 'node:crypto';
+import { bytesOf, byteText, goQuote, parseBool } from '../../../lib/text/index.js';
+import { marshalJson, unmarshalJson } from '../encoding/json.js';
+import { marshalToml } from '../encoding/toml.js';
+import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
+import { define, FunctionError, goErrorPrefix, hint } from '../function.js';
+import { Float64, newMap } from '../values.js';
+import { parseInt64 } from './numbers.js';
+
+/** Functions that parse, serialize, encode and hash: JSON, YAML, TOML, base64, numbers and booleans. */
+export const encodingFunctions = [
+  define('json', ['text'], 'any', (context, text) => unmarshalJson(text, context, 'object') ?? newMap([])),
+  define('jsonArray', ['text'], 'list', (context, text) => unmarshalJson(text, context, 'array') ?? []),
+  define('fromJson', ['text'], 'any', (context, text) => unmarshalJson(text, context)),
+  define('toJson', ['any'], 'text', (context, value) => marshalJson(context, value)),
+  define('toJSON', ['any'], 'text', (context, value) => marshalJson(context, value)),
+  define('toYAML', ['any'], 'text', (context, value) => marshalYaml(context, value)),
+  define('toTOML', ['any'], 'text', (context, value) => marshalToml(context, value)),
+  define('toPrettyJson', ['any'], 'text', (context, value) => marshalJson(context, value, '  ')),
+  define('base64Encode', ['text'], 'text', (context, text) => {
+    context.reserve(text.length * 2);
+    return bytesOf(text).toString('base64');
+  }),
+  define('base64Decode', ['text'], 'text', (context, text) => {
+    const offset = base64ErrorOffset(text);
+    if (offset === undefined) return byteText(Buffer.from(text, 'base64'));
+    throw new FunctionError(
+      `illegal base64 data at input byte ${offset}${hint(context, 'standard base64 with its padding was expected')}`,
+    );
+  }),
+  define('parseBool', ['text'], 'boolean', (context, text) => {
+    const value = parseBool(text);
+    if (value !== undefined) return value;
+    const message = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
+    throw new FunctionError(message + hint(context, 'true or false was expected'));
+  }),
+  // consul-template's parsing functions; empty text is 0 or an empty map.
+  define('parseInt', ['text'], 'number', (context, text) => {
+    if (text === '') return 0;
+    const prefix = `${goErrorPrefix(context, 'parseInt')}strconv.ParseInt: parsing ${goQuote(text)}: `;
+    if (!/^[+-]?[0-9]+$/.test(text)) throw new FunctionError(`${prefix}invalid syntax`);
+    const number = parseInt64(text);
+    if (number === undefined || (typeof number === 'bigint' && context.language !== 'go')) {
+      throw new FunctionError(`${prefix}value out of range`);
+    }
+    return number;
+  }),
+  define('parseFloat', ['text'], 'number', (context, text) => {
+    if (text === '') return new Float64(0);
+    const prefix = `${goErrorPrefix(context, 'parseFloat')}strconv.ParseFloat: parsing ${goQuote(text)}: `;
+    if (/^nan$/i.test(text)) return new Float64(Number.NaN);
+    if (/^[+-]?inf(inity)?$/i.test(text))
+      return new Float64(text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY);
+    if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(text)) {
+      throw new FunctionError(`${prefix}invalid syntax`);
+    }
+    const number = Number(text);
+    if (!Number.isFinite(number)) throw new FunctionError(`${prefix}value out of range`);
+    return new Float64(number);
+  }),
+  define('parseJSON', ['text'], 'any', (context, text) =>
+    text === '' ? newMap([]) : unmarshalJson(text, context),
+  ),
+  define('parseYAML', ['text'], 'any', (context, text) =>
+    text === '' ? newMap([]) : unmarshalYaml(context, text),
+  ),
+  // Hashes are printed in hexadecimal.
+  define('sha256sum', ['text'], 'text', (_, text) => hash('sha256', bytesOf(text))),
+  define('sha256Hex', ['text'], 'text', (_, text) => hash('sha256', bytesOf(text))),
+  define('md5sum', ['text'], 'text', (_, text) => hash('md5', bytesOf(text))),
+  define('hmacSHA256Hex', ['text', 'text'], 'text', (_, message, key) =>
+    createHmac('sha256', bytesOf(key)).update(bytesOf(message)).digest('hex'),
+  ),
+];
+
+/**
+ * Returns the offset of the first invalid byte in standard base64 with padding, as Go reports it; undefined if there is
+ * none.
+ */
+function base64ErrorOffset(text: string): number | undefined {
+  const bytes = bytesOf(text);
+  const isLineBreak = (offset: number): boolean =>
+    bytes[offset] === LINE_FEED || bytes[offset] === CARRIAGE_RETURN;
+  let offset = 0;
+  /** Number of characters in the current group of four. */
+  let groupLength = 0;
+  for (; offset < bytes.length; offset++) {
+    if (isLineBreak(offset)) continue;
+    const byte = bytes[offset] as number;
+    if (byte === PADDING) break;
+    if (!BASE64_ALPHABET.has(byte)) return offset;
+    groupLength = (groupLength + 1) % 4;
+  }
+  if (offset === bytes.length) return groupLength === 0 ? undefined : offset - groupLength;
+  if (groupLength < 2) return offset;
+  let next = offset + 1;
+  while (isLineBreak(next)) next++;
+  if (groupLength === 2) {
+    if (next === bytes.length) return bytes.length;
+    if (bytes[next] !== PADDING) return next - 1;
+    next++;
+    while (isLineBreak(next)) next++;
+  }
+  return next < bytes.length ? next : undefined;
+}
+
+const LINE_FEED = 10;
+const CARRIAGE_RETURN = 13;
+const PADDING = 61;
+const BASE64_ALPHABET = new Set(
+  Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'),
+);
