@@ -3,17 +3,17 @@ import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { KeyRange } from '../mvcc/index.js';
 import type { Access, KeyAccess } from './types.js';
 
-/** Returns the first key from `from` on that is attached to a lease. */
+/** Returns the first key at or after `from` that is attached to the lease; undefined if there is none. */
 export type NextLeaseKey = (lease: bigint, from: ByteString) => ByteString | undefined;
 
-interface Selection {
+interface RequestedRange {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
 }
 
 /**
- * The keys that requests read and write. The API asks for them when a request arrives, and apply asks again if users or
- * roles have changed meanwhile.
+ * Computes which keys a request reads and writes. The API calls this when the request arrives, and the applier calls it
+ * again if the auth revision has changed since.
  */
 export class Accesses {
   readonly #nextLeaseKey: NextLeaseKey;
@@ -22,46 +22,52 @@ export class Accesses {
     this.#nextLeaseKey = nextLeaseKey;
   }
 
-  readonly range = (request: Selection): readonly KeyAccess[] => [selected(request, 'read')];
+  readonly range = (request: RequestedRange): readonly KeyAccess[] => [requestedAccess(request, 'read')];
 
-  readonly watch = ({ key, end }: KeyRange): readonly KeyAccess[] => [ranged(key, end, 'read')];
+  readonly watch = ({ key, end }: KeyRange): readonly KeyAccess[] => [rangeAccess(key, end, 'read')];
 
   /**
    * Attaching a key to a lease needs write access to the other keys of the lease, because it affects when they are
    * deleted.
    */
   readonly put = (request: rpc.PutRequest): readonly Access[] =>
-    request.lease === 0n ? putKey(request) : [...putKey(request), ...this.leaseWrite({ ID: request.lease })];
+    request.lease === 0n
+      ? putAccesses(request)
+      : [...putAccesses(request), ...this.leaseWrite({ ID: request.lease })];
 
   readonly deleteRange = (request: rpc.DeleteRangeRequest): readonly KeyAccess[] => {
-    const write = selected(request, 'write');
+    const write = requestedAccess(request, 'write');
     return request.prevKv ? [write, { ...write, access: 'read' }] : [write];
   };
 
-  /** Those of the comparisons and of both branches, and of each lease once. */
+  /** Covers the comparisons and both branches. Each lease is checked once, however many puts use it. */
   readonly txn = (request: rpc.TxnRequest): readonly Access[] => {
     const leases = new Set<bigint>();
     const keys = this.#txnKeys(request, leases);
     return [...keys, ...[...leases].flatMap((ID) => this.leaseWrite({ ID }))];
   };
 
-  /** For requests that end or prolong a lease. */
-  readonly leaseWrite = ({ ID }: { readonly ID: bigint }): readonly Access[] => [this.#attached(ID, 'write')];
+  /** Revoking or renewing a lease needs write access to all of its keys. */
+  readonly leaseWrite = ({ ID }: { readonly ID: bigint }): readonly Access[] => [
+    this.#leaseAccess(ID, 'write'),
+  ];
 
-  readonly leaseRead = ({ ID }: { readonly ID: bigint }): readonly Access[] => [this.#attached(ID, 'read')];
+  readonly leaseRead = ({ ID }: { readonly ID: bigint }): readonly Access[] => [
+    this.#leaseAccess(ID, 'read'),
+  ];
 
-  /** For a key that a response lists. */
-  readonly listed = (key: Buffer): readonly KeyAccess[] => [single(toByteString(key), 'read')];
+  /** A response may list a key only if the caller can read it. */
+  readonly listed = (key: Buffer): readonly KeyAccess[] => [keyAccess(toByteString(key), 'read')];
 
-  #attached(lease: bigint, access: KeyAccess['access']): Access {
+  #leaseAccess(lease: bigint, access: KeyAccess['access']): Access {
     return { access, next: (from) => this.#nextLeaseKey(lease, from) };
   }
 
-  /** Adds the leases that keys are attached to. */
+  /** Also collects, in `leases`, the leases that the transaction's puts attach keys to. */
   #txnKeys({ compare, success, failure }: rpc.TxnRequest, leases: Set<bigint>): readonly KeyAccess[] {
     const operation = (op: rpc.RequestOp) => this.#operationKeys(op, leases);
     return [
-      ...compare.map((compared) => selected(compared, 'read')),
+      ...compare.map((comparison) => requestedAccess(comparison, 'read')),
       ...success.flatMap(operation),
       ...failure.flatMap(operation),
     ];
@@ -73,7 +79,7 @@ export class Accesses {
         return this.range(request.value);
       case 'requestPut':
         if (request.value.lease !== 0n) leases.add(request.value.lease);
-        return putKey(request.value);
+        return putAccesses(request.value);
       case 'requestDeleteRange':
         return this.deleteRange(request.value);
       case 'requestTxn':
@@ -84,20 +90,20 @@ export class Accesses {
   }
 }
 
-function putKey({ key, prevKv }: rpc.PutRequest): readonly KeyAccess[] {
-  const write = single(toByteString(key), 'write');
+function putAccesses({ key, prevKv }: rpc.PutRequest): readonly KeyAccess[] {
+  const write = keyAccess(toByteString(key), 'write');
   return prevKv ? [write, { ...write, access: 'read' }] : [write];
 }
 
-function single(key: ByteString, access: KeyAccess['access']): KeyAccess {
+function keyAccess(key: ByteString, access: KeyAccess['access']): KeyAccess {
   return { key, end: '', access };
 }
 
-function selected({ key, rangeEnd }: Selection, access: KeyAccess['access']): KeyAccess {
-  return ranged(toByteString(key), toByteString(rangeEnd), access);
+function requestedAccess({ key, rangeEnd }: RequestedRange, access: KeyAccess['access']): KeyAccess {
+  return rangeAccess(toByteString(key), toByteString(rangeEnd), access);
 }
 
 /** A range whose end comes before its key selects nothing; as in etcd, it needs access to the key. */
-function ranged(key: ByteString, end: ByteString, access: KeyAccess['access']): KeyAccess {
+function rangeAccess(key: ByteString, end: ByteString, access: KeyAccess['access']): KeyAccess {
   return { key, end: end !== FROM_KEY_END && end <= key ? '' : end, access };
 }

@@ -6,32 +6,32 @@ import type { AuthState } from './state.js';
 import type { Logins, TokenLog, TokenOwner } from './tokens.js';
 import { ANONYMOUS, type Authenticator, type Author, type Credentials } from './types.js';
 
-/** HTTP's way to say that a token follows. */
+/** Optional prefix of a token in the `authorization` header (RFC 6750, section 2.1). */
 const BEARER = 'Bearer ';
 
-/** Maximum number of remembered authors. */
-const MAX_AUTHORS = 10_000;
-/** How often a log-in begins again because users or roles have changed meanwhile. */
-const MAX_ATTEMPTS = 10;
+/** Maximum size of the cache of authors. */
+const MAX_CACHED_AUTHORS = 10_000;
+/** Maximum number of attempts of a login; it is repeated if the auth revision changes while it is in progress. */
+const MAX_LOGIN_ATTEMPTS = 10;
 
 export interface MemberAuthenticatorParts {
   readonly state: AuthState;
   readonly logins: Logins;
   readonly log: TokenLog;
-  /** Is told of wrong passwords and tokens, which anyone can send at any rate. */
+  /** Logs failed authentications. It should be rate-limited, because anyone can cause them at any rate. */
   readonly failureLog?: Log;
 }
 
-/** Recognizes callers by their token, their password or their certificate, in this order. */
+/** Authenticates callers by token, password or client certificate, in this order of precedence. */
 export class MemberAuthenticator implements Authenticator {
   readonly #parts: MemberAuthenticatorParts;
-  readonly #refusals: Log;
-  /** Authors by user, at the current revision of users and roles. */
+  readonly #failureLog: Log;
+  /** Cache of authors by user, valid for the current auth revision. */
   readonly #authors = new Map<string, Author>();
 
   constructor(parts: MemberAuthenticatorParts) {
     this.#parts = parts;
-    this.#refusals = parts.failureLog ?? silentLog;
+    this.#failureLog = parts.failureLog ?? silentLog;
     parts.state.onChange(() => this.#authors.clear());
   }
 
@@ -39,16 +39,16 @@ export class MemberAuthenticator implements Authenticator {
     const { state, logins, log } = this.#parts;
     if (!state.isEnabled) return certificate === '' ? ANONYMOUS : this.#author('', certificate);
     if (token !== '') {
-      const holder = logins.tokens.find(token.startsWith(BEARER) ? token.slice(BEARER.length) : token, log);
-      if (holder instanceof Promise) return holder.then((found) => this.#holder(found, certificate));
-      return this.#holder(holder, certificate);
+      const owner = logins.tokens.find(token.startsWith(BEARER) ? token.slice(BEARER.length) : token, log);
+      if (owner instanceof Promise) return owner.then((found) => this.#tokenAuthor(found, certificate));
+      return this.#tokenAuthor(owner, certificate);
     }
     if (login !== undefined) {
       const { user, password, address } = login;
-      const right = this.#check({ user, address }, password);
-      if (right === true) return this.#author(user, certificate);
-      return Promise.resolve(right).then((matches) => {
-        if (!matches) throw this.#refuse({ user, address });
+      const verified = this.#verifyPassword({ user, address }, password);
+      if (verified === true) return this.#author(user, certificate);
+      return Promise.resolve(verified).then((matches) => {
+        if (!matches) throw this.#loginFailed({ user, address });
         return this.#author(user, certificate);
       });
     }
@@ -56,8 +56,9 @@ export class MemberAuthenticator implements Authenticator {
   }
 
   /**
-   * Rejects if a log-in would only find that too many others are waiting; otherwise returns undefined. It asks nobody, so
-   * that thousands of guesses cost the cluster nothing. A password that was right the last time isn't refused.
+   * Sheds load: returns a promise that rejects with `tooManyRequests` if the client's password queue is full, otherwise
+   * undefined. It needs no round trip to the leader, so thousands of guesses cost the cluster nothing. A cached
+   * password is never rejected.
    */
   rejectIfOverloaded(client: LoginClient, password: string): Promise<never> | undefined {
     const { state, logins } = this.#parts;
@@ -65,51 +66,54 @@ export class MemberAuthenticator implements Authenticator {
     return logins.passwords.rejectIfOverloaded(client, state.user(client.user)?.password, password);
   }
 
-  /** Checks a password and makes a token. */
+  /**
+   * Verifies a password and issues a token.
+   * @throws etcd's `authNotEnabled`, `authFailed`, `authOldRevision` or `tooManyRequests`.
+   */
   async logIn(client: LoginClient, password: string): Promise<string> {
     const { state, logins, log } = this.#parts;
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < MAX_LOGIN_ATTEMPTS; attempt++) {
       if (!state.isEnabled) throw etcdError('authNotEnabled');
       const { revision } = state;
-      if (!(await this.#check(client, password))) throw this.#refuse(client);
+      if (!(await this.#verifyPassword(client, password))) throw this.#loginFailed(client);
       const token = await logins.tokens.issue(client.user, revision, log);
-      // Otherwise the password may have been changed since it was checked, and the token isn't valid.
+      // If the revision has changed, so may the password since it was verified; the token is then invalid.
       if (state.revision === revision) return token;
     }
     throw etcdError('authOldRevision');
   }
 
-  #check(client: LoginClient, password: string): boolean | Promise<boolean> {
+  #verifyPassword(client: LoginClient, password: string): boolean | Promise<boolean> {
     const user = this.#parts.state.user(client.user);
     if (user?.options?.noPassword === true) throw noPasswordError();
     return this.#parts.logins.passwords.check(client, user?.password, password);
   }
 
-  #refuse({ user, address }: LoginClient): Error {
+  #loginFailed({ user, address }: LoginClient): Error {
     // An unknown name may be a password that was typed in the wrong place.
     if (this.#parts.state.user(user) === undefined)
-      this.#refusals.warn({ address }, 'refused a log-in: there is no such user');
-    else this.#refusals.warn({ user, address }, 'refused a log-in: wrong password');
+      this.#failureLog.warn({ address }, 'login failed: there is no such user');
+    else this.#failureLog.warn({ user, address }, 'login failed: wrong password');
     return etcdError('authFailed');
   }
 
-  #holder(holder: TokenOwner | undefined, certificate: string): Author {
-    if (holder === undefined) {
-      this.#refusals.info(
+  #tokenAuthor(owner: TokenOwner | undefined, certificate: string): Author {
+    if (owner === undefined) {
+      this.#failureLog.info(
         {},
-        'refused a token that has ended, is of another cluster, or is from before a restart: its client must log in again',
+        'rejected a token that has expired, belongs to another cluster, or was issued before a restart: the client must log in again',
       );
       throw etcdError('invalidAuthToken');
     }
-    const { user, revision } = holder;
+    const { user, revision } = owner;
     if (revision !== undefined && revision < this.#parts.state.revision) throw etcdError('authOldRevision');
     return this.#author(user, certificate);
   }
 
   #author(user: string, certificate: string): Author {
-    const known = this.#authors.get(user);
-    if (known?.certificate === certificate) return known;
-    if (this.#authors.size >= MAX_AUTHORS) this.#authors.clear();
+    const cached = this.#authors.get(user);
+    if (cached?.certificate === certificate) return cached;
+    if (this.#authors.size >= MAX_CACHED_AUTHORS) this.#authors.clear();
     const authRevision = user === '' ? 0 : this.#parts.state.revision;
     const author = { user, certificate, authRevision, byMember: false };
     this.#authors.set(user, author);

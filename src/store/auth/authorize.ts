@@ -1,34 +1,37 @@
 import { etcdError } from '../../lib/index.js';
 import type { Access, Author, AuthRules } from './types.js';
 
-/** Who may do something: any user, root, or users whose roles grant access to these keys. */
+/** Who is authorized: any authenticated user, only root, or users whose roles grant these accesses. */
 export type Requirement = 'user' | 'root' | readonly Access[];
 
-/** What a request requires of its caller; `none` for what anyone may do. */
+/** What a method requires of its caller; `none` for a method that needs no authentication. */
 export type AccessPolicy<Request> = 'none' | 'user' | 'root' | ((request: Request) => Requirement);
 
-/** Throws etcd's error if a user may not do something. The user is empty for callers without credentials. */
+/**
+ * Authorizes a request. `user` is empty for a caller without credentials.
+ * @throws etcd's `userEmpty` or `permissionDenied`.
+ */
 export function requirePermission<Request>(
   rules: AuthRules,
   user: string,
-  permission: AccessPolicy<Request>,
+  policy: AccessPolicy<Request>,
   request: Request,
 ): void {
-  if (!rules.isEnabled || permission === 'none') return;
+  if (!rules.isEnabled || policy === 'none') return;
   if (user === '') throw etcdError('userEmpty');
-  if (permission === 'user' || rules.isRoot(user)) return;
-  const required = permission === 'root' ? permission : permission(request);
+  if (policy === 'user' || rules.isRoot(user)) return;
+  const required = policy === 'root' ? policy : policy(request);
   if (required === 'user') return;
   if (required === 'root' || !rules.allows(user, required)) throw etcdError('permissionDenied');
 }
 
-/** The same for a request that was permitted before it waited: users and roles may have changed since. */
+/** Authorizes a request again if the auth revision has changed since {@link requirePermission} accepted it. */
 export function recheckPermission<Request>(
   rules: AuthRules,
   author: Author,
-  permission: AccessPolicy<Request>,
+  policy: AccessPolicy<Request>,
   request: Request,
 ): void {
   if (!rules.isEnabled || author.byMember || author.authRevision === rules.revision) return;
-  requirePermission(rules, author.user, permission, request);
+  requirePermission(rules, author.user, policy, request);
 }

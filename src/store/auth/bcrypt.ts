@@ -5,5 +5,5 @@ export interface Bcrypt {
 }
 
 export const MIN_BCRYPT_COST = 4;
-/** With this cost a log-in takes several seconds; clients would not wait for longer. */
+/** At this cost a login takes several seconds, and clients would time out at a higher one. */
 export const MAX_BCRYPT_COST = 16;

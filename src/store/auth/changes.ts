@@ -1,8 +1,8 @@
-import type { Sliced } from '../../lib/index.js';
 import {
   ConfetdError,
   etcdError,
   FROM_KEY_END,
+  type Sliced,
   toByteString,
   unreachable,
   utf8ToByteString,
@@ -10,8 +10,7 @@ import {
 import { type Permission, User } from '../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { AuthChange } from '../../proto/generated/member.js';
-import type { WriteTxn } from '../mvcc/index.js';
-import { keyFits, MAX_KEY_COST, scanChunks } from '../mvcc/index.js';
+import { keyFits, MAX_KEY_COST, scanChunks, type WriteTxn } from '../mvcc/index.js';
 import { decodeHash } from './passwords.js';
 import {
   type AuthWrites,
@@ -24,15 +23,15 @@ import {
   writeEnabled,
 } from './rows.js';
 
-/** The name of the user, and of the role, that etcd gives every right. */
+/** The name of etcd's superuser, and of the role that has every permission. */
 export const ROOT = 'root';
 
-/** Users read at once while a role is deleted. */
+/** Number of users read per chunk while a role is deleted. */
 const CHUNK_ROWS = 250;
 
 export type UserChange = Exclude<NonNullable<AuthChange['change']>, { $case: 'tokenGrant' }>;
 
-/** Applies a change of users and roles, or throws etcd's error for it; then nothing has changed. */
+/** Applies a change to users or roles. If it is invalid, throws etcd's error and changes nothing. */
 export function* applyUserChange(txn: WriteTxn, change: UserChange): Sliced<void> {
   switch (change.$case) {
     case 'enable':
@@ -66,7 +65,7 @@ export function* applyUserChange(txn: WriteTxn, change: UserChange): Sliced<void
 
 function enable(txn: AuthWrites): void {
   if (readEnabled(txn)) return;
-  const root = userOf(txn, ROOT, 'rootUserMissing');
+  const root = requireUser(txn, ROOT, 'rootUserMissing');
   if (!root.roles.includes(ROOT)) throw etcdError('rootRoleMissing');
   writeEnabled(txn, true);
 }
@@ -89,13 +88,13 @@ function addUser(txn: AuthWrites, { name, options, hashedPassword }: rpc.AuthUse
 
 function deleteUser(txn: AuthWrites, { name }: rpc.AuthUserDeleteRequest): void {
   if (name === ROOT && readEnabled(txn)) throw etcdError('invalidAuthManagement');
-  userOf(txn, name);
+  requireUser(txn, name);
   txn.table('users').remove(utf8ToByteString(name));
   increaseRevision(txn);
 }
 
 function changePassword(txn: AuthWrites, request: rpc.AuthUserChangePasswordRequest): void {
-  const user = userOf(txn, request.name);
+  const user = requireUser(txn, request.name);
   const password = user.options?.noPassword === true ? Buffer.alloc(0) : decodeHash(request.hashedPassword);
   putUser(txn, { ...user, password });
   increaseRevision(txn);
@@ -107,24 +106,24 @@ function setRootPassword(txn: AuthWrites, hash: string): void {
   putUser(txn, {
     name: Buffer.from(ROOT),
     password: decodeHash(hash),
-    roles: [...roles].sort(byBytes),
+    roles: [...roles].sort(compareUtf8),
     options: { noPassword: false },
   });
   increaseRevision(txn);
 }
 
 function grantRole(txn: AuthWrites, { user: name, role }: rpc.AuthUserGrantRoleRequest): void {
-  const user = userOf(txn, name);
+  const user = requireUser(txn, name);
   // As in etcd, the role root needs no row.
   if (role !== ROOT && getRole(txn, role) === undefined) throw etcdError('roleNotFound');
   if (user.roles.includes(role)) return;
-  putUser(txn, { ...user, roles: [...user.roles, role].sort(byBytes) });
+  putUser(txn, { ...user, roles: [...user.roles, role].sort(compareUtf8) });
   increaseRevision(txn);
 }
 
 function revokeRole(txn: AuthWrites, { name, role }: rpc.AuthUserRevokeRoleRequest): void {
   if (name === ROOT && role === ROOT && readEnabled(txn)) throw etcdError('invalidAuthManagement');
-  const user = userOf(txn, name);
+  const user = requireUser(txn, name);
   if (!user.roles.includes(role)) throw etcdError('roleNotGranted');
   putUser(txn, withoutRole(user, role));
   increaseRevision(txn);
@@ -138,7 +137,7 @@ function addRole(txn: AuthWrites, { name }: rpc.AuthRoleAddRequest): void {
   increaseRevision(txn);
 }
 
-/** Also takes the role away from all its users. */
+/** Also revokes the role from all users who have it. */
 function* deleteRole(txn: WriteTxn, { role }: rpc.AuthRoleDeleteRequest): Sliced<void> {
   if (role === ROOT && readEnabled(txn)) throw etcdError('invalidAuthManagement');
   if (getRole(txn, role) === undefined) throw etcdError('roleNotFound');
@@ -153,34 +152,38 @@ function* deleteRole(txn: WriteTxn, { role }: rpc.AuthRoleDeleteRequest): Sliced
   increaseRevision(txn);
 }
 
-/** Replaces a permission for exactly the same keys. */
+/** An existing permission for exactly the same range is replaced. */
 function grantPermission(txn: AuthWrites, { name, perm }: rpc.AuthRoleGrantPermissionRequest): void {
   if (perm === undefined) throw etcdError('permissionNotGiven');
-  if (!isRange(perm)) throw etcdError('invalidAuthManagement');
-  const role = roleOf(txn, name);
+  if (!isValidRange(perm)) throw etcdError('invalidAuthManagement');
+  const role = requireRole(txn, name);
   const granted = role.keyPermission;
-  const keyPermission = granted.some((other) => isFor(other, perm))
-    ? granted.map((other) => (isFor(other, perm) ? perm : other))
+  const keyPermission = granted.some((other) => hasSameRange(other, perm))
+    ? granted.map((other) => (hasSameRange(other, perm) ? perm : other))
     : [...granted, perm].sort((a, b) => a.key.compare(b.key));
   putRole(txn, { ...role, keyPermission });
   increaseRevision(txn);
 }
 
 function revokePermission(txn: AuthWrites, request: rpc.AuthRoleRevokePermissionRequest): void {
-  const role = roleOf(txn, request.role);
-  const keyPermission = role.keyPermission.filter((other) => !isFor(other, request));
+  const role = requireRole(txn, request.role);
+  const keyPermission = role.keyPermission.filter((other) => !hasSameRange(other, request));
   if (keyPermission.length === role.keyPermission.length) throw etcdError('permissionNotGranted');
   putRole(txn, { ...role, keyPermission });
   increaseRevision(txn);
 }
 
-function userOf(txn: AuthWrites, name: string, missing: 'userNotFound' | 'rootUserMissing' = 'userNotFound') {
+function requireUser(
+  txn: AuthWrites,
+  name: string,
+  missing: 'userNotFound' | 'rootUserMissing' = 'userNotFound',
+) {
   const user = getUser(txn, name);
   if (user === undefined) throw etcdError(missing);
   return user;
 }
 
-function roleOf(txn: AuthWrites, name: string) {
+function requireRole(txn: AuthWrites, name: string) {
   const role = getRole(txn, name);
   if (role === undefined) throw etcdError('roleNotFound');
   return role;
@@ -190,17 +193,20 @@ function withoutRole(user: User, role: string): User {
   return { ...user, roles: user.roles.filter((other) => other !== role) };
 }
 
-function isFor(permission: Permission, { key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): boolean {
+function hasSameRange(
+  permission: Permission,
+  { key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>,
+): boolean {
   return permission.key.equals(key) && permission.rangeEnd.equals(rangeEnd);
 }
 
-/** Whether these are the bounds of a key or of a range that isn't empty. */
-function isRange({ key, rangeEnd }: Permission): boolean {
+/** Whether a permission covers a single key or a non-empty range. */
+function isValidRange({ key, rangeEnd }: Permission): boolean {
   if (key.length === 0) return false;
   return rangeEnd.length === 0 || key.compare(rangeEnd) < 0 || toByteString(rangeEnd) === FROM_KEY_END;
 }
 
-/** Names are keys of a table. */
+/** Names are used as table keys, so the limit on key length applies to them. */
 function checkName(name: string): void {
   if (keyFits(utf8ToByteString(name))) return;
   throw new ConfetdError(
@@ -209,7 +215,7 @@ function checkName(name: string): void {
   );
 }
 
-/** The order of UTF-8, which is Go's order of strings. */
-function byBytes(a: string, b: string): number {
+/** Compares by UTF-8 bytes, as Go compares strings. */
+function compareUtf8(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }

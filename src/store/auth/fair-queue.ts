@@ -1,22 +1,22 @@
 import { etcdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 
-/** Maximum number of waiting tasks: in all, from one address, and of one user from there. */
-const MAX_WAITING = 4_096;
-const MAX_WAITING_OF_ADDRESS = 256;
-const MAX_WAITING_OF_USER = 8;
-/** While an address rests, it has fewer, so that its other users soon get an answer, and always find a place. */
-const MAX_WAITING_AT_REST = 4;
-const MAX_WAITING_OF_USER_AT_REST = 2;
-/** After a wrong password, its address rests for this many times as long as the check took, up to a limit. */
-const REST = 20;
-const MAX_REST_MS = 1_000;
+/** Limits on queued tasks: in total, per host, and per user of one host. */
+const MAX_QUEUED = 4_096;
+const MAX_QUEUED_PER_HOST = 256;
+const MAX_QUEUED_PER_USER = 8;
+/** Lower limits for a host that is backing off, so that its other users still find space and don't wait long. */
+const MAX_QUEUED_PER_HOST_IN_BACKOFF = 4;
+const MAX_QUEUED_PER_USER_IN_BACKOFF = 2;
+/** After a wrong password, its host backs off for this multiple of the time that the check took, up to a limit. */
+const BACKOFF_FACTOR = 20;
+const MAX_BACKOFF_MS = 1_000;
 
-/** Refusals wait for this time, up to a number, and are then sent together. */
-const REFUSE_MS = 100;
-const MAX_REFUSED = 1_000;
+/** Rejections are delayed by up to this time and sent together. Beyond the limit they are sent immediately. */
+const REJECTION_DELAY_MS = 100;
+const MAX_DELAYED_REJECTIONS = 1_000;
 
-/** Who wants something done, and from where. */
+/** Identifies a client for fair queuing. */
 export interface LoginClient {
   /** Address of the host that sent the request; empty for this member itself. */
   readonly address: string;
@@ -25,65 +25,70 @@ export interface LoginClient {
 
 interface Task {
   readonly user: string;
-  /** Number of tasks that the user was waiting for before this one. */
+  /** Number of this user's tasks that were already queued when this one was added. */
   readonly round: number;
   /** Resolves with whether a password was wrong; never rejects. */
   run(): Promise<boolean>;
-  refuse(): void;
+  /** Rejects the task with `tooManyRequests` without running it. */
+  shed(): void;
 }
 
-interface Line {
-  /** By round, so that users take turns. */
+interface HostQueue {
+  /** Sorted by round, which serves users round-robin. */
   readonly tasks: Task[];
-  isResting: boolean;
+  isBackingOff: boolean;
 }
 
-const NO_LINE: Line = { tasks: [], isResting: false };
+const EMPTY_QUEUE: HostQueue = { tasks: [], isBackingOff: false };
 
 /**
- * Runs expensive tasks one at a time. Addresses take turns, and then the users from one address. Whoever tries many
- * passwords or user names hardly delays other hosts, and gets about a twentieth of one processor.
+ * Runs bcrypt tasks one at a time, round-robin across hosts, and within a host across users. A client that guesses
+ * passwords or user names hardly delays other hosts, and gets about a twentieth of one CPU.
  */
 export class FairQueue {
   readonly #clock: Clock;
-  /** By address; the first one is next. */
-  readonly #lines = new Map<string, Line>();
+  /** By host; the first one is served next. */
+  readonly #queues = new Map<string, HostQueue>();
   #size = 0;
-  /** Those that wait for {@link REFUSE_MS}. */
-  #refused: ((error: Error) => void)[] = [];
+  /** The `reject` functions of the delayed rejections. */
+  readonly #delayedRejections: ((error: Error) => void)[] = [];
   #isRunning = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Whether a client finds too many tasks waiting. */
+  /** Whether another task of this client would exceed a limit. */
   isFullFor({ address, user }: LoginClient): boolean {
-    const { tasks, isResting } = this.#lines.get(hostOf(address)) ?? NO_LINE;
-    const limit = isResting ? MAX_WAITING_AT_REST : MAX_WAITING_OF_ADDRESS;
-    const limitOfUser = isResting ? MAX_WAITING_OF_USER_AT_REST : MAX_WAITING_OF_USER;
-    return this.#size >= MAX_WAITING || tasks.length >= limit || roundOf(user, tasks) >= limitOfUser;
+    const { tasks, isBackingOff } = this.#queues.get(hostKey(address)) ?? EMPTY_QUEUE;
+    const hostLimit = isBackingOff ? MAX_QUEUED_PER_HOST_IN_BACKOFF : MAX_QUEUED_PER_HOST;
+    const userLimit = isBackingOff ? MAX_QUEUED_PER_USER_IN_BACKOFF : MAX_QUEUED_PER_USER;
+    return this.#size >= MAX_QUEUED || tasks.length >= hostLimit || countQueued(user, tasks) >= userLimit;
   }
 
   /**
-   * Rejects with `tooManyRequests`, together with other refusals: a single answer costs this process, and a client on the
-   * same host, more than its share of many. Whoever waits for the answer before the next attempt is slowed down.
+   * Rejects with `tooManyRequests` after a short delay. Responses cost less CPU in a batch than one by one, and the
+   * delay slows down a client that waits for each response before its next attempt.
    */
-  refuse(): Promise<never> {
-    return new Promise((_, refused) => {
-      if (this.#refused.length >= MAX_REFUSED) refused(etcdError('tooManyRequests'));
-      else if (this.#refused.push(refused) === 1) this.#clock.schedule(REFUSE_MS, () => this.#sendRefusals());
+  rejectLater(): Promise<never> {
+    return new Promise((_, reject) => {
+      if (this.#delayedRejections.length >= MAX_DELAYED_REJECTIONS) reject(etcdError('tooManyRequests'));
+      else if (this.#delayedRejections.push(reject) === 1)
+        this.#clock.schedule(REJECTION_DELAY_MS, () => this.#flushRejections());
     });
   }
 
-  /** `task` resolves with false for a wrong password. {@link refuse}s if {@link isFullFor} the client. */
+  /**
+   * Queues a task, which must resolve with false for a wrong password. Rejects like {@link rejectLater} if the queue is
+   * full.
+   */
   run<T>(client: LoginClient, task: () => Promise<T>): Promise<T> {
-    if (this.isFullFor(client)) return this.refuse();
+    if (this.isFullFor(client)) return this.rejectLater();
     const { user } = client;
-    const host = hostOf(client.address);
-    const line = this.#lines.get(host) ?? { tasks: [], isResting: false };
-    const { tasks } = line;
-    const round = roundOf(user, tasks);
+    const host = hostKey(client.address);
+    const queue = this.#queues.get(host) ?? { tasks: [], isBackingOff: false };
+    const { tasks } = queue;
+    const round = countQueued(user, tasks);
     return new Promise((resolve, reject) => {
       const run = async (): Promise<boolean> => {
         try {
@@ -96,60 +101,61 @@ export class FairQueue {
         }
       };
       const next = tasks.findIndex((other) => other.round > round);
-      const refuse = () => reject(etcdError('tooManyRequests'));
-      tasks.splice(next === -1 ? tasks.length : next, 0, { user, round, run, refuse });
+      const shed = () => reject(etcdError('tooManyRequests'));
+      tasks.splice(next === -1 ? tasks.length : next, 0, { user, round, run, shed });
       this.#size++;
-      this.#lines.set(host, line);
+      this.#queues.set(host, queue);
       if (!this.#isRunning) void this.#runAll();
     });
   }
 
-  #sendRefusals(): void {
-    const refused = this.#refused;
-    this.#refused = [];
-    for (const refuse of refused) refuse(etcdError('tooManyRequests'));
+  #flushRejections(): void {
+    for (const reject of this.#delayedRejections.splice(0)) reject(etcdError('tooManyRequests'));
   }
 
   async #runAll(): Promise<void> {
     this.#isRunning = true;
-    for (const [host, line] of this.#lines) {
-      if (line.isResting) continue;
-      this.#lines.delete(host);
-      const task = line.tasks.shift();
+    for (const [host, queue] of this.#queues) {
+      if (queue.isBackingOff) continue;
+      this.#queues.delete(host);
+      const task = queue.tasks.shift();
       if (task === undefined) continue;
-      // Behind all others; the loop comes back to it.
-      this.#lines.set(host, line);
+      // Moves the host to the end of the map, where this loop reaches it again.
+      this.#queues.set(host, queue);
       this.#size--;
       const startMs = this.#clock.monotonicMs();
-      if (await task.run()) this.#rest(host, line, REST * (this.#clock.monotonicMs() - startMs));
+      if (await task.run())
+        this.#backOff(host, queue, BACKOFF_FACTOR * (this.#clock.monotonicMs() - startMs));
     }
     this.#isRunning = false;
   }
 
-  #rest(host: string, line: Line, restMs: number): void {
-    line.isResting = true;
-    const surplus = line.tasks.findIndex(({ round }) => round >= MAX_WAITING_OF_USER_AT_REST);
-    const refused = line.tasks.splice(
-      surplus === -1 ? MAX_WAITING_AT_REST : Math.min(surplus, MAX_WAITING_AT_REST),
+  #backOff(host: string, queue: HostQueue, delayMs: number): void {
+    queue.isBackingOff = true;
+    const firstExcess = queue.tasks.findIndex(({ round }) => round >= MAX_QUEUED_PER_USER_IN_BACKOFF);
+    const excess = queue.tasks.splice(
+      firstExcess === -1
+        ? MAX_QUEUED_PER_HOST_IN_BACKOFF
+        : Math.min(firstExcess, MAX_QUEUED_PER_HOST_IN_BACKOFF),
     );
-    this.#size -= refused.length;
-    for (const task of refused) task.refuse();
-    this.#clock.schedule(Math.min(restMs, MAX_REST_MS), () => {
-      line.isResting = false;
-      this.#lines.delete(host);
-      this.#lines.set(host, line);
+    this.#size -= excess.length;
+    for (const task of excess) task.shed();
+    this.#clock.schedule(Math.min(delayMs, MAX_BACKOFF_MS), () => {
+      queue.isBackingOff = false;
+      this.#queues.delete(host);
+      this.#queues.set(host, queue);
       if (!this.#isRunning) void this.#runAll();
     });
   }
 }
 
-/** Number of tasks that are waiting for the user. */
-function roundOf(user: string, tasks: readonly Task[]): number {
+/** Number of queued tasks of a user. */
+function countQueued(user: string, tasks: readonly Task[]): number {
   return tasks.filter((task) => task.user === user).length;
 }
 
-/** One host may have all IPv6 addresses of a /64 network. */
-function hostOf(address: string): string {
+/** Identifies the host behind an address. One host may own all IPv6 addresses of a /64 network. */
+function hostKey(address: string): string {
   const isIPv6 = address.includes(':') && !address.includes('.');
   return isIPv6 ? `${address.split('::', 1)[0]?.split(':').slice(0, 4).join(':')}::` : address;
 }

@@ -1,4 +1,14 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Authentication and role-based access control, as in etcd's `auth` package.
+ *
+ * Users, roles and permissions are replicated state: only log entries change them (`changes.ts`), and they are stored
+ * in etcd's format (`rows.ts`). A request is authorized when it arrives, and again when it is applied if the auth
+ * revision has changed in between, so a revoked permission can't be used by a request that was in flight. Tokens and
+ * cached passwords are kept in memory only. bcrypt runs through a fair queue, so that password guessing from one host
+ * doesn't starve the others.
+ *
+ * Start with `authenticator.ts` (who is the caller?) and `authorize.ts` (may they do this?), then `state.ts`.
+ */
 
 export { Accesses, type NextLeaseKey } from './accesses.js';
 export { MemberAuthenticator } from './authenticator.js';

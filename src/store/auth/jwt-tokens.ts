@@ -1,33 +1,41 @@
 import type { KeyObject } from 'node:crypto';
 import { errors, jwtVerify, SignJWT } from 'jose';
+import * as v from 'valibot';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { TokenOwner, TokenProvider } from './tokens.js';
 
-/** Maximum number of tokens whose signature isn't checked again. */
-const MAX_KNOWN = 10_000;
+/** Maximum size of the cache of tokens whose signature has been verified. */
+const MAX_CACHED_TOKENS = 10_000;
+
+/** The claims that etcd writes. `revision` is the auth revision, and `exp` is in Unix seconds (RFC 7519). */
+const Claims = v.object({
+  username: v.string(),
+  revision: v.number(),
+  exp: v.optional(v.number()),
+});
 
 export interface JwtOptions {
   readonly clock: Clock;
-  /** As in the header of tokens: `RS256`, `ES256`, `EdDSA`, … */
+  /** The `alg` header of a token, such as `RS256`, `ES256` or `EdDSA`. */
   readonly algorithm: string;
   readonly verifyWith: KeyObject;
-  /** Without it, the member accepts tokens but makes none. */
+  /** Without a private key, the member accepts tokens but can't issue them. */
   readonly signWith: KeyObject | undefined;
   readonly ttlMs: number;
 }
 
-interface KnownToken extends TokenOwner {
-  readonly endMs: number;
+interface VerifiedToken extends TokenOwner {
+  readonly expiresAtMs: number;
 }
 
 /**
- * Signed tokens with etcd's claims, so that members of both kinds accept each other's. They are valid until they expire,
- * or until users or roles change.
+ * JSON Web Tokens with etcd's claims, so that etcd and confetd accept each other's tokens. A token is valid until it
+ * expires or the auth revision changes.
  */
 export class JwtTokens implements TokenProvider {
   readonly #options: JwtOptions;
-  readonly #known = new Map<string, KnownToken>();
+  readonly #verified = new Map<string, VerifiedToken>();
 
   constructor(options: JwtOptions) {
     this.#options = options;
@@ -48,17 +56,17 @@ export class JwtTokens implements TokenProvider {
   }
 
   find(token: string): TokenOwner | undefined | Promise<TokenOwner | undefined> {
-    const known = this.#known.get(token);
-    if (known === undefined) return this.#verify(token);
-    if (this.#options.clock.wallMs() < known.endMs) return known;
-    this.#known.delete(token);
+    const cached = this.#verified.get(token);
+    if (cached === undefined) return this.#verify(token);
+    if (this.#options.clock.wallMs() < cached.expiresAtMs) return cached;
+    this.#verified.delete(token);
     return undefined;
   }
 
-  /** The log doesn't make these tokens valid. */
+  /** Does nothing: a JWT is valid by its signature, not by a log entry. */
   add(): void {}
 
-  /** A change of users makes a new revision, and that ends all tokens. */
+  /** Does nothing: every change to users increases the auth revision, which invalidates all tokens. */
   invalidate(): void {}
 
   async #verify(token: string): Promise<TokenOwner | undefined> {
@@ -66,12 +74,12 @@ export class JwtTokens implements TokenProvider {
     try {
       const currentDate = new Date(clock.wallMs());
       const { payload } = await jwtVerify(token, verifyWith, { algorithms: [algorithm], currentDate });
+      if (!v.is(Claims, payload)) return undefined;
       const { username, revision, exp = Number.POSITIVE_INFINITY } = payload;
-      if (typeof username !== 'string' || typeof revision !== 'number') return undefined;
-      const holder = { user: username, revision, endMs: exp * 1000 };
-      if (this.#known.size >= MAX_KNOWN) this.#known.clear();
-      this.#known.set(token, holder);
-      return holder;
+      const owner = { user: username, revision, expiresAtMs: exp * 1000 };
+      if (this.#verified.size >= MAX_CACHED_TOKENS) this.#verified.clear();
+      this.#verified.set(token, owner);
+      return owner;
     } catch (error) {
       if (error instanceof errors.JOSEError) return undefined;
       throw error;

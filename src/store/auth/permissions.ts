@@ -2,7 +2,7 @@ import { type ByteString, FROM_KEY_END, INFINITY, type Interval, intervalOf } fr
 import { type Permission, Permission_Type } from '../../proto/generated/etcd_auth.js';
 import type { Access, LeaseAccess } from './types.js';
 
-/** The keys that a user may read and write, merged from the permissions of all his roles. */
+/** The keys that a user may read and write, merged from the permissions of all of their roles. */
 export class KeyPermissions {
   readonly #read: Intervals;
   readonly #write: Intervals;
@@ -18,22 +18,26 @@ export class KeyPermissions {
     this.#write = granting(Permission_Type.Write, Permission_Type.Readwrite);
   }
 
-  allows(wanted: Access): boolean {
-    const granted = wanted.access === 'read' ? this.#read : this.#write;
-    if ('next' in wanted) return coverAll(granted, wanted);
-    // Every put passes through here, so nothing is created for a single key.
-    const { key, end } = wanted;
-    const within = granted.endAround(key);
-    return within !== undefined && (end === '' || (end === FROM_KEY_END ? INFINITY : end) <= within);
+  allows(requested: Access): boolean {
+    const granted = requested.access === 'read' ? this.#read : this.#write;
+    if ('next' in requested) return coversLease(granted, requested);
+    // Every put passes through here, so checking a single key allocates nothing.
+    const { key, end } = requested;
+    const intervalEnd = granted.endOfIntervalAt(key);
+    return (
+      intervalEnd !== undefined && (end === '' || (end === FROM_KEY_END ? INFINITY : end) <= intervalEnd)
+    );
   }
 }
 
-/** Looks at only one key in each interval, because a lease may have a hundred thousand. */
-function coverAll(granted: Intervals, { next }: LeaseAccess): boolean {
+/**
+ * Whether all keys of a lease are granted. Checks one key per interval, because a lease may have a hundred thousand.
+ */
+function coversLease(granted: Intervals, { next }: LeaseAccess): boolean {
   for (let from = ''; from !== INFINITY; ) {
     const key = next(from);
     if (key === undefined) return true;
-    const end = granted.endAround(key);
+    const end = granted.endOfIntervalAt(key);
     if (end === undefined) return false;
     from = end;
   }
@@ -59,7 +63,7 @@ class Intervals {
   }
 
   /** The end of the interval that contains the key; undefined if there is none. */
-  endAround(key: ByteString): ByteString | undefined {
+  endOfIntervalAt(key: ByteString): ByteString | undefined {
     let low = 0;
     let high = this.#starts.length;
     while (low < high) {
@@ -67,7 +71,7 @@ class Intervals {
       if ((this.#starts[middle] as ByteString) <= key) low = middle + 1;
       else high = middle;
     }
-    const within = this.#ends[low - 1];
-    return within !== undefined && key < within ? within : undefined;
+    const intervalEnd = this.#ends[low - 1];
+    return intervalEnd !== undefined && key < intervalEnd ? intervalEnd : undefined;
   }
 }

@@ -1,7 +1,6 @@
 import { toBytes, utf8ToByteString } from '../../lib/index.js';
 import { Role, User } from '../../proto/generated/etcd_auth.js';
-import type { RowAccess, RowReads } from '../mvcc/index.js';
-import { revisionAt, revisionBytes } from '../mvcc/index.js';
+import { type RowAccess, type RowReads, revisionAt, revisionBytes } from '../mvcc/index.js';
 
 /*
  * The tables of this module have the same rows as etcd's buckets, so that snapshots contain them unchanged. `users` and
@@ -10,10 +9,10 @@ import { revisionAt, revisionBytes } from '../mvcc/index.js';
 const ENABLED_ROW = 'authEnabled';
 const REVISION_ROW = 'authRevision';
 
-/** The revision of a cluster that never had a user or a role. */
-const FIRST_REVISION = 1;
+/** The auth revision of a cluster that has never had a user or a role. */
+const INITIAL_REVISION = 1;
 
-/** The current rows, or with `Rows` of an open entry those that it may change. */
+/** This module's tables: read-only by default, writable inside a transaction ({@link AuthWrites}). */
 export interface AuthTables<Rows extends Pick<RowReads, 'get'> = RowReads> {
   table(name: 'auth' | 'users' | 'roles'): Rows;
 }
@@ -30,7 +29,7 @@ export function writeEnabled(tables: AuthWrites, enabled: boolean): void {
 
 export function readRevision(tables: AuthTables): number {
   const row = tables.table('auth').get(REVISION_ROW);
-  return row === undefined ? FIRST_REVISION : revisionAt(row.toString('latin1'), 0);
+  return row === undefined ? INITIAL_REVISION : revisionAt(row.toString('latin1'), 0);
 }
 
 export function increaseRevision(tables: AuthWrites): void {

@@ -3,19 +3,19 @@ import type { Clock, Random } from '../../lib/io/index.js';
 import type { GrantedToken, TokenLog, TokenOwner, TokenProvider } from './tokens.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
-const LENGTH = 16;
-const TOKEN = /^([A-Za-z]{16})\.(\d{1,16})$/;
-/** Beyond this number, the first one of a user ends when he gets another. */
-const MAX_TOKENS_OF_USER = 10_000;
-/** Beyond this number in all, those that have been unused for longest end early, until this share is left. */
+const RANDOM_LETTERS = 16;
+const TOKEN_PATTERN = /^([A-Za-z]{16})\.(\d{1,16})$/;
+/** At this limit, a user's oldest token is evicted when a new one is added. */
+const MAX_TOKENS_PER_USER = 10_000;
+/** At this limit, the tokens that have been idle longest are evicted until the given fraction of it remains. */
 const MAX_TOKENS = 50_000;
-const KEPT_SHARE = 0.9;
+const FRACTION_KEPT = 0.9;
 
 interface Token extends TokenOwner {
   readonly index: number;
-  /** Where it is: its digest, or its text once it has been used here. */
-  name: string;
-  usedMs: number;
+  /** Its map key: the digest at first, and the token's text once it has been used on this member. */
+  key: string;
+  lastUsedMs: number;
 }
 
 export interface SimpleTokensOptions {
@@ -26,17 +26,16 @@ export interface SimpleTokensOptions {
 }
 
 /**
- * etcd's simple tokens: random letters, a dot, and the index of the log entry that made them valid on all members. They
- * end when this member restarts; clients then log in again.
+ * etcd's simple tokens: random letters, a dot, and the index of the log entry that made them valid on all members. They are lost when this member restarts; clients then log in again.
  */
 export class SimpleTokens implements TokenProvider {
   readonly #options: SimpleTokensOptions;
   /** Tokens that haven't been used here, by the digest of their letters. */
   readonly #unused = new Map<string, Token>();
-  /** The others, by their text, so that it isn't hashed for each request. */
+  /** Tokens that have been used here, by their text, so that it needn't be hashed for each request. */
   readonly #used = new Map<string, Token>();
   /** By user, in the order of the log. */
-  readonly #tokensOf = new Map<string, Set<Token>>();
+  readonly #byUser = new Map<string, Set<Token>>();
 
   constructor(options: SimpleTokensOptions) {
     this.#options = options;
@@ -45,79 +44,80 @@ export class SimpleTokens implements TokenProvider {
   async issue(user: string, authRevision: number, log: TokenLog): Promise<string> {
     const { random } = this.#options;
     let letters = '';
-    while (letters.length < LENGTH) letters += LETTERS[Math.floor(random.float() * LETTERS.length)];
-    const index = await log.grant({ user, tokenDigest: digestOf(letters), authRevision });
+    while (letters.length < RANDOM_LETTERS) letters += LETTERS[Math.floor(random.float() * LETTERS.length)];
+    const index = await log.grant({ user, tokenDigest: sha256(letters), authRevision });
     return `${letters}.${index}`;
   }
 
   add({ digest, user, index }: GrantedToken): void {
-    const usedMs = this.#options.clock.monotonicMs();
-    const tokens = this.#tokensOf.get(user) ?? new Set();
+    const lastUsedMs = this.#options.clock.monotonicMs();
+    const tokens = this.#byUser.get(user) ?? new Set();
     const [oldest] = tokens;
-    if (oldest !== undefined && tokens.size >= MAX_TOKENS_OF_USER) this.#remove(oldest);
-    if (this.#size >= MAX_TOKENS) this.#makeRoom(usedMs);
-    const token = { user, index, usedMs, name: digest.toString('latin1') };
-    this.#unused.set(token.name, token);
-    this.#tokensOf.set(user, tokens.add(token));
+    if (oldest !== undefined && tokens.size >= MAX_TOKENS_PER_USER) this.#remove(oldest);
+    if (this.#size >= MAX_TOKENS) this.#evictIdle(lastUsedMs);
+    const token = { user, index, lastUsedMs, key: digest.toString('latin1') };
+    this.#unused.set(token.key, token);
+    this.#byUser.set(user, tokens.add(token));
   }
 
   find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined> {
-    const known = this.#used.get(token);
-    if (known !== undefined) return this.#use(known);
-    const [, letters = '', digits] = TOKEN.exec(token) ?? [];
-    if (Number(digits) > log.appliedIndex) return log.linearizable().then(() => this.#first(token, letters));
-    return letters === '' ? undefined : this.#first(token, letters);
+    const used = this.#used.get(token);
+    if (used !== undefined) return this.#use(used);
+    const [, letters = '', digits] = TOKEN_PATTERN.exec(token) ?? [];
+    if (Number(digits) > log.appliedIndex)
+      return log.linearizable().then(() => this.#firstUse(token, letters));
+    return letters === '' ? undefined : this.#firstUse(token, letters);
   }
 
   invalidate(user: string | undefined): void {
-    this.#end((token) => user === undefined || token.user === user);
+    this.#removeWhere((token) => user === undefined || token.user === user);
   }
 
   get #size(): number {
     return this.#unused.size + this.#used.size;
   }
 
-  #end(isOver: (token: Token) => boolean): void {
+  #removeWhere(predicate: (token: Token) => boolean): void {
     for (const tokens of [this.#unused, this.#used])
-      for (const token of tokens.values()) if (isOver(token)) this.#remove(token);
+      for (const token of tokens.values()) if (predicate(token)) this.#remove(token);
   }
 
   #remove(token: Token): void {
-    const { name, user } = token;
-    this.#unused.delete(name);
-    this.#used.delete(name);
-    const tokens = this.#tokensOf.get(user);
+    const { key, user } = token;
+    this.#unused.delete(key);
+    this.#used.delete(key);
+    const tokens = this.#byUser.get(user);
     tokens?.delete(token);
-    if (tokens?.size === 0) this.#tokensOf.delete(user);
+    if (tokens?.size === 0) this.#byUser.delete(user);
   }
 
-  #first(text: string, letters: string): TokenOwner | undefined {
-    const digest = digestOf(letters).toString('latin1');
+  #firstUse(text: string, letters: string): TokenOwner | undefined {
+    const digest = sha256(letters).toString('latin1');
     // Another request may have used it while this one waited for the log.
     const token = this.#unused.get(digest) ?? this.#used.get(text);
     if (token === undefined || text !== `${letters}.${token.index}`) return undefined;
     this.#unused.delete(digest);
-    token.name = text;
+    token.key = text;
     this.#used.set(text, token);
     return this.#use(token);
   }
 
   #use(token: Token): TokenOwner | undefined {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - token.usedMs <= this.#options.ttlMs) {
-      token.usedMs = nowMs;
+    if (nowMs - token.lastUsedMs <= this.#options.ttlMs) {
+      token.lastUsedMs = nowMs;
       return token;
     }
     this.#remove(token);
     return undefined;
   }
 
-  #makeRoom(nowMs: number): void {
-    for (let idleMs = this.#options.ttlMs; this.#size > KEPT_SHARE * MAX_TOKENS; idleMs /= 4)
-      this.#end(({ usedMs }) => nowMs - usedMs >= idleMs);
+  #evictIdle(nowMs: number): void {
+    for (let idleMs = this.#options.ttlMs; this.#size > FRACTION_KEPT * MAX_TOKENS; idleMs /= 4)
+      this.#removeWhere(({ lastUsedMs }) => nowMs - lastUsedMs >= idleMs);
   }
 }
 
-function digestOf(letters: string): Buffer {
+function sha256(letters: string): Buffer {
   return createHash('sha256').update(letters).digest();
 }

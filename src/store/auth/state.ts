@@ -1,5 +1,4 @@
-import type { Sliced } from '../../lib/index.js';
-import { AssertionError, etcdError } from '../../lib/index.js';
+import { AssertionError, etcdError, type Sliced } from '../../lib/index.js';
 import type { User } from '../../proto/generated/etcd_auth.js';
 import type { AuthChange } from '../../proto/generated/member.js';
 import type { WriteTxn } from '../mvcc/index.js';
@@ -10,7 +9,7 @@ import type { Logins } from './tokens.js';
 import type { Access, AuthRules } from './types.js';
 
 /** What a user's roles permit. */
-interface Rights {
+interface UserPermissions {
   readonly isRoot: boolean;
   readonly roles: readonly string[];
   readonly keys: KeyPermissions;
@@ -22,8 +21,8 @@ export class AuthState implements AuthRules {
   readonly #tables: AuthTables;
   #enabled = false;
   #revision = 0;
-  /** Rights by user, for as long as they are valid. */
-  readonly #rights = new Map<string, Rights>();
+  /** Cache by user, valid for the current auth revision. */
+  readonly #permissions = new Map<string, UserPermissions>();
   readonly #listeners = new Set<() => void>();
   readonly #logins: Logins;
 
@@ -44,17 +43,17 @@ export class AuthState implements AuthRules {
   /** Called when a snapshot has replaced the state. */
   restored(): void {
     this.load();
-    this.#forgetLogins(undefined);
+    this.#invalidateLogins(undefined);
   }
 
-  /** Must be called after {@link apply}, once its entry has ended. */
+  /** Reloads the cached state from the tables. Must be called after {@link apply}, once its transaction has ended. */
   load(): void {
     const enabled = readEnabled(this.#tables);
     const revision = readRevision(this.#tables);
     if (enabled === this.#enabled && revision === this.#revision) return;
     this.#enabled = enabled;
     this.#revision = revision;
-    this.#rights.clear();
+    this.#permissions.clear();
     for (const listener of this.#listeners) listener();
   }
 
@@ -64,66 +63,68 @@ export class AuthState implements AuthRules {
   }
 
   allows(user: string, accesses: readonly Access[]): boolean {
-    const rights = this.#rightsOf(user);
-    if (rights === undefined) return false;
-    return rights.isRoot || accesses.every((access) => rights.keys.allows(access));
+    const granted = this.#userPermissions(user);
+    if (granted === undefined) return false;
+    return granted.isRoot || accesses.every((access) => granted.keys.allows(access));
   }
 
   isRoot(user: string): boolean {
-    return this.#rightsOf(user)?.isRoot === true;
+    return this.#userPermissions(user)?.isRoot === true;
   }
 
   hasRole(user: string, role: string): boolean {
-    return this.#rightsOf(user)?.roles.includes(role) === true;
+    return this.#userPermissions(user)?.roles.includes(role) === true;
   }
 
   passwordTag(user: string): string {
-    return this.#rightsOf(user)?.passwordTag ?? '';
+    return this.#userPermissions(user)?.passwordTag ?? '';
   }
 
   user(name: string): User | undefined {
     return getUser(this.#tables, name);
   }
 
-  /** Applies the change of the log entry with this index. Throws etcd's errors; then nothing has changed. */
+  /** Applies the auth change in the log entry at `index`. If it is invalid, throws etcd's error and changes nothing. */
   *apply(txn: WriteTxn, { change }: AuthChange, index: number): Sliced<void> {
     if (change === undefined) {
-      throw new AssertionError('the log holds a change of users that this version does not know: upgrade it');
+      throw new AssertionError(
+        'the log contains a change to users that this version does not know: upgrade it',
+      );
     }
     if (change.$case !== 'tokenGrant') {
       yield* applyUserChange(txn, change);
-      if (change.$case === 'disable') this.#forgetLogins(undefined);
-      if (change.$case === 'rootPassword') this.#forgetLogins(ROOT);
+      if (change.$case === 'disable') this.#invalidateLogins(undefined);
+      if (change.$case === 'rootPassword') this.#invalidateLogins(ROOT);
       if (change.$case === 'userDelete' || change.$case === 'userChangePassword')
-        this.#forgetLogins(change.value.name);
+        this.#invalidateLogins(change.value.name);
       return;
     }
     const { user, tokenDigest, authRevision } = change.value;
     if (!this.#enabled) throw etcdError('authNotEnabled');
-    // Otherwise the password may have been changed since it was checked.
+    // At a later revision, the password may have changed since it was verified.
     if (authRevision === this.#revision) this.#logins.tokens.add({ digest: tokenDigest, user, index });
   }
 
-  #forgetLogins(user: string | undefined): void {
+  #invalidateLogins(user: string | undefined): void {
     this.#logins.tokens.invalidate(user);
     this.#logins.passwords.invalidate(user);
   }
 
-  #rightsOf(name: string): Rights | undefined {
-    const known = this.#rights.get(name);
-    if (known !== undefined) return known;
+  #userPermissions(name: string): UserPermissions | undefined {
+    const cached = this.#permissions.get(name);
+    if (cached !== undefined) return cached;
     const user = this.user(name);
     if (user === undefined) return undefined;
     const { roles, password } = user;
     const permissions = roles.flatMap((role) => getRole(this.#tables, role)?.keyPermission ?? []);
-    const rights: Rights = {
+    const granted: UserPermissions = {
       isRoot: roles.includes(ROOT),
       roles,
       keys: new KeyPermissions(permissions),
-      // The hash has another salt each time.
+      // Every hash has a new salt, so the tag changes even if the same password is set again.
       passwordTag: password.toString('latin1'),
     };
-    this.#rights.set(name, rights);
-    return rights;
+    this.#permissions.set(name, granted);
+    return granted;
   }
 }

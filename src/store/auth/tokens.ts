@@ -1,10 +1,10 @@
 import type { TokenGrant } from '../../proto/generated/member.js';
 import type { Passwords } from './passwords.js';
 
-/** Who has a token. */
+/** The user to whom a token was issued. */
 export interface TokenOwner {
   readonly user: string;
-  /** The revision of users and roles that the token is for; undefined if it is valid for later ones, too. */
+  /** The only auth revision at which the token is valid; undefined if it is valid at later ones too. */
   readonly revision?: number;
 }
 
@@ -16,7 +16,7 @@ export interface GrantedToken {
   readonly index: number;
 }
 
-/** The log, as far as tokens need it. */
+/** The part of the replicated log that tokens use. */
 export interface TokenLog {
   /** The index of the last entry that this member has applied. */
   readonly appliedIndex: number;
@@ -26,19 +26,19 @@ export interface TokenLog {
   linearizable(): Promise<void>;
 }
 
-/** Makes tokens, and recognizes them. */
+/** Issues and validates tokens. */
 export interface TokenProvider {
-  /** Makes a token for a user whose password was checked at this revision of users and roles. */
+  /** Issues a token for a user whose password was verified at this auth revision. */
   issue(user: string, authRevision: number, log: TokenLog): Promise<string>;
-  /** Finds the holder of a token; undefined if it isn't valid. */
+  /** Returns the owner of a token; undefined if the token isn't valid. */
   find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined>;
   /** Called when a grant is applied, on every member. */
   add(token: GrantedToken): void;
-  /** Ends the tokens of a user, or of all users. */
+  /** Invalidates the tokens of a user, or of all users. */
   invalidate(user: string | undefined): void;
 }
 
-/** What a member remembers of log-ins. It isn't part of the state: it ends with the process. */
+/** A member's login state. It is kept in memory only and is lost at a restart. */
 export interface Logins {
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;

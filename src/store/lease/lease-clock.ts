@@ -1,20 +1,21 @@
 import type { Clock } from '../../lib/io/index.js';
 
 /**
- * The clock by which leases expire. It runs only while the leader shows that it could take renewals, so the time of a
- * stall counts against no lease. All other time does, so leases also expire if stalls are frequent.
+ * The clock by which leases expire. It runs only while the leader is able to process renewals, so a stall doesn't count
+ * against any lease. All other time does, so leases still expire if stalls are frequent.
  *
- * It stops by itself, without being told of a stall: after a suspension, a renewal may be handled before any timer.
+ * It stops by itself when progress is no longer recorded, instead of waiting for a timer to detect the stall: after the
+ * process was suspended, a renewal may be handled before any timer fires.
  */
 export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #maxGapMs: number;
-  /** The last progress, by the real clock. */
+  /** The time of the last progress, by the underlying clock. */
   #progressMs: number;
-  /** The sum of all stalls before that. */
+  /** Total duration of the stalls before the last progress. */
   #stalledMs = 0;
 
-  /** `maxGapMs`: how long it keeps running after each call of {@link recordProgress}. */
+  /** `maxGapMs` is how long the clock keeps running after each call of {@link recordProgress}. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, maxGapMs: number) {
     this.#clock = clock;
     this.#maxGapMs = maxGapMs;
@@ -25,7 +26,9 @@ export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
     return Math.min(this.#clock.monotonicMs(), this.#progressMs + this.#maxGapMs) - this.#stalledMs;
   }
 
-  /** Called regularly while renewals can be taken. Returns for how many milliseconds this clock had stopped. */
+  /**
+   * Must be called regularly while renewals can be processed. Returns the stall since the last call, in milliseconds.
+   */
   recordProgress(): number {
     const nowMs = this.#clock.monotonicMs();
     const stallMs = Math.max(0, nowMs - this.#progressMs - this.#maxGapMs);

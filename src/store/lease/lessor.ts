@@ -1,23 +1,30 @@
-import type { Sliced } from '../../lib/index.js';
-import { type ByteString, etcdError, toBytes } from '../../lib/index.js';
+import { type ByteString, etcdError, type Sliced, toBytes } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { V2Ttl } from '../../proto/generated/member.js';
 import { StoredLease } from '../../proto/generated/store.js';
-import type { KeyValue, Store, WriteTxn } from '../mvcc/index.js';
-import { isTtlLease, leaseBytes, scanChunks, ttlLease } from '../mvcc/index.js';
+import {
+  isTtlLease,
+  type KeyValue,
+  leaseBytes,
+  type Store,
+  scanChunks,
+  ttlLease,
+  type WriteTxn,
+} from '../mvcc/index.js';
 import { DeadlineHeap } from './deadline-heap.js';
 
 /** etcd's limit. */
 export const MAX_TTL_SECONDS = 9_000_000_000;
 
 /** An expired lease that still exists, because its revocation was lost, is reported again after this time. */
-const REPORT_AGAIN_MS = 3_000;
+const EXPIRY_RETRY_MS = 3_000;
 const LOAD_ROWS = 1_000;
+/** The heap is rebuilt when it has this many entries more than twice the number of leases. */
 const SWEEP_SLACK = 1_000;
 const NO_PATH = Buffer.alloc(0);
 
 export interface LessorOptions {
-  /** See `LeaseClock`. */
+  /** A `LeaseClock`, which doesn't count the leader's stalls. */
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** ceil(1.5 × election timeout), in seconds: a shorter lease could not survive a change of leader. */
   readonly minTtlSeconds: number;
@@ -115,7 +122,7 @@ export class Lessor {
     return id;
   }
 
-  /** Ends the lease behind a TTL. Does nothing for other leases, which clients end themselves. */
+  /** Removes the lease behind a v2 TTL. Does nothing for other leases, which are removed only by revocation. */
   endTtl(txn: WriteTxn, id: bigint): void {
     if (!isTtlLease(id)) return;
     txn.table('leases').remove(leaseBytes(id));
@@ -124,7 +131,7 @@ export class Lessor {
     this.#sweep();
   }
 
-  /** Ends the leases behind the TTLs of deleted keys. */
+  /** Removes the leases behind the v2 TTLs of deleted keys. */
   *endTtls(txn: WriteTxn, deleted: readonly KeyValue[]): Sliced<void> {
     for (const { lease } of deleted) {
       if (lease === 0n) continue;
@@ -172,8 +179,8 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (lease === undefined || isTtlLease(id)) return undefined;
     if (!this.#primary) return { id, grantedTtl: lease.ttl, ttl: lease.ttl };
-    const leftMs = lease.deadlineMs - this.#clock.monotonicMs();
-    return leftMs <= 0 ? undefined : { id, grantedTtl: lease.ttl, ttl: Math.floor(leftMs / 1_000) };
+    const remainingMs = lease.deadlineMs - this.#clock.monotonicMs();
+    return remainingMs <= 0 ? undefined : { id, grantedTtl: lease.ttl, ttl: Math.floor(remainingMs / 1_000) };
   }
 
   /** The IDs of all leases that clients can use, sorted. */
@@ -194,8 +201,8 @@ export class Lessor {
   }
 
   /**
-   * Leaves every lease that hasn't expired at least `ms`, or its TTL if that is less. A lease is extended only once
-   * between two renewals, so an abandoned one expires however often this is called.
+   * Extends every unexpired lease so that at least `ms` remain, or its TTL if that is less. A lease is extended only
+   * once between two renewals, so an abandoned one expires however often this is called.
    */
   extend(ms: number): void {
     const now = this.#clock.monotonicMs();
@@ -227,7 +234,7 @@ export class Lessor {
         continue;
       }
       ids.push(lease.id);
-      this.#deadlines.push(now + REPORT_AGAIN_MS, lease);
+      this.#deadlines.push(now + EXPIRY_RETRY_MS, lease);
     }
     return ids;
   }

@@ -1,8 +1,6 @@
-import type { ByteString } from '../../lib/index.js';
-import { toByteString } from '../../lib/index.js';
+import { type ByteString, toByteString } from '../../lib/index.js';
 import { StoredLease } from '../../proto/generated/store.js';
-import type { RowReads } from '../mvcc/index.js';
-import { isTtlLease, leaseBytes } from '../mvcc/index.js';
+import { isTtlLease, leaseBytes, type RowReads } from '../mvcc/index.js';
 
 /** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
 export function ttlNodePath(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {

@@ -7,39 +7,39 @@ import type { TableAccess } from './table-access.js';
 import type { Origin } from './types.js';
 
 /*
- * Table `authors` numbers everyone who has ever made a revision, so that an event names its author in one or two bytes.
- * It has two rows for each: `n` and the number → StoredAuthor; `d` and the digest of that StoredAuthor → the number.
- * Numbers start at 0 and are never used again.
+ * Table `authors` assigns a number to every author of a revision, so that an event can refer to its author in one or
+ * two bytes. There are two rows per author: `n` + number → StoredAuthor, and `d` + SHA-256 of the StoredAuthor →
+ * number. Numbers start at 0 and are never reused.
  */
-const NUMBER = 'n';
-const DIGEST = 'd';
+const NUMBER_PREFIX = 'n';
+const DIGEST_PREFIX = 'd';
 
-/** Authors whose numbers are kept in memory. */
-const MAX_KNOWN = 1_000;
+/** Maximum size of the cache of author numbers. */
+const MAX_CACHED_AUTHORS = 1_000;
 
-/** Finds the numbers of authors. An instance belongs to one state and must not be used with another. */
+/** Interns authors. An instance caches the numbers of one state and must not be used with another. */
 export class Authors {
-  readonly #known = new Map<string, number>();
+  readonly #cache = new Map<string, number>();
   #last: Origin | undefined;
   #lastNumber = 0;
 
-  /** What the first event of a revision records. Adds the author if it is a new one. */
+  /** Returns the stamp for the first event of a revision, and stores the author if it is new. */
   stamp(rows: TableAccess, origin: Origin): Stamp {
     if (this.#last === undefined || !isSameAuthor(this.#last, origin)) {
-      this.#lastNumber = this.#numberOf(rows, origin);
+      this.#lastNumber = this.#intern(rows, origin);
       this.#last = origin;
     }
     return { timeMs: origin.timeMs, author: this.#lastNumber };
   }
 
-  #numberOf(rows: TableAccess, { user, certificate, member, byMember }: Origin): number {
+  #intern(rows: TableAccess, { user, certificate, member, byMember }: Origin): number {
     const author = StoredAuthor.encode({ user, certificate, member, byMember }).finish();
-    const name = author.toString('latin1');
-    let number = this.#known.get(name);
+    const cacheKey = author.toString('latin1');
+    let number = this.#cache.get(cacheKey);
     if (number === undefined) {
       number = findOrAdd(rows, author);
-      if (this.#known.size >= MAX_KNOWN) this.#known.clear();
-      this.#known.set(name, number);
+      if (this.#cache.size >= MAX_CACHED_AUTHORS) this.#cache.clear();
+      this.#cache.set(cacheKey, number);
     }
     return number;
   }
@@ -53,21 +53,21 @@ function isSameAuthor(a: Origin, b: Origin): boolean {
 }
 
 function findOrAdd(rows: TableAccess, author: Buffer): number {
-  const digest = DIGEST + createHash('sha256').update(author).digest().toString('latin1');
+  const digest = DIGEST_PREFIX + createHash('sha256').update(author).digest().toString('latin1');
   const found = rows.get('authors', digest);
   if (found !== undefined) return revisionAt(found.toString('latin1'), 0);
-  const [last] = rows.range('authors', { start: NUMBER, end: undefined, limit: 1, reverse: true });
-  const number = last === undefined ? 0 : revisionAt(last.key, NUMBER.length) + 1;
+  const [last] = rows.range('authors', { start: NUMBER_PREFIX, end: undefined, limit: 1, reverse: true });
+  const number = last === undefined ? 0 : revisionAt(last.key, NUMBER_PREFIX.length) + 1;
   rows.put('authors', numberKey(number), author);
   rows.put('authors', digest, Buffer.from(revisionBytes(number), 'latin1'));
   return number;
 }
 
 function numberKey(number: number): ByteString {
-  return NUMBER + revisionBytes(number);
+  return NUMBER_PREFIX + revisionBytes(number);
 }
 
-/** The origin of a revision, from what its first event records; undefined if that isn't known. */
+/** Resolves the stamp of a revision's first event; undefined if the revision has no recorded origin. */
 export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
   return row === undefined ? undefined : { ...StoredAuthor.decode(row), timeMs };

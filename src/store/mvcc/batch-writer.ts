@@ -1,12 +1,9 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { type Backend, BackendFullError, type Write } from './backend/backend.js';
 
-/**
- * The first and the longest pause between attempts to write a batch for which there was no space; the pause doubles.
- */
-const FIRST_PAUSE_MS = 250;
-const LONGEST_PAUSE_MS = 5_000;
+/** Backoff between attempts to write a batch while the disk is full. */
+const DISK_FULL_BACKOFF: Backoff = { initialMs: 250, maxMs: 5_000 };
 /** A write that takes this long is reported, and again after each such interval. */
 const STALL_MS = 10_000;
 /** A write that takes this long counts as failed, even if it completes later. */
@@ -36,8 +33,8 @@ export class BatchWriter {
   readonly #options: WriterOptions;
   #attempt: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
-  #pauseMs = 0;
-  #full = false;
+  #retries = 0;
+  #isDiskFull = false;
   #stopped = false;
 
   constructor(backend: Backend, options: WriterOptions) {
@@ -47,27 +44,27 @@ export class BatchWriter {
 
   /** Whether a batch is waiting for disk space. */
   get isDiskFull(): boolean {
-    return this.#full;
+    return this.#isDiskFull;
   }
 
-  /** Must not be called before the previous batch is `written`. */
-  write(batch: Iterable<Write>, written: () => void): void {
+  /** Must not be called again until `onDurable` has been called for the previous batch. */
+  write(batch: Iterable<Write>, onDurable: () => void): void {
     const { clock, onWritten } = this.#options;
-    const beganMs = clock.monotonicMs();
-    this.#watch(STALL_MS);
+    const startMs = clock.monotonicMs();
+    this.#watchForStall(STALL_MS);
     this.#attempt = this.#backend.write(batch).then(
       () => {
-        this.#settled();
+        this.#cancelTimer();
         if (this.#stopped) return;
-        onWritten?.(clock.monotonicMs() - beganMs);
-        this.#pauseMs = 0;
-        if (this.#full) this.#tellFull(false, '');
-        written();
+        onWritten?.(clock.monotonicMs() - startMs);
+        this.#retries = 0;
+        if (this.#isDiskFull) this.#setDiskFull(false, '');
+        onDurable();
       },
       (error) => {
-        this.#settled();
+        this.#cancelTimer();
         if (this.#stopped) return;
-        if (error instanceof BackendFullError) this.#later(batch, written, error);
+        if (error instanceof BackendFullError) this.#retryLater(batch, onDurable, error);
         else this.#fail(error);
       },
     );
@@ -76,35 +73,35 @@ export class BatchWriter {
   /** Stops retrying; resolves when no write is in progress. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#settled();
+    this.#cancelTimer();
     await this.#attempt;
   }
 
-  #later(batch: Iterable<Write>, written: () => void, error: BackendFullError): void {
-    this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, FIRST_PAUSE_MS), LONGEST_PAUSE_MS);
-    this.#timer = this.#options.clock.schedule(this.#pauseMs, () => this.write(batch, written));
-    if (!this.#full) this.#tellFull(true, error.message);
+  #retryLater(batch: Iterable<Write>, onDurable: () => void, error: BackendFullError): void {
+    const delayMs = backoffMs(this.#retries++, DISK_FULL_BACKOFF);
+    this.#timer = this.#options.clock.schedule(delayMs, () => this.write(batch, onDurable));
+    if (!this.#isDiskFull) this.#setDiskFull(true, error.message);
   }
 
-  #tellFull(full: boolean, reason: string): void {
-    this.#full = full;
+  #setDiskFull(full: boolean, reason: string): void {
+    this.#isDiskFull = full;
     this.#options.onDiskFull?.(full, reason);
   }
 
-  #watch(sinceMs: number): void {
+  #watchForStall(elapsedMs: number): void {
     this.#timer = this.#options.clock.schedule(STALL_MS, () => {
-      if (sinceMs < MAX_STALL_MS) {
-        this.#options.onStalled?.(sinceMs / 1_000);
-        this.#watch(sinceMs + STALL_MS);
+      if (elapsedMs < MAX_STALL_MS) {
+        this.#options.onStalled?.(elapsedMs / 1_000);
+        this.#watchForStall(elapsedMs + STALL_MS);
         return;
       }
       // The write is abandoned, so nothing waits for it any more.
       this.#attempt = Promise.resolve();
-      this.#fail(new Error(`a write has taken ${sinceMs / 1_000} seconds`));
+      this.#fail(new Error(`a write has taken ${elapsedMs / 1_000} seconds`));
     });
   }
 
-  #settled(): void {
+  #cancelTimer(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -114,7 +111,7 @@ export class BatchWriter {
     this.#options.onFailure(
       new ConfetdError(
         'disk',
-        `the state could not be written: ${messageOf(error)}; check the disk of the data directory`,
+        `the state could not be onDurable: ${messageOf(error)}; check the disk of the data directory`,
         { cause: error },
       ),
     );

@@ -15,16 +15,16 @@ import { decodeRecord, endRevisionOf, modRevisionOf } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
 
-/** Rows read at once. Versions may be large; events aren't. */
+/** Rows per read from a table. Versions may be large; events aren't. */
 const VERSION_ROWS = 8;
 const EVENT_ROWS = 100;
 /**
- * A page is full after this many changes, or after this many bytes of values; it ends before the next change, so that
- * there is a next page only if it has changes. A page also ends after this many events of other keys.
+ * Limits of one page: changes, bytes of values, and skipped events of other keys. A full page ends only when another
+ * change is found, so that the next page isn't empty.
  */
-const PAGE_CHANGES = 1_000;
-const PAGE_BYTES = 1024 * 1024;
-const PAGE_EVENTS = 20_000;
+const MAX_PAGE_CHANGES = 1_000;
+const MAX_PAGE_BYTES = 1024 * 1024;
+const MAX_SKIPPED_EVENTS = 20_000;
 /** The cost of a change, in rows: its versions and the first event of its revision are read one by one. */
 const CHANGE_ROWS = 10;
 
@@ -50,12 +50,12 @@ export interface Change {
 export interface ChangesPage {
   /** The newest first. */
   readonly changes: readonly Change[];
-  /** The next page has the changes before this place; undefined if there are none. */
+  /** The next page has the changes before this position; undefined if there are none. */
   readonly next: ChangePosition | undefined;
 }
 
 export interface ChangesQuery extends KeyRange {
-  /** Only changes before this place. */
+  /** Only changes before this position. */
   readonly before: ChangePosition;
   /** Maximum number of changes in the page; 0 for as many as fit. */
   readonly limit: number;
@@ -69,7 +69,7 @@ export interface ChangesHost {
 
 /** One step of a search: a change, or an event of another key. */
 interface Step {
-  readonly place: ChangePosition;
+  readonly position: ChangePosition;
   readonly change?: Omit<Change, 'expired' | 'origin'>;
 }
 
@@ -78,23 +78,23 @@ interface Step {
  * delete anything meanwhile.
  */
 export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: SliceBudget): Sliced<ChangesPage> {
-  const limit = query.limit > 0 ? Math.min(query.limit, PAGE_CHANGES) : PAGE_CHANGES;
+  const limit = query.limit > 0 ? Math.min(query.limit, MAX_PAGE_CHANGES) : MAX_PAGE_CHANGES;
   const changes: Change[] = [];
   let next: ChangePosition | undefined;
   let bytes = 0;
-  let others = 0;
-  for (const { place, change } of query.end === '' ? stepsOfKey(host, query) : stepsInRange(host, query)) {
-    const isFull = changes.length >= limit || bytes >= PAGE_BYTES;
-    if (others >= PAGE_EVENTS || (isFull && change !== undefined)) return { changes, next };
-    next = place;
+  let skipped = 0;
+  for (const { position, change } of query.end === '' ? scanKey(host, query) : scanRange(host, query)) {
+    const isFull = changes.length >= limit || bytes >= MAX_PAGE_BYTES;
+    if (skipped >= MAX_SKIPPED_EVENTS || (isFull && change !== undefined)) return { changes, next };
+    next = position;
     if (change === undefined) {
-      others++;
+      skipped++;
       if (pace.consume(1)) yield;
       continue;
     }
     const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
     bytes += size;
-    changes.push({ ...change, ...circumstances(host, change) });
+    changes.push({ ...change, ...readCause(host, change) });
     if (pace.consume(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };
@@ -109,14 +109,14 @@ export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): 
 }
 
 /** A single key is found through its versions, so the cost doesn't depend on how often other keys changed. */
-function* stepsOfKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<Step, void, void> {
+function* scanKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<Step, void, void> {
   /** A put whose previous version, if there is one, comes next. */
   let put: { readonly revision: number; readonly value: Buffer } | undefined;
   const step = (revision: number, value?: Buffer, previous?: Buffer): Step => ({
-    place: { revision, sub: 0 },
+    position: { revision, sub: 0 },
     change: { key, revision, value, previous },
   });
-  for (const record of versionsOf(host, key, before.revision)) {
+  for (const record of readVersions(host, key, before.revision)) {
     const { value, modRevision } = decodeRecord(key, record);
     const until = endRevisionOf(record);
     if (put !== undefined) yield step(put.revision, put.value, put.revision === until ? value : undefined);
@@ -130,7 +130,7 @@ function* stepsOfKey(host: ChangesHost, { key, before }: ChangesQuery): Generato
 }
 
 /** The versions of a key that were created before a revision and can still be read, the newest first. */
-function* versionsOf(
+function* readVersions(
   { rows, compacted }: ChangesHost,
   key: ByteString,
   before: number,
@@ -156,23 +156,23 @@ function* versionsOf(
 }
 
 /** Changes in a range of keys are found among all events, which are sorted by revision. */
-function* stepsInRange({ rows, compacted }: ChangesHost, query: ChangesQuery): Generator<Step, void, void> {
+function* scanRange({ rows, compacted }: ChangesHost, query: ChangesQuery): Generator<Step, void, void> {
   const { start, end } = latestBounds(query.key, query.end);
   const from = eventKey(compacted + 1, 0);
   for (let to = eventKey(query.before.revision, query.before.sub); from < to; ) {
     const events = rows.range('events', { start: from, end: to, limit: EVENT_ROWS, reverse: true });
-    for (const { key: at, value: row } of events) {
+    for (const { key: rowKey, value: row } of events) {
       const { type, key, previous } = decodeEvent(row);
-      const revision = revisionOfEvent(at);
-      const place = { revision, sub: subOfEvent(at) };
+      const revision = revisionOfEvent(rowKey);
+      const position = { revision, sub: subOfEvent(rowKey) };
       // Without a key, it is a revision that changed only directories of the v2 API.
       const isSelected = key !== '' && key >= start && (end === undefined || key < end);
-      if (!isSelected) yield { place };
+      if (!isSelected) yield { position };
       else {
         const value = type === 'put' ? valueAt(rows, key, revision) : undefined;
-        yield { place, change: { key, revision, value, previous: valueAt(rows, key, previous) } };
+        yield { position, change: { key, revision, value, previous: valueAt(rows, key, previous) } };
       }
-      to = at;
+      to = rowKey;
     }
     if (events.length < EVENT_ROWS) return;
   }
@@ -184,15 +184,15 @@ function valueAt(rows: ChangesHost['rows'], key: ByteString, revision: number): 
   return record === undefined ? undefined : decodeRecord(key, record).value;
 }
 
-/** What the first event of a revision says about all its changes. */
-function circumstances(
+/** The cause and origin of a change, which the first event of its revision records. */
+function readCause(
   { rows }: ChangesHost,
   { revision, value }: Pick<Change, 'revision' | 'value'>,
 ): Pick<Change, 'expired' | 'origin'> {
   const row = rows.get('events', eventKey(revision, 0));
   if (row === undefined) return { expired: false, origin: undefined };
   const first = decodeEvent(row);
-  // The end of a lease is a revision of its own, and so is the end of a TTL.
+  // The expiry of a lease or of a v2 TTL is always a revision of its own.
   const expired = value === undefined && (first.expired || first.v2?.action === 'expire');
   return { expired, origin: readOrigin(rows, first) };
 }

@@ -6,9 +6,10 @@ import type { Tables } from './tables.js';
 /** Duration of one step on the main thread, and the number of rows between two checks of the clock. */
 const STEP_MS = 1;
 const CHUNK_ROWS = 50;
+/** The fraction of the memtable's capacity that compaction may fill; the rest is left for entries. */
 const MEMTABLE_SHARE = 0.25;
 /** Interval for checking whether the reads that block compaction have ended. */
-const BLOCKED_MS = 5;
+const BLOCKED_POLL_MS = 5;
 
 export interface CompactorPorts {
   readonly tables: Tables;
@@ -31,7 +32,7 @@ export class Compactor {
   #from = '';
   #running = false;
   #stopped = false;
-  #waiting: { revision: number; done: () => void }[] = [];
+  #waiters: { revision: number; resolve: () => void }[] = [];
 
   constructor(ports: CompactorPorts) {
     this.#ports = ports;
@@ -53,25 +54,25 @@ export class Compactor {
       this.#running = true;
       this.#run().catch(this.#ports.onFailure);
     }
-    return new Promise((done) => this.#waiting.push({ revision, done }));
+    return new Promise((resolve) => this.#waiters.push({ revision, resolve }));
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#settle(Number.POSITIVE_INFINITY);
+    this.#resolveWaiters(Number.POSITIVE_INFINITY);
   }
 
   async #run(): Promise<void> {
     const { clock, tables } = this.#ports;
     for (;;) {
-      // Always runs in a separate turn, so never in the middle of an entry.
+      // Yields first, so that a step never runs in the middle of an entry.
       await clock.yield();
       await tables.backpressure(MEMTABLE_SHARE);
       if (this.#stopped || tables.isStopped) break;
-      // Reads that began before the compaction may finish at their revision; new ones are refused, so the wait is
+      // Reads that began before the compaction may finish at their revision; new ones are rejected, so the wait is
       // finite.
       if ((this.#ports.oldestRead() ?? this.#target) < this.#target) {
-        await sleep(clock, BLOCKED_MS);
+        await sleep(clock, BLOCKED_POLL_MS);
         continue;
       }
       const target = this.#target;
@@ -79,7 +80,7 @@ export class Compactor {
       // A flush fails if the disk is full, in which case the rows are deleted later, or if the store has failed, which
       // has already been reported.
       await tables.flush().catch(() => undefined);
-      this.#settle(target);
+      this.#resolveWaiters(target);
       if (this.#target === target) break;
     }
     this.#running = false;
@@ -88,7 +89,7 @@ export class Compactor {
   /** Returns true if nothing is left up to the target. */
   #step(): boolean {
     const { clock, tables } = this.#ports;
-    const until = clock.monotonicMs() + STEP_MS;
+    const deadlineMs = clock.monotonicMs() + STEP_MS;
     const end = eventKey(this.#target + 1, 0);
     do {
       const rows = tables.range('events', { start: this.#from, end, limit: CHUNK_ROWS });
@@ -99,13 +100,13 @@ export class Compactor {
         this.#from = `${key}\0`;
       }
       if (rows.length < CHUNK_ROWS) return true;
-    } while (clock.monotonicMs() < until && tables.backpressure(MEMTABLE_SHARE) === undefined);
+    } while (clock.monotonicMs() < deadlineMs && tables.backpressure(MEMTABLE_SHARE) === undefined);
     return false;
   }
 
-  #settle(revision: number): void {
-    const waiting = this.#waiting;
-    this.#waiting = waiting.filter((one) => one.revision > revision);
-    for (const one of waiting) if (one.revision <= revision) one.done();
+  #resolveWaiters(revision: number): void {
+    const waiters = this.#waiters;
+    this.#waiters = waiters.filter((waiter) => waiter.revision > revision);
+    for (const waiter of waiters) if (waiter.revision <= revision) waiter.resolve();
   }
 }

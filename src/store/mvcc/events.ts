@@ -10,7 +10,7 @@ export interface EventRecord {
   readonly key: ByteString;
   /** Mod revision of the version that was replaced or deleted; 0 if there was none. */
   readonly previous: number;
-  /** The key was deleted because its lease ended. */
+  /** The key was deleted because its lease expired or was revoked. */
   readonly expired: boolean;
 }
 
@@ -27,15 +27,15 @@ export const NO_STAMP: Stamp = { timeMs: 0, author: 0 };
 export function encodeEvent(event: EventRecord, v2?: V2Record, stamp = NO_STAMP): Buffer {
   if (v2 === undefined) return encodePlainEvent(event, stamp);
   const { key, previous } = event;
-  return StoredEvent.encode({ kind: kindOf(event), key: toBytes(key), previous, v2, ...stamp }).finish();
+  return StoredEvent.encode({ kind: storedKind(event), key: toBytes(key), previous, v2, ...stamp }).finish();
 }
 
-function kindOf({ type, expired }: EventRecord): StoredEvent_Kind {
+function storedKind({ type, expired }: EventRecord): StoredEvent_Kind {
   if (type === 'put') return StoredEvent_Kind.PUT;
   return expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.DELETE;
 }
 
-/** Faster than the generated encoder, because every put writes one. */
+/** Encodes a StoredEvent by hand: every put writes one, and the generated encoder is slower. */
 function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer {
   const { type, key, previous } = event;
   const keyBytes = key.length === 0 ? 0 : 1 + varintBytes(key.length) + key.length;
@@ -48,7 +48,7 @@ function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer
   let at = 0;
   if (type === 'delete') {
     row[at++] = 0x08;
-    row[at++] = kindOf(event);
+    row[at++] = storedKind(event);
   }
   if (keyBytes > 0) {
     row[at++] = 0x12;
@@ -75,9 +75,15 @@ export interface DecodedEvent extends EventRecord, Stamp {
 }
 
 export function decodeEvent(row: Buffer): DecodedEvent {
-  const { kind, key, previous, ...first } = StoredEvent.decode(row);
+  const { kind, key, previous, ...revisionFields } = StoredEvent.decode(row);
   const type = kind === StoredEvent_Kind.PUT ? 'put' : 'delete';
-  return { type, key: toByteString(key), previous, expired: kind === StoredEvent_Kind.EXPIRE, ...first };
+  return {
+    type,
+    key: toByteString(key),
+    previous,
+    expired: kind === StoredEvent_Kind.EXPIRE,
+    ...revisionFields,
+  };
 }
 
 /** The key-value pair of a DELETE event, which has only the key and the revision. */

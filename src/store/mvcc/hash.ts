@@ -6,10 +6,10 @@ import { copyHeader, endRevisionOf, HEADER_BYTES, modRevisionOf, VALUE_OFFSET } 
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;
-/** Rows read at once; fewer if they are large. */
-const MAX_ROWS = 100;
-const FIRST_ROWS = 8;
-const ROWS_BYTES = 128 * 1024;
+/** Rows per chunk; the number adapts so that a chunk has about `CHUNK_BYTES`. */
+const MAX_CHUNK_ROWS = 100;
+const INITIAL_CHUNK_ROWS = 8;
+const CHUNK_BYTES = 128 * 1024;
 
 /** The hash that members compare: with equal revisions and compacted revisions, the hashes must be equal. */
 export interface StoreHash {
@@ -31,7 +31,7 @@ export class VersionHash {
   readonly #revision: number;
   readonly #head = Buffer.alloc(HEAD_BYTES);
   #hash = crc32c(0, Buffer.from('key'));
-  #rows = FIRST_ROWS;
+  #chunkRows = INITIAL_CHUNK_ROWS;
 
   constructor(compacted: number, revision: number) {
     this.#compacted = compacted;
@@ -43,27 +43,31 @@ export class VersionHash {
   }
 
   /** Adds the next versions of a scan, for {@link HASH_STEP_MS}. */
-  addSome(scan: VersionScan, clock: Clock): void {
-    const until = clock.monotonicMs() + HASH_STEP_MS;
+  step(scan: VersionScan, clock: Clock): void {
+    const deadlineMs = clock.monotonicMs() + HASH_STEP_MS;
     do {
       let bytes = 1;
-      const versions = scan.slice(this.#rows);
+      const versions = scan.slice(this.#chunkRows);
       for (const version of versions) {
         this.add(version);
         bytes += version.record.length;
       }
       if (versions.length > 0)
-        this.#rows = Math.min(Math.max(Math.floor((ROWS_BYTES * versions.length) / bytes), 1), MAX_ROWS);
-    } while (!scan.done && clock.monotonicMs() < until);
+        this.#chunkRows = Math.min(
+          Math.max(Math.floor((CHUNK_BYTES * versions.length) / bytes), 1),
+          MAX_CHUNK_ROWS,
+        );
+    } while (!scan.done && clock.monotonicMs() < deadlineMs);
   }
 
   add({ key, record }: Version): void {
-    const until = endRevisionOf(record);
-    if (modRevisionOf(record) > this.#revision || (until !== 0 && until <= this.#compacted)) return;
+    const endRevision = endRevisionOf(record);
+    if (modRevisionOf(record) > this.#revision || (endRevision !== 0 && endRevision <= this.#compacted))
+      return;
     const head = this.#head;
     let at = head.writeUInt32BE(key.length, 0);
     at += head.write(key, at, 'latin1');
-    at = copyHeader(head, at, record, until > this.#revision ? 0 : until);
+    at = copyHeader(head, at, record, endRevision > this.#revision ? 0 : endRevision);
     at = head.writeUInt32BE(record.length - VALUE_OFFSET, at);
     this.#hash = crc32c(crc32c(this.#hash, head, 0, at), record, VALUE_OFFSET);
   }

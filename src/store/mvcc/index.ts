@@ -1,4 +1,14 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The multi-version key-value store: every revision since the last compaction can be read and watched.
+ *
+ * One log entry at a time changes it, through a `WriteTxn` that creates at most one revision. Writes go to a memtable
+ * and reach the backend (LMDB) later, in atomic batches of whole entries together with the applied index; after a crash
+ * the member applies the rest again from its log. Long reads and large entries run in slices that yield to the event
+ * loop, and no reader sees part of an entry. A watcher receives whole revisions, in order, each exactly once.
+ *
+ * Start with `store.ts` and `write-txn.ts`. `backend/backend.ts` lists the tables, `tables.ts` is the memtable above
+ * them, and `watch/watch-hub.ts` delivers events.
+ */
 
 export {
   type Backend,
@@ -9,7 +19,7 @@ export {
   type Write,
 } from './backend/backend.js';
 export { LmdbBackend } from './backend/lmdb.js';
-export { removeDatabase } from './backend/remove-database.js';
+export { removeDatabase } from './backend/lmdb-directory.js';
 export { type Change, hasVersions, readChanges } from './changes.js';
 export { decodeEvent, encodeEvent } from './events.js';
 export {
@@ -27,7 +37,7 @@ export {
   subOfEvent,
 } from './keys.js';
 export { CONF_STATE_ROW, encodeCompacted, readApplied, readCompacted } from './meta.js';
-export { rangeQuery } from './read/range-query.js';
+export { rangeQuery } from './read/range-scan.js';
 export type { ReadView } from './read/read-view.js';
 export { recordAt } from './read/single-key.js';
 export { decodeRecord, encodeRecord, endRecord, endRevisionOf, leaseOf, modRevisionOf } from './record.js';

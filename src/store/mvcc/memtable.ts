@@ -6,7 +6,7 @@ import { EMPTY_VALUE } from './record.js';
 /** Approximate memory per row in addition to its bytes. */
 const ROW_OVERHEAD_BYTES = 100;
 
-/** Ordered changes that aren't in the backend yet: one memtable. `null` marks a removed row. */
+/** Ordered changes that aren't in the backend yet. `null` is a tombstone: it marks a removed row. */
 export class Memtable {
   readonly #tables = new Map<TableName, OrderedMap<Buffer | null>>();
   /** Number of rows; a row written twice counts once. */
@@ -54,7 +54,7 @@ export class Memtable {
   /**
    * The same rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
    */
-  *eachWrite(): Generator<Write, void, void> {
+  *iterateWrites(): Generator<Write, void, void> {
     for (const [table, rows] of this.#tables) {
       for (const [key, value] of rows.entries()) yield { table, key, value: value ?? undefined };
     }
@@ -68,7 +68,7 @@ export class Memtable {
     reverse: boolean,
   ): Cursor | undefined {
     const rows = this.#tables.get(table);
-    return rows === undefined ? undefined : new OverlayCursor(rows, start, end, reverse);
+    return rows === undefined ? undefined : new MemtableCursor(rows, start, end, reverse);
   }
 }
 
@@ -80,11 +80,11 @@ export interface Cursor {
   advance(): void;
 }
 
-class OverlayCursor implements Cursor {
+class MemtableCursor implements Cursor {
   key: ByteString | undefined;
   value: Buffer | null = null;
   readonly #pairs: IterableIterator<[ByteString, Buffer | null]>;
-  readonly #beyond: (key: ByteString) => boolean;
+  readonly #isPastEnd: (key: ByteString) => boolean;
 
   constructor(
     rows: OrderedMap<Buffer | null>,
@@ -93,13 +93,13 @@ class OverlayCursor implements Cursor {
     reverse: boolean,
   ) {
     this.#pairs = reverse ? rows.entriesReversed(end, undefined, true) : rows.entries(start);
-    this.#beyond = reverse ? (key) => key < start : (key) => end !== undefined && key >= end;
+    this.#isPastEnd = reverse ? (key) => key < start : (key) => end !== undefined && key >= end;
     this.advance();
   }
 
   advance(): void {
     const next = this.#pairs.next();
-    if (next.done === true || this.#beyond(next.value[0])) {
+    if (next.done === true || this.#isPastEnd(next.value[0])) {
       this.key = undefined;
       return;
     }
@@ -133,14 +133,14 @@ class ChunkCursor implements Cursor {
   }
 }
 
-/** Merges the rows of overlays (newest first) with those of the source below them, in order, up to the limit. */
+/** Merges the rows of memtables (newest first) with those of the source below them, in order, up to the limit. */
 export function mergedRange(
-  overlays: readonly Memtable[],
+  memtables: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
 ): Row[] {
-  const cursors = cursorsOf(overlays, below, table, range);
+  const cursors = openCursors(memtables, below, table, range);
   if (cursors === undefined) return below.range(table, range);
   return merge(cursors, range, Number.POSITIVE_INFINITY).rows;
 }
@@ -159,33 +159,33 @@ export interface Chunk {
  * thousand removed rows aren't in the backend yet.
  */
 export function mergedChunk(
-  overlays: readonly Memtable[],
+  memtables: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
 ): Chunk {
-  const cursors = cursorsOf(overlays, below, table, range);
+  const cursors = openCursors(memtables, below, table, range);
   if (cursors !== undefined) return merge(cursors, range, range.limit);
   const rows = below.range(table, range);
   return { rows, resumeAfter: rows.length < range.limit ? undefined : rows.at(-1)?.key };
 }
 
-/** The source below an overlay. */
+/** The rows below the memtables, that is, the backend. */
 interface RowSource {
   range(table: TableName, range: RowRange): Row[];
 }
 
-/** Returns undefined if no overlay has rows in the range. */
-function cursorsOf(
-  overlays: readonly Memtable[],
+/** Opens a cursor on each source, newest first; undefined if no memtable has rows in the range. */
+function openCursors(
+  memtables: readonly Memtable[],
   below: RowSource,
   table: TableName,
   range: RowRange,
 ): readonly Cursor[] | undefined {
   const { start, end, limit, reverse = false } = range;
   const cursors: Cursor[] = [];
-  for (const overlay of overlays) {
-    const cursor = overlay.cursor(table, start, end, reverse);
+  for (const memtable of memtables) {
+    const cursor = memtable.cursor(table, start, end, reverse);
     if (cursor?.key !== undefined) cursors.push(cursor);
   }
   if (cursors.length === 0) return undefined;

@@ -17,7 +17,10 @@ export interface Applied {
 
 const NOTHING_APPLIED: Applied = { index: 0, term: 0, revision: 1 };
 
-/** Reads row `applied` of table `meta`. Throws `data_dir` if a newer version wrote the format. */
+/**
+ * Reads row `applied` of table `meta`.
+ * @throws `data_dir` if the tables are in a newer format.
+ */
 export function readApplied(state: Pick<Backend, 'get'>): Applied {
   const row = state.get('meta', 'applied');
   if (row === undefined) return NOTHING_APPLIED;
@@ -35,7 +38,7 @@ export function encodeApplied(applied: Applied): Buffer {
   return Buffer.from(JSON.stringify({ format: FORMAT, ...applied }));
 }
 
-/** Reads row `compacted` of table `meta`: the revision before which reads are refused. 0 if nothing was compacted. */
+/** Reads row `compacted` of table `meta`: the revision before which reads are rejected. 0 if nothing was compacted. */
 export function readCompacted(state: Pick<Backend, 'get'>): number {
   const row = state.get('meta', 'compacted');
   return row === undefined ? 0 : Number(row.toString());

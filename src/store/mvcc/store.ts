@@ -1,5 +1,12 @@
-import type { ByteString } from '../../lib/index.js';
-import { assert, ConfetdError, etcdError, messageOf, SliceBudget, type Sliced } from '../../lib/index.js';
+import {
+  assert,
+  type ByteString,
+  ConfetdError,
+  etcdError,
+  messageOf,
+  SliceBudget,
+  type Sliced,
+} from '../../lib/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { Authors } from './authors.js';
 import type { Backend, BackendCopy, StateSize } from './backend/backend.js';
@@ -17,7 +24,7 @@ import { type RowReads, scanChunks, tableRows } from './table-access.js';
 import { Tables } from './tables.js';
 import { TxnBuffer } from './txn-buffer.js';
 import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
-import { WatchHubs } from './watch/watch-hubs.js';
+import { WatchHubs } from './watch/watch-hub.js';
 import { type Committed, type ModuleTable, type TxnHost, WriteTxn } from './write-txn.js';
 
 /** Rows of an entry, and of the events it creates, per slice: about a millisecond. */
@@ -27,7 +34,7 @@ const LEASE_KEY_ROWS = 1_000;
 /** `onFailure` is called once if the state can no longer be read or written; the member must then halt. */
 export interface StoreOptions extends WriterOptions {
   readonly backend: Backend;
-  /** Rows of a long entry that are applied in one turn; has a suitable default. The result doesn't depend on it. */
+  /** Rows of a large entry that are applied per slice. The result doesn't depend on it. */
   readonly sliceRows?: number;
 }
 
@@ -80,7 +87,7 @@ export class Store implements TxnHost {
     return this.#revision;
   }
 
-  /** Reads before this revision are refused; 0 if nothing was compacted. */
+  /** Reads before this revision are rejected; 0 if nothing was compacted. */
   get compactedRevision(): number {
     return this.#compacted;
   }
@@ -119,8 +126,8 @@ export class Store implements TxnHost {
   }
 
   /**
-   * Undefined if more entries can be applied. Otherwise the caller must wait for the promise, because the backend is
-   * behind.
+   * Undefined if more entries can be applied. If the backend is behind, returns a promise that the caller must wait
+   * for.
    */
   backpressure(): Promise<void> | undefined {
     return this.#tables.backpressure();
@@ -136,21 +143,24 @@ export class Store implements TxnHost {
     return this.#backend.size();
   }
 
-  /** Begins an entry; {@link WriteTxn.end} must follow in the same turn. Throws `disk` after a failed write. */
+  /**
+   * Begins an entry; {@link WriteTxn.end} must follow synchronously.
+   * @throws `disk` after a failed write.
+   */
   begin(origin?: Origin): WriteTxn {
     this.#tables.beginEntry();
     const pace = new SliceBudget(this.#sliceRows);
-    return new WriteTxn(this, { rows: this.#tables, layer: undefined, pace, origin });
+    return new WriteTxn(this, { rows: this.#tables, buffer: undefined, pace, origin });
   }
 
   /**
-   * Begins an entry that may take several turns. Its effects are invisible until it ends, and no other entry may begin
-   * meanwhile. If the state is closed or replaced first, the entry {@link WriteTxn.isAbandoned | is over}.
+   * Begins an entry that may yield to the event loop. Its effects are invisible until it ends, and no other entry may
+   * begin meanwhile. If the state is closed or replaced first, {@link WriteTxn.isAbandoned} becomes true.
    */
   beginSliced(origin?: Origin): WriteTxn {
     this.#tables.beginBufferedEntry();
-    const layer = new TxnBuffer(this.#tables);
-    return new WriteTxn(this, { rows: layer, layer, pace: new SliceBudget(this.#sliceRows), origin });
+    const buffer = new TxnBuffer(this.#tables);
+    return new WriteTxn(this, { rows: buffer, buffer, pace: new SliceBudget(this.#sliceRows), origin });
   }
 
   /** Marks an entry without effects on any table as applied. */
@@ -159,8 +169,8 @@ export class Store implements TxnHost {
   }
 
   /**
-   * Reads at one revision, in one turn if the read is short, otherwise in slices; the result is the same. Throws, or
-   * rejects with, `out_of_range` for a compacted or future revision.
+   * Reads a range at one revision: synchronously if the read is short, otherwise in slices, with the same result.
+   * @throws (or rejects with) `out_of_range` for a compacted or future revision.
    */
   range(query: RangeQuery): RangeResult | Promise<RangeResult> {
     this.checkRevision(query.revision);
@@ -173,11 +183,11 @@ export class Store implements TxnHost {
       );
     const scan = new RangeScan(this.#tables, query, revision, this.#revision);
     scan.slice(SLICE_ROWS, this.#revision);
-    return scan.done ? scan.result() : this.#finish(scan, revision);
+    return scan.done ? scan.result() : this.#finishScan(scan, revision);
   }
 
   /**
-   * Runs several reads at the revision that is newest now, in as many turns as necessary. Rejects with any error that
+   * Runs several reads at the revision that is newest now, in as many slices as necessary. Rejects with any error that
    * `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
    */
   async withReadView<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
@@ -206,9 +216,9 @@ export class Store implements TxnHost {
   }
 
   /**
-   * Watches paths as the v2 API does: a revision that was made through it is one event, {@link StoreEvent.v2}. A path is
-   * written with a '/' at its end, so that a prefix selects what is below it. The watchers of everything below a
-   * directory are notified when it is deleted.
+   * Watches paths as the v2 API does: a revision that was created through it is one event, {@link StoreEvent.v2}. A
+   * path is given with a trailing '/', so that a prefix selects its subtree. When a directory is deleted, the watchers
+   * of everything below it are notified.
    */
   watchPaths(spec: KeyRange & Pick<WatchSpec, 'startRevision'>, sink: WatchSink): Watcher {
     return this.#hubs.paths.watch({ ...spec, noPut: false, noDelete: false }, sink);
@@ -221,10 +231,10 @@ export class Store implements TxnHost {
     return chunks.flatMap(({ rows }) => rows.map(({ key }) => keyOfLeaseKey(key)));
   }
 
-  /** The first key from `from` on that is attached to a lease. */
+  /** The first key at or after `from` that is attached to a lease. */
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined {
     const { end } = leaseBounds(lease);
-    // Almost always, the first row is the answer. Only keys that were removed a moment ago hide it.
+    // The first row is almost always the result. Only tombstones that are still in the memtable can come before it.
     for (let start = leaseKeyKey(lease, from), limit = 1; ; limit = LEASE_KEY_ROWS) {
       const { rows, resumeAfter } = this.#tables.chunk('leaseKeys', { start, end, limit, keysOnly: true });
       const [row] = rows;
@@ -258,7 +268,7 @@ export class Store implements TxnHost {
       done: () => scan.done,
       slice: () => {
         this.checkRevision(at);
-        hash.addSome(scan, this.#clock);
+        hash.step(scan, this.#clock);
       },
     });
     return { hash: hash.value, revision: at, compactedRevision: compacted };
@@ -277,7 +287,7 @@ export class Store implements TxnHost {
   async restore(backend: Backend): Promise<void> {
     const previous = { backend: this.#backend, tables: this.#tables, revision: this.#revision };
     this.#compactor.stop();
-    this.#reads.end();
+    this.#reads.abortAll();
     this.#backend = backend;
     this.#tables = this.#openTables();
     this.#compactor = this.#openCompactor();
@@ -293,14 +303,14 @@ export class Store implements TxnHost {
   }
 
   /**
-   * Deletes compacted history, then switches to another backend with the same content, which `make` returns. Reads,
+   * Deletes compacted history, then switches to another backend with the same content, which `create` returns. Reads,
    * watches and entries continue meanwhile. The previous backend is closed when this resolves.
    */
-  async replaceBackend(make: () => Promise<Backend>): Promise<void> {
+  async replaceBackend(create: () => Promise<Backend>): Promise<void> {
     await this.#compactor.compact(this.#compacted);
     const previous = this.#backend;
     await this.#tables.replaceBackend(async () => {
-      this.#backend = await make();
+      this.#backend = await create();
       return this.#backend;
     });
     await previous.close();
@@ -320,7 +330,7 @@ export class Store implements TxnHost {
 
   /** Stops immediately, as in a crash: the log keeps what isn't flushed. The backend stays open. */
   async halt(): Promise<void> {
-    this.#reads.end();
+    this.#reads.abortAll();
     this.#compactor.stop();
     this.#hubs.stop();
     await this.#tables.halt();
@@ -336,15 +346,15 @@ export class Store implements TxnHost {
     return this.#compactor.compact(revision);
   }
 
-  commit({ index, term, revision, events, whole, layer }: Committed): void {
-    const moved = revision > this.#revision;
+  commit({ index, term, revision, events, v2Event, buffer }: Committed): void {
+    const hasNewRevision = revision > this.#revision;
     this.#revision = revision;
-    if (layer === undefined) this.#tables.endEntry({ index, term, revision });
-    else this.#tables.endBufferedEntry(layer.memtable, { index, term, revision });
-    if (moved) this.#hubs.commit(revision, events, whole);
+    if (buffer === undefined) this.#tables.endEntry({ index, term, revision });
+    else this.#tables.endBufferedEntry(buffer.memtable, { index, term, revision });
+    if (hasNewRevision) this.#hubs.commit(revision, events, v2Event);
   }
 
-  async #finish(scan: RangeScan, revision: number): Promise<RangeResult> {
+  async #finishScan(scan: RangeScan, revision: number): Promise<RangeResult> {
     await this.#reads.run(revision, () => this.#clock.yield(), {
       done: () => scan.done,
       slice: () => scan.slice(SLICE_ROWS, this.#revision),

@@ -21,7 +21,7 @@ export interface RowReads {
   chunk(range: RowRange): Chunk;
 }
 
-/** The same for writing: rows are written in the same batch as the entry they belong to. */
+/** Writable rows of another module. They are written in the same batch as the entry that they belong to. */
 export interface RowAccess extends RowReads {
   put(key: ByteString, value: Buffer): void;
   remove(key: ByteString): void;
@@ -38,7 +38,9 @@ export function tableRows(tables: TableAccess, name: TableName): RowAccess {
   };
 }
 
-/** All rows of a range, in chunks of up to `range.limit`. Each is read when it is asked for, so the rows may change in between. */
+/**
+ * Iterates over a range in chunks of up to `range.limit` rows. Chunks are read lazily, so rows may change between them.
+ */
 export function* scanChunks(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
   for (let start: ByteString | undefined = range.start; start !== undefined; ) {
     const chunk: Chunk = rows.chunk({ ...range, start });

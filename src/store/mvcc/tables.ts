@@ -1,5 +1,4 @@
-import type { ByteString } from '../../lib/index.js';
-import { assert, ConfetdError } from '../../lib/index.js';
+import { assert, type ByteString, ConfetdError } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import {
   type Backend,
@@ -18,19 +17,18 @@ import type { TableAccess } from './table-access.js';
 const FLUSH_ROWS = 1_000;
 const FLUSH_BYTES = 4 * 1024 * 1024;
 /**
- * How long a smaller one waits for more. A batch takes a millisecond of processor time however small it is, and a sync
- * that competes with those of the log.
+ * How long a smaller memtable waits for more rows. However small it is, a batch costs a millisecond of CPU time and a
+ * sync that competes with those of the log.
  */
 const FLUSH_DELAY_MS = 500;
 /** Larger batches are passed to the backend row by row. */
-const LARGE_ROWS = 2_000;
+const LARGE_BATCH_ROWS = 2_000;
 /**
- * Layers with at most this many rows are merged into the active memtable; a larger layer becomes a frozen memtable
- * itself.
+ * A transaction buffer with at most this many rows is merged into the active memtable; a larger one is frozen as it is.
  */
-const SMALL_LAYER_ROWS = 250;
-/** Maximum number of such layers that may wait for the backend. */
-const MAX_LAYERS = 2;
+const SMALL_BUFFER_ROWS = 250;
+/** Maximum number of frozen transaction buffers that may wait for the backend. */
+const MAX_FROZEN_BUFFERS = 2;
 /** When more rows than this are pending, the member stops applying until a batch has been written. */
 const MAX_PENDING_ROWS = 8_000;
 const MAX_PENDING_BYTES = 32 * 1024 * 1024;
@@ -41,15 +39,15 @@ export interface TablesOptions extends WriterOptions {
 
 /** A frozen memtable: complete entries that wait to be written to the backend. */
 interface FrozenMemtable {
-  readonly overlay: Memtable;
+  readonly memtable: Memtable;
   /** The applied position after these entries. */
   readonly applied: Applied;
-  /** Created by one long entry. */
-  readonly isLayer: boolean;
+  /** Whether this is the buffer of one large entry. */
+  readonly isTxnBuffer: boolean;
 }
 
 /**
- * A memtable over the backend. Writes go to an ordered overlay in memory, which reads include. Complete prefixes of
+ * A memtable over the backend. Writes go to the memtable, and reads merge it with the backend. Complete prefixes of
  * entries, with the index of their last entry, are written to the backend asynchronously, one batch at a time. The log
  * keeps what isn't there yet: after a crash the entries after {@link flushedIndex} are applied again.
  */
@@ -63,19 +61,19 @@ export class Tables implements TableAccess {
   #active = new Memtable();
   /** Newest first; the last one is being written to the backend. */
   #frozen: readonly FrozenMemtable[] = [];
-  /** {@link #active} followed by {@link #frozen}: the overlays that a read consults. */
-  #overlays: readonly Memtable[] = [this.#active];
+  /** {@link #active} followed by {@link #frozen}: the memtables that a read consults. */
+  #memtables: readonly Memtable[] = [this.#active];
   #writing = false;
   #applied: Applied;
   #flushed: Applied;
-  /** `apart`: the entry writes to its own layer, so the overlays contain complete entries only. */
-  #entry: 'none' | 'direct' | 'apart' = 'none';
+  /** How the open entry writes: `direct` to the active memtable, or `buffered` in a `TxnBuffer` of its own. */
+  #entry: 'none' | 'direct' | 'buffered' = 'none';
   #timer: Timer | undefined;
-  #ended = false;
-  #waiting: (() => void)[] = [];
+  #isStopped = false;
+  #waiters: (() => void)[] = [];
   /** Numbers of frozen memtables created and written, for {@link flush}. */
-  #made = 0;
-  #written = 0;
+  #frozenCount = 0;
+  #writtenCount = 0;
 
   constructor({ backend, ...options }: TablesOptions) {
     this.#backend = backend;
@@ -83,13 +81,13 @@ export class Tables implements TableAccess {
     this.#options = {
       ...options,
       onFailure: (error) => {
-        if (this.#ended) return;
+        if (this.#isStopped) return;
         this.#stop();
         options.onFailure(error);
       },
       onDiskFull: (full, reason) => {
         // Release callers that wait for a flush.
-        this.#wakeWaiting();
+        this.#wakeWaiters();
         options.onDiskFull?.(full, reason);
       },
     };
@@ -111,12 +109,12 @@ export class Tables implements TableAccess {
   /** Approximate memory held for changes that aren't in the backend yet. */
   get pendingBytes(): number {
     let bytes = 0;
-    for (const overlay of this.#overlays) bytes += overlay.bytes;
+    for (const memtable of this.#memtables) bytes += memtable.bytes;
     return bytes;
   }
 
   get isStopped(): boolean {
-    return this.#ended;
+    return this.#isStopped;
   }
 
   /** Whether the backend is out of space: the batch is retried, and memory fills up to its limit. */
@@ -132,26 +130,26 @@ export class Tables implements TableAccess {
   }
 
   #getFrozen(table: TableName, key: ByteString): Buffer | null | undefined {
-    for (const { overlay } of this.#frozen) {
-      const value = overlay.get(table, key);
+    for (const { memtable } of this.#frozen) {
+      const value = memtable.get(table, key);
       if (value !== undefined) return value;
     }
     return undefined;
   }
 
-  /** `top` is the layer of an open entry. */
+  /** `top` is the buffer of an open entry. */
   range(table: TableName, range: RowRange, top?: Memtable): Row[] {
     if (range.end !== undefined && range.end <= range.start) return [];
-    return mergedRange(this.#under(top), this.#backend, table, range);
+    return mergedRange(this.#memtablesWith(top), this.#backend, table, range);
   }
 
   chunk(table: TableName, range: RowRange, top?: Memtable): Chunk {
     if (range.end !== undefined && range.end <= range.start) return { rows: [], resumeAfter: undefined };
-    return mergedChunk(this.#under(top), this.#backend, table, range);
+    return mergedChunk(this.#memtablesWith(top), this.#backend, table, range);
   }
 
-  #under(top: Memtable | undefined): readonly Memtable[] {
-    return top === undefined ? this.#overlays : [top, ...this.#overlays];
+  #memtablesWith(top: Memtable | undefined): readonly Memtable[] {
+    return top === undefined ? this.#memtables : [top, ...this.#memtables];
   }
 
   put(table: TableName, key: ByteString, value: Buffer): void {
@@ -174,33 +172,34 @@ export class Tables implements TableAccess {
     this.#flushSoon();
   }
 
-  /** Begins an entry whose writes go to a layer; until it ends, nothing else is affected. */
+  /** Begins an entry whose writes go to a `TxnBuffer`; the tables don't change until it ends. */
   beginBufferedEntry(): void {
-    this.#begin('apart');
+    this.#begin('buffered');
   }
 
-  /** Makes the entry's writes visible. A large layer isn't copied. */
-  endBufferedEntry(overlay: Memtable, applied: Applied): void {
+  /** Makes the entry's writes visible. A large buffer isn't copied. */
+  endBufferedEntry(memtable: Memtable, applied: Applied): void {
     const before = this.#applied;
-    this.#end(applied, 'apart');
-    if (overlay.rows <= SMALL_LAYER_ROWS) {
-      for (const { table, key, value } of overlay.eachWrite()) this.#active.set(table, key, value ?? null);
+    this.#end(applied, 'buffered');
+    if (memtable.rows <= SMALL_BUFFER_ROWS) {
+      for (const { table, key, value } of memtable.iterateWrites())
+        this.#active.set(table, key, value ?? null);
     } else {
       if (this.#isPending(before)) this.#freeze(before);
-      this.#push({ overlay, applied, isLayer: true });
+      this.#push({ memtable, applied, isTxnBuffer: true });
     }
     this.#flushSoon();
   }
 
-  #begin(kind: 'direct' | 'apart'): void {
+  #begin(kind: 'direct' | 'buffered'): void {
     assert(this.#entry === 'none', 'the previous entry has not ended');
-    if (this.#ended) {
+    if (this.#isStopped) {
       throw new ConfetdError('disk', 'the state can no longer be written; see the error logged before this');
     }
     this.#entry = kind;
   }
 
-  #end(applied: Applied, kind: 'direct' | 'apart'): void {
+  #end(applied: Applied, kind: 'direct' | 'buffered'): void {
     assert(this.#entry === kind, 'no entry has begun');
     assert(applied.index > this.#applied.index, `entry ${applied.index} after ${this.#applied.index}`);
     this.#entry = 'none';
@@ -212,19 +211,23 @@ export class Tables implements TableAccess {
    * `share` is the fraction of the total capacity that the caller may use: background work leaves the rest for entries.
    */
   backpressure(share = 1): Promise<void> | undefined {
-    if (this.#ended || !this.#writing) return undefined;
+    if (this.#isStopped || !this.#writing) return undefined;
     let { rows, bytes } = this.#active;
-    // Layers of long entries have their own limit, so that they don't delay short entries.
-    let layers = 0;
-    for (const { overlay, isLayer } of this.#frozen) {
-      if (isLayer) layers++;
-      rows += isLayer ? 0 : overlay.rows;
-      bytes += isLayer ? 0 : overlay.bytes;
+    // The buffers of large entries have their own limit, so that they don't delay small entries.
+    let buffers = 0;
+    for (const { memtable, isTxnBuffer } of this.#frozen) {
+      if (isTxnBuffer) buffers++;
+      rows += isTxnBuffer ? 0 : memtable.rows;
+      bytes += isTxnBuffer ? 0 : memtable.bytes;
     }
-    if (rows < share * MAX_PENDING_ROWS && bytes < share * MAX_PENDING_BYTES && layers < MAX_LAYERS) {
+    if (
+      rows < share * MAX_PENDING_ROWS &&
+      bytes < share * MAX_PENDING_BYTES &&
+      buffers < MAX_FROZEN_BUFFERS
+    ) {
       return undefined;
     }
-    return new Promise((resolve) => this.#waiting.push(resolve));
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
   /**
@@ -233,41 +236,42 @@ export class Tables implements TableAccess {
    */
   async flush(): Promise<void> {
     assert(this.#entry !== 'direct', 'flush inside an entry');
-    const last = this.#made + (this.#isPending(this.#applied) ? 1 : 0);
+    const last = this.#frozenCount + (this.#isPending(this.#applied) ? 1 : 0);
     for (;;) {
-      if (this.#ended) throw new ConfetdError('disk', 'the state could not be written');
+      if (this.#isStopped) throw new ConfetdError('disk', 'the state could not be written');
       if (this.isDiskFull) throw new ConfetdError('disk', "the state can't be written: its disk is full");
-      if (this.#written >= last) return;
+      if (this.#writtenCount >= last) return;
       if (!this.#writing) this.#startFlush();
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
   }
 
   /**
-   * Switches to the backend that `make` returns, whose content must be identical. Nothing is written to a backend
-   * meanwhile: entries wait in the memtable, up to its limit, and active reads and entries are not affected. If `make`
+   * Switches to the backend that `create` returns, whose content must be identical. Nothing is written to a backend
+   * meanwhile: entries wait in the memtable, up to its limit, and active reads and entries are not affected. If `create`
    * fails, nothing changes.
    */
-  replaceBackend(make: () => Promise<Backend>): Promise<void> {
-    const replaced = this.#replace(make);
+  replaceBackend(create: () => Promise<Backend>): Promise<void> {
+    const replaced = this.#replace(create);
     this.#replacing = Promise.allSettled([this.#replacing, replaced]);
     return replaced;
   }
 
-  async #replace(make: () => Promise<Backend>): Promise<void> {
-    while (this.#writing && !this.#ended) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (this.#ended) throw stateClosedError();
+  async #replace(create: () => Promise<Backend>): Promise<void> {
+    while (this.#writing && !this.#isStopped)
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    if (this.#isStopped) throw stateClosedError();
     // Prevents other writes, as an active batch does.
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#writing = true;
     try {
-      const backend = await make();
+      const backend = await create();
       this.#backend = backend;
       this.#writer = new BatchWriter(backend, this.#options);
     } finally {
       this.#writing = false;
-      this.#wakeWaiting();
+      this.#wakeWaiters();
       this.#flushSoon();
     }
   }
@@ -280,7 +284,7 @@ export class Tables implements TableAccess {
   }
 
   #flushSoon(): void {
-    if (this.#ended || this.#entry === 'direct' || this.#writing) return;
+    if (this.#isStopped || this.#entry === 'direct' || this.#writing) return;
     const { rows, bytes } = this.#active;
     if (this.#frozen.length > 0 || rows >= FLUSH_ROWS || bytes >= FLUSH_BYTES) {
       this.#startFlush();
@@ -289,29 +293,29 @@ export class Tables implements TableAccess {
     this.#timer ??= this.#clock.schedule(FLUSH_DELAY_MS, () => {
       this.#timer = undefined;
       // During an entry, its end starts the flush.
-      if (!this.#ended && this.#entry !== 'direct' && !this.#writing) this.#startFlush();
+      if (!this.#isStopped && this.#entry !== 'direct' && !this.#writing) this.#startFlush();
     });
   }
 
-  /** Whether the active overlay contains rows, or entries were applied that no frozen memtable covers. */
+  /** Whether the active memtable contains rows, or entries were applied that no frozen memtable covers. */
   #isPending(applied: Applied): boolean {
     return this.#active.rows > 0 || applied.index > (this.#frozen[0]?.applied ?? this.#flushed).index;
   }
 
   #freeze(applied: Applied): void {
-    const overlay = this.#active;
+    const memtable = this.#active;
     this.#active = new Memtable();
-    this.#push({ overlay, applied, isLayer: false });
+    this.#push({ memtable, applied, isTxnBuffer: false });
   }
 
-  #push(memtable: FrozenMemtable): void {
-    this.#made++;
-    this.#setFrozen([memtable, ...this.#frozen]);
+  #push(frozen: FrozenMemtable): void {
+    this.#frozenCount++;
+    this.#setFrozen([frozen, ...this.#frozen]);
   }
 
   #setFrozen(frozen: readonly FrozenMemtable[]): void {
     this.#frozen = frozen;
-    this.#overlays = [this.#active, ...frozen.map(({ overlay }) => overlay)];
+    this.#memtables = [this.#active, ...frozen.map(({ memtable }) => memtable)];
   }
 
   /** Writes the oldest frozen memtable first, together with the index of its last entry. */
@@ -322,43 +326,43 @@ export class Tables implements TableAccess {
     const oldest = this.#frozen.at(-1);
     assert(oldest !== undefined, 'there is nothing to write');
     this.#writing = true;
-    this.#writer.write(writesOf(oldest), () => this.#wrote(oldest));
+    this.#writer.write(toBatch(oldest), () => this.#onWritten(oldest));
   }
 
-  #wrote({ applied }: FrozenMemtable): void {
-    if (this.#ended) return;
+  #onWritten({ applied }: FrozenMemtable): void {
+    if (this.#isStopped) return;
     this.#writing = false;
-    this.#written++;
+    this.#writtenCount++;
     this.#flushed = applied;
     this.#setFrozen(this.#frozen.slice(0, -1));
-    this.#wakeWaiting();
+    this.#wakeWaiters();
     if (this.#frozen.length > 0 || this.#isPending(this.#applied)) this.#flushSoon();
   }
 
   #stop(): void {
-    this.#ended = true;
+    this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#wakeWaiting();
+    this.#wakeWaiters();
   }
 
-  #wakeWaiting(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const wake of waiting) wake();
+  #wakeWaiters(): void {
+    const waiters = this.#waiters;
+    this.#waiters = [];
+    for (const wake of waiters) wake();
   }
 }
 
-/** A frozen memtable as one batch. It may be needed more than once. */
-function writesOf({ overlay, applied }: FrozenMemtable): Iterable<Write> {
+/** A frozen memtable as one batch, which can be iterated again for a retry. */
+function toBatch({ memtable, applied }: FrozenMemtable): Iterable<Write> {
   const last: Write = { table: 'meta', key: 'applied', value: encodeApplied(applied) };
-  if (overlay.rows > LARGE_ROWS) return { [Symbol.iterator]: () => eachWrite(overlay, last) };
-  const writes = overlay.writes();
+  if (memtable.rows > LARGE_BATCH_ROWS) return { [Symbol.iterator]: () => iterateWrites(memtable, last) };
+  const writes = memtable.writes();
   writes.push(last);
   return writes;
 }
 
-function* eachWrite(overlay: Memtable, last: Write): Generator<Write, void, void> {
-  yield* overlay.eachWrite();
+function* iterateWrites(memtable: Memtable, last: Write): Generator<Write, void, void> {
+  yield* memtable.iterateWrites();
   yield last;
 }

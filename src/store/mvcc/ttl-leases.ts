@@ -1,7 +1,7 @@
 /** Revisions are stored in six bytes. */
 const REVISION_BITS = 48n;
-const FIRST = -(1n << 63n);
-const LAST = FIRST + (1n << REVISION_BITS) - 1n;
+const MIN_TTL_LEASE = -(1n << 63n);
+const MAX_TTL_LEASE = MIN_TTL_LEASE + (1n << REVISION_BITS) - 1n;
 
 /**
  * The ID of the lease behind a TTL that was set through etcd's v2 API at this revision. The IDs of these leases are
@@ -9,11 +9,11 @@ const LAST = FIRST + (1n << REVISION_BITS) - 1n;
  * positive IDs only.
  */
 export function ttlLease(revision: number): bigint {
-  return FIRST + BigInt(revision);
+  return MIN_TTL_LEASE + BigInt(revision);
 }
 
 export function isTtlLease(id: bigint): boolean {
-  return id <= LAST;
+  return id <= MAX_TTL_LEASE;
 }
 
 /** A key's lease as v3 clients see it: a TTL of the v2 API isn't a lease to them. */

@@ -5,8 +5,8 @@ import type { TableAccess } from './table-access.js';
 import type { Tables } from './tables.js';
 
 /**
- * The tables as seen by an entry that is applied over several turns: its writes are kept apart until it ends, so that
- * nothing else sees a part of them. An abandoned entry leaves no trace.
+ * The tables as seen by an entry that is applied in slices. Its writes are buffered until it ends, so that no reader
+ * sees part of them, and an abandoned entry leaves no trace.
  */
 export class TxnBuffer implements TableAccess {
   readonly memtable = new Memtable();
@@ -16,14 +16,14 @@ export class TxnBuffer implements TableAccess {
     this.#tables = tables;
   }
 
-  /** The state was closed or replaced, so writes to this layer are discarded. */
+  /** The state was closed or replaced, so the buffered writes are discarded. */
   get isAbandoned(): boolean {
     return this.#tables.isStopped;
   }
 
   get(table: TableName, key: ByteString): Buffer | undefined {
-    const own = this.memtable.get(table, key);
-    return own === undefined ? this.#tables.get(table, key) : (own ?? undefined);
+    const buffered = this.memtable.get(table, key);
+    return buffered === undefined ? this.#tables.get(table, key) : (buffered ?? undefined);
   }
 
   range(table: TableName, range: RowRange): Row[] {

@@ -48,7 +48,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** Who made a revision, and when. */
+/** The author of a revision, and its time. */
 export interface Origin extends Readonly<StoredAuthor> {
   /** When it was proposed: Unix milliseconds, by the clock of that member. */
   readonly timeMs: number;
@@ -61,10 +61,10 @@ export interface Origin extends Readonly<StoredAuthor> {
 export interface StoreEvent {
   readonly type: 'put' | 'delete';
   readonly kv: KeyValue;
-  /** The key was deleted because its lease ended. */
+  /** The key was deleted because its lease expired or was revoked. */
   readonly expired?: boolean;
   /**
-   * For watchers of paths: this event stands for the whole revision, which was made through the v2 API. Its key is
+   * For watchers of paths: this event stands for the whole revision, which was created through the v2 API. Its key is
    * empty if the revision changed no key.
    */
   readonly v2?: V2Record | undefined;

@@ -1,5 +1,4 @@
-import type { ByteString, SliceBudget, Sliced } from '../../lib/index.js';
-import { assert } from '../../lib/index.js';
+import { assert, type ByteString, type SliceBudget, type Sliced } from '../../lib/index.js';
 import type { V2Record } from '../../proto/generated/store.js';
 import type { Authors } from './authors.js';
 import type { TableName } from './backend/backend.js';
@@ -16,14 +15,13 @@ import {
 import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
 import { keyValueAt } from './read/single-key.js';
 import { decodeRecord, encodeRecord, endRecord } from './record.js';
-import type { TableAccess } from './table-access.js';
-import { type RowAccess, scanChunks, tableRows } from './table-access.js';
+import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.js';
 import type { TxnBuffer } from './txn-buffer.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
 
 /** Rows read at once while deleting keys; fewer if they are large. */
 const CHUNK_ROWS = 250;
-const FIRST_CHUNK_ROWS = 32;
+const INITIAL_CHUNK_ROWS = 32;
 const CHUNK_BYTES = 256 * 1024;
 
 /** Tables that the store maintains itself; other modules read and write the remaining ones. */
@@ -46,18 +44,18 @@ export interface Committed {
   readonly term: number;
   readonly revision: number;
   readonly events: readonly LiveEvent[];
-  /** What watchers of paths see instead of the events if the revision was made through the v2 API. */
-  readonly whole: LiveEvent | undefined;
-  /** The layer that contains its writes; undefined if they are in the tables. */
-  readonly layer: TxnBuffer | undefined;
+  /** What watchers of paths see instead of the events if the revision was created through the v2 API. */
+  readonly v2Event: LiveEvent | undefined;
+  /** The buffer that contains the entry's writes; undefined if they are already in the tables. */
+  readonly buffer: TxnBuffer | undefined;
 }
 
 /** Where a transaction's writes go. */
 export interface TxnRows {
-  /** The tables, with the layer on top if there is one. */
+  /** The tables, with the buffer on top if there is one. */
   readonly rows: TableAccess;
-  /** The transaction's own layer if it may take several turns; undefined if it ends in the turn in which it began. */
-  readonly layer: TxnBuffer | undefined;
+  /** The transaction's own buffer if it may yield to the event loop; undefined if it runs synchronously. */
+  readonly buffer: TxnBuffer | undefined;
   readonly pace: SliceBudget;
   /** Who proposed the entry; undefined if that isn't known. */
   readonly origin: Origin | undefined;
@@ -65,18 +63,18 @@ export interface TxnRows {
 
 /**
  * The effects of one log entry. All writes share one revision; without writes the revision doesn't change. A key has at
- * most one event per revision, for its last change. Operations that may take long run in slices: in a transaction with
- * a layer there may be turns between slices, and its effects are invisible until it ends.
+ * most one event per revision, for its last change. Operations that may take long run in slices. A buffered transaction
+ * may yield to the event loop between slices, and its effects are invisible until it ends.
  */
 export class WriteTxn {
   /** Signals when a slice of this entry is full. */
   readonly pace: SliceBudget;
   readonly #host: TxnHost;
   readonly #rows: TableAccess;
-  readonly #layer: TxnBuffer | undefined;
+  readonly #buffer: TxnBuffer | undefined;
   readonly #origin: Origin | undefined;
   /** The revision that the first write creates. */
-  readonly #main: number;
+  readonly #newRevision: number;
   #wrote = false;
   /**
    * The row of `latest` that was read last, until the next write: a transaction often compares a key before it puts it.
@@ -84,29 +82,29 @@ export class WriteTxn {
   #lastRead: { readonly key: ByteString; readonly record: Buffer | undefined } | undefined;
   #events: LiveEvent[] = [];
   /** Length of the initial run of events whose keys are in ascending order. */
-  #rising = 0;
+  #sortedCount = 0;
   /** Positions of the remaining events by key. */
   #positions: Map<ByteString, number> | undefined;
   #anyReplaced = false;
   /** Number of events whose rows have been written, and the number of those rows. */
-  #written = 0;
+  #eventsWritten = 0;
   #rowsWritten = 0;
   #v2: V2Record | undefined;
-  #atEnd: (() => void)[] | undefined;
+  #commitListeners: (() => void)[] | undefined;
   #ended = false;
 
-  constructor(host: TxnHost, { rows, layer, pace, origin }: TxnRows) {
+  constructor(host: TxnHost, { rows, buffer, pace, origin }: TxnRows) {
     this.#host = host;
-    this.#main = host.revision + 1;
+    this.#newRevision = host.revision + 1;
     this.#rows = rows;
-    this.#layer = layer;
+    this.#buffer = buffer;
     this.#origin = origin;
     this.pace = pace;
   }
 
   /** The current revision as seen by this transaction: the new one after its first write. */
   get revision(): number {
-    return this.#wrote ? this.#main : this.#main - 1;
+    return this.#wrote ? this.#newRevision : this.#newRevision - 1;
   }
 
   /**
@@ -114,7 +112,7 @@ export class WriteTxn {
    * discarded.
    */
   get isAbandoned(): boolean {
-    return this.#layer?.isAbandoned === true;
+    return this.#buffer?.isAbandoned === true;
   }
 
   get(key: ByteString): KeyValue | undefined {
@@ -152,15 +150,15 @@ export class WriteTxn {
     const next = encodeRecord({
       key,
       value,
-      createRevision: previous?.createRevision ?? this.#main,
-      modRevision: this.#main,
+      createRevision: previous?.createRevision ?? this.#newRevision,
+      modRevision: this.#newRevision,
       version: (previous?.version ?? 0) + 1,
       lease,
     });
-    if (record !== undefined && previous !== undefined) this.#retire(previous, record);
+    if (record !== undefined && previous !== undefined) this.#moveToPast(previous, record);
     rows.put('latest', key, next);
     this.#moveLease(key, previous?.lease ?? 0n, lease);
-    this.#record(new LiveEvent('put', decodeRecord(key, next), previous));
+    this.#addEvent(new LiveEvent('put', decodeRecord(key, next), previous));
     return previous;
   }
 
@@ -173,13 +171,13 @@ export class WriteTxn {
   /** Deletes one key (`end` is '') or a range, and returns the previous pairs in key order. */
   *deleteRange(key: ByteString, end: ByteString): Sliced<KeyValue[]> {
     if (end === '') {
-      const gone = this.delete(key);
-      return gone === undefined ? [] : [gone];
+      const previous = this.delete(key);
+      return previous === undefined ? [] : [previous];
     }
     const deleted: KeyValue[] = [];
     const bounds = latestBounds(key, end);
-    const most = Math.min(CHUNK_ROWS, this.pace.rows);
-    let limit = Math.min(FIRST_CHUNK_ROWS, most);
+    const maxRows = Math.min(CHUNK_ROWS, this.pace.rows);
+    let limit = Math.min(INITIAL_CHUNK_ROWS, maxRows);
     // Each chunk starts after the deleted keys: from the start of the range, it would step over all of them again.
     for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
       const { rows, resumeAfter } = this.#rows.chunk('latest', { ...bounds, start, limit });
@@ -190,7 +188,7 @@ export class WriteTxn {
       }
       if (this.pace.consume(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
       if (rows.length > 0)
-        limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), most);
+        limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), maxRows);
       start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
     }
     return deleted;
@@ -203,9 +201,9 @@ export class WriteTxn {
     const range = { ...leaseBounds(lease), limit, keysOnly: true };
     for (const { rows } of scanChunks(tableRows(this.#rows, 'leaseKeys'), range)) {
       for (const row of rows) {
-        const gone = this.delete(keyOfLeaseKey(row.key), true);
-        if (gone !== undefined) deleted.push(gone);
-        if (this.pace.consume(1, gone?.value.length)) yield;
+        const previous = this.delete(keyOfLeaseKey(row.key), true);
+        if (previous !== undefined) deleted.push(previous);
+        if (this.pace.consume(1, previous?.value.length)) yield;
       }
     }
     return deleted;
@@ -234,20 +232,17 @@ export class WriteTxn {
     return this.#host.compact(revision);
   }
 
-  /** Runs `task` in the turn in which the entry's effects become visible; never if the entry is abandoned. */
-  onCommit(task: () => void): void {
-    this.#atEnd ??= [];
-    this.#atEnd.push(task);
+  /** Runs `listener` synchronously with the commit that makes the entry visible; never if the entry is abandoned. */
+  onCommit(listener: () => void): void {
+    this.#commitListeners ??= [];
+    this.#commitListeners.push(listener);
   }
 
-  /**
-   * Writes the events' rows in slices; otherwise {@link end} writes them in one turn. Nothing may be changed
-   * afterwards.
-   */
+  /** Writes the events' rows in slices; otherwise {@link end} writes them all at once. No write may follow. */
   *writeEventRows(): Sliced<void> {
-    while (this.#written < this.#events.length) {
-      const rows = Math.min(this.#events.length - this.#written, CHUNK_ROWS, this.pace.rows);
-      this.#writeEvents(this.#written + rows);
+    while (this.#eventsWritten < this.#events.length) {
+      const rows = Math.min(this.#events.length - this.#eventsWritten, CHUNK_ROWS, this.pace.rows);
+      this.#writeEvents(this.#eventsWritten + rows);
       if (this.pace.consume(rows)) yield;
     }
   }
@@ -263,28 +258,32 @@ export class WriteTxn {
     const events = this.#anyReplaced ? this.#events.filter(({ replaced }) => !replaced) : this.#events;
     const [first] = events;
     if (first !== undefined) first.origin = this.#origin;
-    const whole = this.#v2 === undefined ? undefined : this.#wholeRevision(first, this.#v2);
-    if (this.#atEnd !== undefined) for (const task of this.#atEnd) task();
-    this.#host.commit({ index, term, revision: this.revision, events, whole, layer: this.#layer });
+    const v2Event = this.#v2 === undefined ? undefined : this.#createV2Event(first, this.#v2);
+    if (this.#commitListeners !== undefined) for (const listener of this.#commitListeners) listener();
+    this.#host.commit({ index, term, revision: this.revision, events, v2Event, buffer: this.#buffer });
   }
 
-  #wholeRevision(first: LiveEvent | undefined, v2: V2Record): LiveEvent {
-    const whole = first ?? new LiveEvent('delete', deletedKeyValue('', this.#main), undefined);
-    whole.v2 = v2;
+  #createV2Event(first: LiveEvent | undefined, v2: V2Record): LiveEvent {
+    const v2Event = first ?? new LiveEvent('delete', deletedKeyValue('', this.#newRevision), undefined);
+    v2Event.v2 = v2;
     if (first === undefined) {
-      whole.origin = this.#origin;
-      this.#rows.put('events', eventKey(this.#main, 0), encodeEvent(whole.record, v2, this.#stamp()));
+      v2Event.origin = this.#origin;
+      this.#rows.put(
+        'events',
+        eventKey(this.#newRevision, 0),
+        encodeEvent(v2Event.record, v2, this.#stamp()),
+      );
     }
-    return whole;
+    return v2Event;
   }
 
   #writeEvents(end: number): void {
-    for (; this.#written < end; this.#written++) {
-      const event = this.#events[this.#written] as LiveEvent;
+    for (; this.#eventsWritten < end; this.#eventsWritten++) {
+      const event = this.#events[this.#eventsWritten] as LiveEvent;
       if (event.replaced) continue;
       const sub = this.#rowsWritten++;
       const row = sub === 0 ? encodeEvent(event.record, this.#v2, this.#stamp()) : encodeEvent(event.record);
-      this.#rows.put('events', eventKey(this.#main, sub), row);
+      this.#rows.put('events', eventKey(this.#newRevision, sub), row);
     }
   }
 
@@ -294,17 +293,17 @@ export class WriteTxn {
 
   #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {
     const previous = decodeRecord(key, record);
-    this.#retire(previous, record);
+    this.#moveToPast(previous, record);
     this.#rows.remove('latest', key);
     this.#moveLease(key, previous.lease, 0n);
-    this.#record(new LiveEvent('delete', deletedKeyValue(key, this.#main), previous, expired));
+    this.#addEvent(new LiveEvent('delete', deletedKeyValue(key, this.#newRevision), previous, expired));
     return previous;
   }
 
   /** Keeps a replaced version for reads at older revisions. A version created in this same revision isn't needed. */
-  #retire(version: KeyValue, record: Buffer): void {
-    if (version.modRevision === this.#main) return;
-    this.#rows.put('past', pastKey(version.key, version.modRevision), endRecord(record, this.#main));
+  #moveToPast(version: KeyValue, record: Buffer): void {
+    if (version.modRevision === this.#newRevision) return;
+    this.#rows.put('past', pastKey(version.key, version.modRevision), endRecord(record, this.#newRevision));
   }
 
   #moveLease(key: ByteString, from: bigint, to: bigint): void {
@@ -314,20 +313,20 @@ export class WriteTxn {
     if (to !== 0n) rows.put('leaseKeys', leaseKeyKey(to, key), LEASE_KEY_ROW);
   }
 
-  #record(event: LiveEvent): void {
+  #addEvent(event: LiveEvent): void {
     this.#wrote = true;
     this.#lastRead = undefined;
     const { key } = event.kv;
     const at = this.#events.length;
-    if (this.#rising === at && (at === 0 || key > (this.#events[at - 1] as LiveEvent).key)) {
+    if (this.#sortedCount === at && (at === 0 || key > (this.#events[at - 1] as LiveEvent).key)) {
       // When a range is deleted, keys are ascending and unique, so events can be found without a map of a hundred
       // thousand keys.
       this.#events.push(event);
-      this.#rising++;
+      this.#sortedCount++;
       return;
     }
     this.#positions ??= new Map();
-    const before = this.#events[this.#positions.get(key) ?? this.#risingPosition(key)];
+    const before = this.#events[this.#positions.get(key) ?? this.#findInSorted(key)];
     this.#positions.set(key, at);
     if (before === undefined) {
       this.#events.push(event);
@@ -340,9 +339,9 @@ export class WriteTxn {
   }
 
   /** Returns −1 if the key isn't in the initial ascending run. */
-  #risingPosition(key: ByteString): number {
+  #findInSorted(key: ByteString): number {
     let low = 0;
-    let high = this.#rising - 1;
+    let high = this.#sortedCount - 1;
     while (low <= high) {
       const middle = (low + high) >>> 1;
       const found = (this.#events[middle] as LiveEvent).key;
@@ -354,5 +353,8 @@ export class WriteTxn {
   }
 }
 
-/** The key contains all the information. One byte, because an empty value is hard to distinguish from a missing one. */
+/**
+ * The value of every row of table `leaseKeys`. One byte, because an empty value is hard to distinguish from a missing
+ * one.
+ */
 export const LEASE_KEY_ROW = Buffer.from([1]);

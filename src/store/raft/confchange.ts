@@ -7,7 +7,7 @@ import { NONE, type NodeId } from './types.js';
 /**
  * The configuration after adding or removing one member (thesis, section 4.1: the majorities of two configurations that
  * differ in one voter overlap). Returns undefined if this would remove the last voter. A change with ID 0 has no
- * effect: the state machine uses it for changes that it has refused. A joining member starts with an empty
+ * effect: the state machine uses it for changes that it has rejected. A joining member starts with an empty
  * configuration.
  */
 export function nextConfState(conf: ConfState, change: ConfChange): ConfState | undefined {

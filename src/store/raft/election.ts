@@ -59,8 +59,8 @@ export function countOwnVote(raft: RaftState, term: number, vote: NodeId): void 
 
 /** Handles a response to VOTE or PRE_VOTE. */
 export function onVoteResponse(raft: RaftState, message: Message): void {
-  const asked = raft.role === 'pre-candidate' ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP;
-  if (message.type === asked) countVote(raft, message.from, !message.reject);
+  const expected = raft.role === 'pre-candidate' ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP;
+  if (message.type === expected) countVote(raft, message.from, !message.reject);
 }
 
 /** Only the first response of each member counts. */
@@ -88,8 +88,7 @@ function becomeLeader(raft: RaftState): void {
 }
 
 /**
- * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were
- * cut off or removed can't disrupt the cluster (thesis, sections 4.2.3 and 6.4.1).
+ * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were partitioned or removed can't disrupt the cluster (thesis, sections 4.2.3 and 6.4.1).
  */
 export function isDisruptive(raft: RaftState, message: Message): boolean {
   return (
@@ -103,11 +102,11 @@ export function isDisruptive(raft: RaftState, message: Message): boolean {
 export function onVoteRequest(raft: RaftState, message: Message): void {
   const isPreVote = message.type === MessageType.PRE_VOTE;
   const response = isPreVote ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP;
-  const free =
+  const canVote =
     raft.vote === message.from ||
     (raft.vote === NONE && raft.leader === NONE) ||
     (isPreVote && message.term > raft.term);
-  if (!free || !raft.log.isUpToDate(message.index, message.logTerm)) {
+  if (!canVote || !raft.log.isUpToDate(message.index, message.logTerm)) {
     raft.sendAfterWrite(response, message.from, { reject: true });
     return;
   }

@@ -46,15 +46,15 @@ function onRejection(raft: RaftState, progress: Progress, { index, rejectHint, l
 function onAcknowledgement(raft: RaftState, progress: Progress, index: number): void {
   const { log } = raft;
   assert(index <= log.lastIndex, `member ${progress.id} acknowledged entry ${index}, which was never sent`);
-  const isNews = progress.acknowledge(index);
-  if (!isNews && !(progress.state === 'probe' && index === progress.match)) return;
+  const hasAdvanced = progress.acknowledge(index);
+  if (!hasAdvanced && !(progress.state === 'probe' && index === progress.match)) return;
   if (progress.state === 'replicate') {
     progress.inflights.freeUpTo(index);
   } else if (progress.state === 'probe' || progress.match + 1 >= log.firstIndex) {
     // Also from state snapshot: however the follower got there, the log continues from this index.
     progress.becomeReplicate();
   }
-  if (isNews) advanceCommit(raft);
+  if (hasAdvanced) advanceCommit(raft);
   if (progress.next <= log.lastIndex || progress.sentCommit < log.committed) raft.sendDue = true;
   if (progress.id === raft.transferee) continueTransfer(raft, progress);
 }
@@ -68,7 +68,7 @@ export function onHeartbeatResponse(raft: RaftState, message: Message): void {
   progress.probeSent = false;
   if (progress.recheck) {
     progress.recheck = false;
-    // The follower is alive but lacks entries, so an append may have been lost. If so, it refuses an empty append after
+    // The follower is alive but lacks entries, so an append may have been lost. If so, it rejects an empty append after
     // the last index that was sent.
     if (progress.match < log.lastIndex || progress.state === 'probe') sendAppend(raft, progress, true);
   }
@@ -76,7 +76,7 @@ export function onHeartbeatResponse(raft: RaftState, message: Message): void {
   if (confirmed !== undefined) respondToReads(raft, confirmed);
 }
 
-/** Handles READ_INDEX: a follower asks on behalf of its clients. */
+/** Handles READ_INDEX: a follower's request on behalf of its clients. */
 export function onReadIndex(raft: RaftState, message: Message): void {
   // Requests beyond the limit are dropped, as if the network had lost them.
   raft.reads.add({ context: message.context, from: message.from });

@@ -96,8 +96,8 @@ export class RaftLog {
    * Whether a log that ends with this index and term is at least as up to date as this one (Raft paper, section 5.4.1).
    */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
-    const own = this.lastTerm;
-    return lastTerm > own || (lastTerm === own && lastIndex >= this.lastIndex);
+    const ownTerm = this.lastTerm;
+    return lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex);
   }
 
   /**

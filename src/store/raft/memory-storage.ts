@@ -8,12 +8,12 @@ import type { EntriesUnavailable } from './types.js';
  */
 const MIN_SHRINK = 1024;
 /** Placeholder for removed slots, so that they don't keep data in memory. */
-const CUT_OFF: Entry = { type: EntryType.NORMAL, term: 0, index: 0, data: Buffer.alloc(0) };
+const COMPACTED: Entry = { type: EntryType.NORMAL, term: 0, index: 0, data: Buffer.alloc(0) };
 
 /** Approximate memory per entry in addition to its data, in bytes. */
 export const ENTRY_OVERHEAD_BYTES = 128;
 
-function heldBytes({ data }: Entry): number {
+function memoryBytes({ data }: Entry): number {
   return data.length + ENTRY_OVERHEAD_BYTES;
 }
 
@@ -76,11 +76,12 @@ export class MemoryStorage {
       `entries from ${first.index} don't follow a log of ${this.firstIndex()} to ${this.lastIndex()}`,
     );
     const keep = this.#position(first.index);
-    for (let at = keep; at < this.#entries.length; at++) this.#bytes -= heldBytes(this.#entries[at] as Entry);
+    for (let at = keep; at < this.#entries.length; at++)
+      this.#bytes -= memoryBytes(this.#entries[at] as Entry);
     this.#entries.length = keep;
     for (const entry of entries) {
       this.#entries.push(entry);
-      this.#bytes += heldBytes(entry);
+      this.#bytes += memoryBytes(entry);
     }
   }
 
@@ -91,8 +92,8 @@ export class MemoryStorage {
     assert(term !== undefined, `can't compact to ${index}: the log ends at ${this.lastIndex()}`);
     const to = this.#position(index) + 1;
     for (let at = this.#start; at < to; at++) {
-      this.#bytes -= heldBytes(this.#entries[at] as Entry);
-      this.#entries[at] = CUT_OFF;
+      this.#bytes -= memoryBytes(this.#entries[at] as Entry);
+      this.#entries[at] = COMPACTED;
     }
     this.#start = to;
     this.#baseIndex = index;
@@ -106,7 +107,7 @@ export class MemoryStorage {
     let to = this.#baseIndex;
     for (let bytes = this.#bytes; bytes > maxBytes && to < last; ) {
       to++;
-      bytes -= heldBytes(this.#at(to) as Entry);
+      bytes -= memoryBytes(this.#at(to) as Entry);
     }
     this.compact(to);
   }

@@ -106,7 +106,7 @@ export class Progress {
   }
 
   /**
-   * The follower refused an append after `rejected`; `hint` is the last index at which the logs may agree. Returns
+   * The follower rejected an append after `rejected`; `hint` is the last index at which the logs may agree. Returns
    * false for a late response that says nothing about later messages.
    */
   decreaseTo(rejected: number, hint: number): boolean {

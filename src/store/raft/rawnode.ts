@@ -54,16 +54,13 @@ export interface RaftStatus extends SoftState {
 }
 
 /**
- * The consensus core of one member, without I/O, clock or threads (Raft paper and thesis). Its owner calls `tick` at
- * regular intervals and `step` with received messages, and processes each {@link Ready} as follows: a {@link LogAppend}
- * is written and synced, the storage is updated, then `appended` is called and its messages are sent; committed entries
- * are applied in order (configuration changes with `applyConfChange`), then `applied` is called. Throws AssertionError
- * or LogLostError if continuing could lose data; the member must then halt.
+ * The consensus core of one member, without I/O, clock or threads; `index.ts` shows the loop that drives it. Its
+ * methods throw AssertionError or LogLostError if continuing could lose data, and the member must then halt.
  */
 export class RawNode {
   readonly #state: RaftState;
   /** The write in progress. */
-  #out: LogAppend | undefined;
+  #appendInProgress: LogAppend | undefined;
   /** The hard state as of the last write. */
   #hardState: HardState;
   #softState: SoftState = { leader: NONE, role: 'follower' };
@@ -95,17 +92,17 @@ export class RawNode {
   }
 
   /**
-   * Appends one entry for each element of `data`, all or none. Refused unless this member is the leader: the owner must
+   * Appends one entry for each element of `data`, all or none. Rejected unless this member is the leader: the owner must
    * find the leader. A single entry is accepted whatever its size if nothing else is uncommitted.
    */
   propose(data: readonly Buffer[]): ProposalRejection | undefined {
     const state = this.#state;
-    const refusal = this.#refusal();
-    if (refusal !== undefined || data.length === 0) return refusal;
+    const rejection = this.#checkCanPropose();
+    if (rejection !== undefined || data.length === 0) return rejection;
     let bytes = 0;
     for (const { length } of data) bytes += length;
-    const alone = state.uncommittedBytes === 0 && data.length === 1;
-    if (!alone && bytes > 0 && state.uncommittedBytes + bytes > state.config.maxUncommittedBytes) {
+    const isOnlyEntry = state.uncommittedBytes === 0 && data.length === 1;
+    if (!isOnlyEntry && bytes > 0 && state.uncommittedBytes + bytes > state.config.maxUncommittedBytes) {
       return 'uncommitted log is full';
     }
     appendEntries(state, EntryType.NORMAL, data);
@@ -118,8 +115,8 @@ export class RawNode {
    */
   proposeConfChange(change: ConfChange): ConfChangeRejection | undefined {
     const state = this.#state;
-    const refusal = this.#refusal();
-    if (refusal !== undefined) return refusal;
+    const rejection = this.#checkCanPropose();
+    if (rejection !== undefined) return rejection;
     if (state.log.applied < state.pendingConfIndex) return 'a configuration change is pending';
     if (nextConfState(state.membership.confState, change) === undefined) return 'no voter would be left';
     appendEntries(state, EntryType.CONF_CHANGE, [ConfChange.encode(change).finish()]);
@@ -127,14 +124,14 @@ export class RawNode {
     return undefined;
   }
 
-  #refusal(): ProposalRejection | undefined {
+  #checkCanPropose(): ProposalRejection | undefined {
     const { role, membership, id, transferee } = this.#state;
     if (role !== 'leader') return membership.isVoter(id) ? 'no leader' : 'not a voter';
     return transferee === NONE ? undefined : 'leadership is being transferred';
   }
 
   /**
-   * Must be called while the entry of a change is being applied. A change that the state machine refuses is passed with
+   * Must be called while the entry of a change is being applied. A change that the state machine rejects is passed with
    * member ID 0: it counts as done and has no effect. Returns the new configuration.
    */
   applyConfChange(change: ConfChange): ConfState {
@@ -247,7 +244,7 @@ export class RawNode {
     return { softState, append, messages, committed, readStates };
   }
 
-  /** Appends to followers are created only when requested, so that one message contains all entries of a turn. */
+  /** Appends to followers are created lazily, so that one message carries all entries proposed since the last Ready. */
   #flush(): void {
     const state = this.#state;
     if (state.role !== 'leader') return;
@@ -266,7 +263,7 @@ export class RawNode {
   #appendDue(): boolean {
     const { log, messagesAfterWrite, term, vote } = this.#state;
     return (
-      this.#out === undefined &&
+      this.#appendInProgress === undefined &&
       (log.hasUnwritten ||
         messagesAfterWrite.length > 0 ||
         term !== this.#hardState.term ||
@@ -281,8 +278,8 @@ export class RawNode {
     const hardState = this.#takeHardState(snapshot !== undefined || entries.length > 0);
     const messages = state.messagesAfterWrite;
     state.messagesAfterWrite = [];
-    this.#out = { snapshot, entries, hardState, messages };
-    return this.#out;
+    this.#appendInProgress = { snapshot, entries, hardState, messages };
+    return this.#appendInProgress;
   }
 
   /**
@@ -300,8 +297,8 @@ export class RawNode {
 
   /** The write is durable, and the storage contains it. */
   appended(append: LogAppend): void {
-    assert(append === this.#out, 'the reported write is not the one in progress');
-    this.#out = undefined;
+    assert(append === this.#appendInProgress, 'the reported write is not the one in progress');
+    this.#appendInProgress = undefined;
     const state = this.#state;
     const last = append.entries.at(-1);
     assert(

@@ -2,7 +2,7 @@ import { assert } from '../../lib/index.js';
 import { hasQuorum } from './quorum.js';
 import type { NodeId } from './types.js';
 
-/** Maximum number of read-index requests waiting for a round; further ones are refused. */
+/** Maximum number of read-index requests waiting for a round; further ones are rejected. */
 const MAX_WAITING = 4096;
 const NO_CONTEXT = Buffer.alloc(0);
 

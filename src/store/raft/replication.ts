@@ -28,16 +28,16 @@ export function sendAppends(raft: RaftState): void {
 }
 
 /**
- * Sends one append (or snapshot) to one follower. Without `evenEmpty`, nothing is sent if there are neither entries nor
+ * Sends one append (or snapshot) to one follower. Without `sendIfEmpty`, nothing is sent if there are neither entries nor
  * a new commit index. Returns whether a message was sent.
  */
-export function sendAppend(raft: RaftState, progress: Progress, evenEmpty: boolean): boolean {
+export function sendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   if (progress.paused) return false;
   const { log, config } = raft;
   const previous = progress.next - 1;
   const commit = Math.min(log.committed, previous);
   const hasEntries = log.lastIndex > previous && !progress.inflights.full;
-  if (!hasEntries && !evenEmpty && commit <= progress.sentCommit) return false;
+  if (!hasEntries && !sendIfEmpty && commit <= progress.sentCommit) return false;
   const previousTerm = log.term(previous);
   if (previousTerm === undefined) return sendSnapshot(raft, progress);
   const entries = hasEntries ? log.entriesFrom(progress.next, config.maxMessageBytes) : NO_ENTRIES;
@@ -50,7 +50,7 @@ export function sendAppend(raft: RaftState, progress: Progress, evenEmpty: boole
     entries,
     commit: log.committed,
     // The follower has confirmed its entries, or will. A lost confirmation is found by the next check after a heartbeat.
-    unanswered: entries.length === 0 && !evenEmpty && progress.state === 'replicate',
+    unanswered: entries.length === 0 && !sendIfEmpty && progress.state === 'replicate',
   });
   progress.sent(previous + entries.length, payloadBytes(entries), log.committed);
   return true;

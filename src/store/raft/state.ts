@@ -60,8 +60,8 @@ export class RaftState {
     // in that term was sent in this case.
     this.term = Math.max(term, this.log.lastTerm);
     this.vote = this.term === term ? vote : NONE;
-    this.electionTimeout = this.#drawTimeout();
-    this.#commitSettledConfChanges();
+    this.electionTimeout = this.#randomTimeout();
+    this.#commitEarlierConfChanges();
   }
 
   /**
@@ -69,7 +69,7 @@ export class RaftState {
    * are committed, even if a crash destroyed the hard state that recorded it. Otherwise this member could campaign with
    * a configuration that is two changes old, whose majorities needn't overlap with the current ones.
    */
-  #commitSettledConfChanges(): void {
+  #commitEarlierConfChanges(): void {
     let last = 0;
     for (const index of this.log.unappliedConfChanges(this.config.maxCommittedBytes)) {
       this.log.commitTo(last);
@@ -109,7 +109,7 @@ export class RaftState {
     this.leader = NONE;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
-    this.electionTimeout = this.#drawTimeout();
+    this.electionTimeout = this.#randomTimeout();
     this.votes.clear();
     this.reads.reset();
     this.uncommittedBytes = 0;
@@ -150,7 +150,7 @@ export class RaftState {
   }
 
   /** Uniform in [n, 2n). */
-  #drawTimeout(): number {
+  #randomTimeout(): number {
     const { electionTicks, random } = this.config;
     return electionTicks + Math.floor((random() / 0x1_0000_0000) * electionTicks);
   }

@@ -14,23 +14,23 @@ const LEADER: Handlers = {
   [MessageType.APP_RESP]: onAppendResponse,
   [MessageType.HEARTBEAT_RESP]: onHeartbeatResponse,
   [MessageType.READ_INDEX]: onReadIndex,
-  [MessageType.APP]: refuseOtherLeader,
-  [MessageType.HEARTBEAT]: refuseOtherLeader,
-  [MessageType.SNAP]: refuseOtherLeader,
+  [MessageType.APP]: failOnSecondLeader,
+  [MessageType.HEARTBEAT]: failOnSecondLeader,
+  [MessageType.SNAP]: failOnSecondLeader,
 };
 
 const CANDIDATE: Handlers = {
   [MessageType.VOTE_RESP]: onVoteResponse,
   [MessageType.PRE_VOTE_RESP]: onVoteResponse,
-  [MessageType.APP]: following(onAppend),
-  [MessageType.HEARTBEAT]: following(onHeartbeat),
-  [MessageType.SNAP]: following(onSnapshot),
+  [MessageType.APP]: fromLeader(onAppend),
+  [MessageType.HEARTBEAT]: fromLeader(onHeartbeat),
+  [MessageType.SNAP]: fromLeader(onSnapshot),
 };
 
 const FOLLOWER: Handlers = {
-  [MessageType.APP]: following(onAppend),
-  [MessageType.HEARTBEAT]: following(onHeartbeat),
-  [MessageType.SNAP]: following(onSnapshot),
+  [MessageType.APP]: fromLeader(onAppend),
+  [MessageType.HEARTBEAT]: fromLeader(onHeartbeat),
+  [MessageType.SNAP]: fromLeader(onSnapshot),
   [MessageType.TIMEOUT_NOW]: onTimeoutNow,
   [MessageType.READ_INDEX_RESP]: onReadIndexResponse,
 };
@@ -38,7 +38,7 @@ const FOLLOWER: Handlers = {
 const HANDLERS = { leader: LEADER, candidate: CANDIDATE, 'pre-candidate': CANDIDATE, follower: FOLLOWER };
 
 /** Messages sent by a leader, candidate or follower; all other types are for the owner, whatever their term. */
-const SPOKEN: ReadonlySet<MessageType> = new Set([
+const CORE_MESSAGES: ReadonlySet<MessageType> = new Set([
   MessageType.APP,
   MessageType.APP_RESP,
   MessageType.VOTE,
@@ -55,9 +55,9 @@ const SPOKEN: ReadonlySet<MessageType> = new Set([
 
 /** Handles a message from another member (Raft paper, figure 2, "rules for servers"). */
 export function step(raft: RaftState, message: Message): void {
-  if (message.to !== raft.id || !SPOKEN.has(message.type)) return;
+  if (message.to !== raft.id || !CORE_MESSAGES.has(message.type)) return;
   if (message.term < raft.term) {
-    answerOldTerm(raft, message);
+    respondToStaleTerm(raft, message);
     return;
   }
   if (message.term > raft.term && !enterTerm(raft, message)) return;
@@ -81,7 +81,7 @@ function enterTerm(raft: RaftState, message: Message): boolean {
 }
 
 /** The sender doesn't know our term. The response makes a deposed leader step down and a candidate catch up. */
-function answerOldTerm(raft: RaftState, { type, from }: Message): void {
+function respondToStaleTerm(raft: RaftState, { type, from }: Message): void {
   if (type === MessageType.APP || type === MessageType.HEARTBEAT || type === MessageType.SNAP) {
     raft.sendAfterWrite(MessageType.APP_RESP, from, { reject: true });
   } else if (type === MessageType.PRE_VOTE) {
@@ -90,7 +90,7 @@ function answerOldTerm(raft: RaftState, { type, from }: Message): void {
 }
 
 /** The sender of appends, heartbeats or snapshots is the leader of this term. */
-function following(handler: Handler): Handler {
+function fromLeader(handler: Handler): Handler {
   return (raft, message) => {
     if (raft.role !== 'follower') raft.becomeFollower(raft.term, message.from);
     raft.electionElapsed = 0;
@@ -99,7 +99,7 @@ function following(handler: Handler): Handler {
   };
 }
 
-function refuseOtherLeader(raft: RaftState, message: Message): never {
+function failOnSecondLeader(raft: RaftState, message: Message): never {
   throw new AssertionError(`two leaders in term ${raft.term}: ${raft.id} and ${message.from}`);
 }
 

@@ -57,7 +57,7 @@ export interface Ready {
 
 /**
  * Why durable entries aren't available now:
- * - cut off: they were compacted; a follower that needs them needs a snapshot.
+ * - compacted: they are no longer in the log; a follower that needs them needs a snapshot.
  * - on disk: they aren't in memory and are being fetched; {@link RawNode.entriesFetched} must be called when done.
  */
 export type EntriesUnavailable = 'compacted' | 'on disk';
@@ -97,7 +97,7 @@ export interface RaftConfig {
   /** Limits for the append messages in flight to one follower: their number, and their bytes. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
-  /** Maximum size of uncommitted proposals; further ones are refused. */
+  /** Maximum size of uncommitted proposals; further ones are rejected. */
   readonly maxUncommittedBytes: number;
   /**
    * Maximum size of committed entries that have been handed out but not applied (a single entry may exceed it); further
@@ -108,14 +108,14 @@ export interface RaftConfig {
   readonly random: () => number;
 }
 
-/** Why a proposal was refused; no part of it is in the log. */
+/** Why a proposal was rejected; no part of it is in the log. */
 export type ProposalRejection =
   | 'no leader'
   | 'uncommitted log is full'
   | 'leadership is being transferred'
   | 'not a voter';
 
-/** Why a configuration change was refused. */
+/** Why a configuration change was rejected. */
 export type ConfChangeRejection =
   | ProposalRejection
   /** A change is in the log but not applied, or this leader hasn't applied an entry of its own term yet. */

@@ -1,4 +1,13 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The outgoing half of the network between members, like etcd's `rafthttp`. The incoming half is `server/peers/`.
+ *
+ * A member keeps one `Link` to each peer: a connection that begins with a mutual handshake and reconnects with backoff.
+ * Sending never waits. Each link has a bounded queue, and a message that doesn't fit is dropped and reported, which
+ * raft tolerates. Heartbeats and votes overtake queued entries, and snapshots use a connection of their own, so that
+ * neither a slow peer nor a large transfer delays them.
+ *
+ * Start with the interfaces in `types.ts`, which the simulator also implements, then `transport.ts` and `link.ts`.
+ */
 
 export { connectError } from './calls/connect-error.js';
 export { connectHttp2, dial, type PeerTls } from './calls/dial.js';

@@ -7,16 +7,15 @@ const MiB = 1024 * KiB;
 /** Limits on the data that members buffer for each other, and timeouts. */
 export interface PeerLimits {
   /**
-   * Messages waiting for one connected peer, by their encoded size. They are references to entries in the log, not
-   * copies: a batch is encoded when it is sent. As large as the amount that raft sends to a follower before it waits
-   * for a response.
+   * Limit on the encoded size of the messages queued for one connected peer. As large as the amount that raft sends to
+   * a follower before it waits for a response.
    */
   readonly queueBytes: number;
-  /** The same without a connection: enough for votes and heartbeats; anything else would be stale on arrival. */
+  /** The limit for a disconnected peer: enough for votes and heartbeats. Anything else would be stale on arrival. */
   readonly unconnectedBytes: number;
   /**
    * Maximum size of one write to a peer, unless a single message is larger. Urgent messages wait for at most one write,
-   * and both sides process each write in one turn of their event loops.
+   * and both sides process each write without yielding to the event loop.
    */
   readonly batchBytes: number;
   /** The largest batch that is accepted; larger messages aren't sent. Far above the largest request. */
@@ -25,14 +24,15 @@ export interface PeerLimits {
   readonly windowBytes: number;
   /** Time limit from the first packet until both sides have admitted each other. */
   readonly handshakeMs: number;
-  /** The time without a sign of life after which a peer is pinged, and after which a connection is closed. */
+  /** A peer from which nothing has arrived for this long is pinged. */
   readonly pingAfterMs: number;
+  /** A connection on which nothing has arrived for this long is closed. */
   readonly closeAfterMs: number;
   /** Backoff between failed connection attempts. Jitter is added. */
   readonly reconnectBackoff: Backoff;
   /** Maximum number of connected members that aren't in the local configuration yet. */
   readonly maxUnlistedPeers: number;
-  /** Maximum number of concurrent calls to members without a connection, each on a connection of its own. */
+  /** Maximum number of concurrent calls to disconnected members; each opens a connection of its own. */
   readonly maxOneOffCalls: number;
   /** Rate limit for all snapshot transfers from this member together; 0 for none. */
   readonly snapshotBytesPerSecond: number;

@@ -1,6 +1,5 @@
 import { backoffMs, messageOf } from '../../lib/index.js';
-import type { Log, Random } from '../../lib/io/index.js';
-import { sleep, type Timer } from '../../lib/io/index.js';
+import { type Log, type Random, sleep, type Timer } from '../../lib/io/index.js';
 import {
   type Hello,
   type MessageBatch,
@@ -21,51 +20,51 @@ import type { Peer, PeerHost } from './types.js';
 /** Dependencies shared by all links of a member. */
 export interface LinkPorts extends DialPorts {
   readonly log: Log;
-  /** Adds jitter; there is none without it. */
+  /** Source of the backoff's jitter; without it there is none. */
   readonly random: Random | undefined;
   readonly encoder: MessageEncoder;
   readonly host: PeerHost;
   readonly traffic: PeerTraffic;
 }
 
-/** What carries the messages. */
+/** The connection that carries the messages: a direct one if possible, otherwise the gRPC stream. */
 type Stream = OutgoingCall<MessageBatch, Welcome> | DirectConnection;
 
 /** The stream of messages to one peer; reconnects until it is closed. */
 export class Link {
   readonly id: bigint;
   readonly #ports: LinkPorts;
-  readonly #counts: PeerStats;
+  readonly #stats: PeerStats;
   readonly #outbox = new Outbox();
-  readonly #running: Promise<void>;
+  readonly #loop: Promise<void>;
   #urls: readonly string[];
-  /** The URLs that the peer reports, if they differ from the configuration. */
-  #hinted: readonly string[] = [];
-  #turn = 0;
+  /** URLs that the peer advertises in its hello and that aren't in the configuration. */
+  #advertisedUrls: readonly string[] = [];
+  #urlIndex = 0;
   #session: PeerSession | undefined;
   /** Set while the peer has admitted this member, so that messages can be sent. */
   #stream: Stream | undefined;
   #activeSince: number | undefined;
-  #flushDue = false;
-  #blocked = false;
-  #dropping = false;
+  #isFlushScheduled = false;
+  #needsDrain = false;
+  #isDropping = false;
   #failures = 0;
-  #told: string | undefined;
-  #toldRefusal: Refusal | undefined;
+  #lastLogged: string | undefined;
+  #lastRejection: Refusal | undefined;
   #closed = false;
   readonly #closing = new AbortController();
-  /** Aborted to end the pause before the next attempt. */
+  /** Aborted to cut the current backoff short. */
   #retry = new AbortController();
 
   constructor({ id, peerUrls }: Peer, ports: LinkPorts) {
     this.id = id;
     this.#urls = peerUrls;
-    this.#counts = ports.traffic.forPeer(id);
-    this.#ports = { ...ports, onRoundTrip: (ms) => this.#counts.roundTrips.observe(ms / 1000) };
-    this.#running = this.#run();
+    this.#stats = ports.traffic.forPeer(id);
+    this.#ports = { ...ports, onRoundTrip: (ms) => this.#stats.roundTrips.observe(ms / 1000) };
+    this.#loop = this.#run();
   }
 
-  /** Clock.monotonicMs() since which messages can be sent. */
+  /** The monotonic time since which the link has been connected; undefined if it isn't. */
   get activeSince(): number | undefined {
     return this.#activeSince;
   }
@@ -78,27 +77,28 @@ export class Link {
   /** The URL of the connection, or the next one to try. */
   get url(): string | undefined {
     if (this.session !== undefined) return this.session.url;
-    const all = [...this.#urls, ...this.#hinted];
-    return all[this.#turn % all.length];
+    const all = [...this.#urls, ...this.#advertisedUrls];
+    return all[this.#urlIndex % all.length];
   }
 
-  moveTo(urls: readonly string[]): void {
+  setUrls(urls: readonly string[]): void {
     if (urls.join() === this.#urls.join()) return;
     // The configuration may be an old one from a log that is being replayed, so remember the peer's current URL.
-    const now = this.session?.url;
-    this.#hinted = [...this.#hinted, ...(now === undefined ? [] : [now])].filter(
-      (url) => !urls.includes(url),
-    );
+    const currentUrl = this.session?.url;
+    this.#advertisedUrls = [
+      ...this.#advertisedUrls,
+      ...(currentUrl === undefined ? [] : [currentUrl]),
+    ].filter((url) => !urls.includes(url));
     this.#urls = urls;
-    // When a connection ends, the next URL is tried: make that the first of the new ones.
-    this.#turn = now === undefined ? 0 : urls.length + this.#hinted.length - 1;
+    // Closing a connection advances the index, which must then point to the first of the new URLs.
+    this.#urlIndex = currentUrl === undefined ? 0 : urls.length + this.#advertisedUrls.length - 1;
     this.#session?.destroy();
     this.retryNow();
   }
 
-  /** The peer sent a hello with the URLs at which it can be reached. */
-  hint({ peerUrls }: Hello): void {
-    this.#hinted = peerUrls.filter((url) => !this.#urls.includes(url));
+  /** Records the URLs that the peer advertises, and reconnects now if the link is backing off. */
+  onHello({ peerUrls }: Hello): void {
+    this.#advertisedUrls = peerUrls.filter((url) => !this.#urls.includes(url));
     this.retryNow();
   }
 
@@ -122,47 +122,47 @@ export class Link {
       this.#flushSoon();
       return;
     }
-    this.#counts.sendFailures++;
+    this.#stats.sendFailures++;
     // Reported once, until a message can be sent again.
-    if (!this.#dropping) host.unreachable(this.id);
-    this.#dropping = true;
+    if (!this.#isDropping) host.unreachable(this.id);
+    this.#isDropping = true;
   }
 
-  /** Discards the queue. */
+  /** Disconnects and discards the queued messages. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#outbox.clear();
     this.#closing.abort();
     this.#session?.destroy();
     this.retryNow();
-    await this.#running;
+    await this.#loop;
   }
 
   async #run(): Promise<void> {
     const { clock, limits } = this.#ports;
-    // Never in the caller's turn, because the caller may be about to connect.
+    // Never connects synchronously, because the caller may still be setting up the host.
     await clock.yield();
     while (!this.#closed) {
       const url = this.url;
       const failure =
-        url === undefined ? new Error('the member has no peer URL') : await this.#connected(url);
+        url === undefined ? new Error('the member has no peer URL') : await this.#runConnection(url);
       const wasActive = this.#activeSince !== undefined;
       this.#stream = undefined;
       this.#activeSince = undefined;
       this.#session?.destroy();
       this.#session = undefined;
       if (this.#closed) return;
-      this.#counts.sendFailures++;
-      // Before the host hears of it, who may close this link at once.
+      this.#stats.sendFailures++;
+      // Must be replaced before the host is notified, because the host may close this link synchronously.
       this.#retry = new AbortController();
-      this.#lost(url, failure, wasActive);
+      this.#onDisconnected(url, failure, wasActive);
       const delayMs = backoffMs(this.#failures++, limits.reconnectBackoff, this.#ports.random);
       await sleep(clock, delayMs, this.#retry.signal);
     }
   }
 
   /** Connects and keeps the connection open; resolves with the reason why it ended. */
-  async #connected(url: string): Promise<Error | undefined> {
+  async #runConnection(url: string): Promise<Error | undefined> {
     const { clock, limits, host } = this.#ports;
     let timer: Timer | undefined;
     let direct: DirectConnection | undefined;
@@ -177,10 +177,10 @@ export class Link {
       });
       timer.cancel();
       direct = await this.#connectDirectly(url, ticket);
-      // The call shows when the peer ends the stream, and the connection would only follow.
+      // The gRPC call represents the stream, so it must end when the direct connection does.
       direct?.onceClosed(() => call.cancel());
-      if (!call.isClosed) this.#opened(url, direct ?? call);
-      this.hint(hello);
+      if (!call.isClosed) this.#onConnected(url, direct ?? call);
+      this.onHello(hello);
       return (await call.ended) ?? session.failure;
     } catch (error) {
       return error instanceof Error ? error : new Error(messageOf(error));
@@ -190,7 +190,10 @@ export class Link {
     }
   }
 
-  /** Something between the members may only let HTTP/2 through. Then the call carries the messages, at a higher cost. */
+  /**
+   * Resolves with undefined on failure: a proxy between the members may allow only HTTP/2. The gRPC call then carries
+   * the messages, at a higher CPU cost.
+   */
   #connectDirectly(url: string, ticket: string): Promise<DirectConnection | undefined> {
     const { limits, log, host } = this.#ports;
     return connectDirectly(url, ticket, this.#ports, limits, this.#closing.signal).catch((error: unknown) => {
@@ -199,62 +202,62 @@ export class Link {
     });
   }
 
-  #opened(url: string, stream: Stream): void {
+  #onConnected(url: string, stream: Stream): void {
     const { clock, log, host } = this.#ports;
     this.#stream = stream;
     this.#activeSince = clock.monotonicMs();
     this.#failures = 0;
-    this.#told = undefined;
-    this.#toldRefusal = undefined;
-    this.#blocked = false;
+    this.#lastLogged = undefined;
+    this.#lastRejection = undefined;
+    this.#needsDrain = false;
     log.info({ peer: host.memberName(this.id), url }, 'connected to a member');
     this.flush();
   }
 
-  #lost(url: string | undefined, failure: Error | undefined, wasActive: boolean): void {
+  #onDisconnected(url: string | undefined, failure: Error | undefined, wasActive: boolean): void {
     const { log, host } = this.#ports;
     const peer = host.memberName(this.id);
     if (!this.#outbox.isEmpty || wasActive) host.unreachable(this.id);
     this.#outbox.clear();
-    this.#dropping = false;
-    this.#turn++;
+    this.#isDropping = false;
+    this.#urlIndex++;
     if (failure instanceof HandshakeRejectedError) {
-      // Reported once for consecutive identical refusals: the host logs it, or stops.
-      if (failure.refusal !== this.#toldRefusal) host.onRejected(this.id, failure.refusal);
-      this.#toldRefusal = failure.refusal;
+      // Consecutive identical rejections are reported once: the host logs the reason, or stops.
+      if (failure.reason !== this.#lastRejection) host.onRejected(this.id, failure.reason);
+      this.#lastRejection = failure.reason;
     }
-    const why = failure === undefined ? 'the member closed the connection' : messageOf(failure);
+    const reason = failure === undefined ? 'the member closed the connection' : messageOf(failure);
     // Log each reason once, not every attempt.
-    const told = `${url ?? ''} ${why}`;
-    const severity = wasActive || (told !== this.#told && !isStarting(failure)) ? 'warn' : 'debug';
-    if (wasActive) log[severity]({ peer, url }, `lost connection to a member: ${why}`);
-    else log[severity]({ peer, url }, `can't connect to a member: ${why}`);
-    this.#told = told;
+    const summary = `${url ?? ''} ${reason}`;
+    const severity = wasActive || (summary !== this.#lastLogged && !isStarting(failure)) ? 'warn' : 'debug';
+    if (wasActive) log[severity]({ peer, url }, `lost connection to a member: ${reason}`);
+    else log[severity]({ peer, url }, `can't connect to a member: ${reason}`);
+    this.#lastLogged = summary;
   }
 
-  /** Messages sent in the same turn go out in one write. */
+  /** Defers the flush to a microtask, so that messages that are queued together go out in one write. */
   #flushSoon(): void {
-    if (this.#flushDue || this.#blocked || this.#stream === undefined) return;
-    this.#flushDue = true;
+    if (this.#isFlushScheduled || this.#needsDrain || this.#stream === undefined) return;
+    this.#isFlushScheduled = true;
     queueMicrotask(() => {
-      this.#flushDue = false;
+      this.#isFlushScheduled = false;
       this.flush();
     });
   }
 
-  /** Sends what is queued, as far as the peer reads it. */
+  /** Writes queued messages until the queue is empty or the connection signals backpressure. */
   flush(): void {
     const stream = this.#stream;
     const { encoder, limits } = this.#ports;
-    while (stream !== undefined && !stream.isClosed && !this.#blocked && !this.#outbox.isEmpty) {
-      this.#dropping = false;
+    while (stream !== undefined && !stream.isClosed && !this.#needsDrain && !this.#outbox.isEmpty) {
+      this.#isDropping = false;
       const frame = encoder.encode(this.#outbox.take(limits.batchBytes));
-      this.#counts.sentBytes += frame.length;
+      this.#stats.sentBytes += frame.length;
       if (stream.write(frame)) continue;
-      this.#blocked = true;
+      this.#needsDrain = true;
       stream.onceDrained(() => {
         if (stream !== this.#stream) return;
-        this.#blocked = false;
+        this.#needsDrain = false;
         this.#session?.markAlive();
         this.flush();
       });
@@ -264,5 +267,5 @@ export class Link {
 
 /** Whether the failure is normal while a cluster is starting. */
 function isStarting(failure: Error | undefined): boolean {
-  return failure instanceof HandshakeRejectedError && failure.refusal === Refusal.STARTING;
+  return failure instanceof HandshakeRejectedError && failure.reason === Refusal.STARTING;
 }

@@ -10,10 +10,11 @@ import {
 /** A message that can be added to a batch. */
 export interface PreparedMessage {
   readonly message: Message;
-  /** The encoded message without its entries, and these. */
+  /** The encoded message without its entries. */
   readonly head: Buffer;
+  /** The encoded entries, which the messages to several followers share. */
   readonly entries: Buffer;
-  /** Size of both. */
+  /** Total size of `head` and `entries`. */
   readonly bytes: number;
 }
 
@@ -31,19 +32,19 @@ export class MessageEncoder {
     return { message, head, entries, bytes: head.length + entries.length };
   }
 
-  /** All followers mostly get the same entries, one after the other. */
+  /** Caches the last result, because consecutive messages to different followers usually carry the same entries. */
   #encodeEntries(entries: Entry[]): Buffer {
     if (entries.length === 0) return EMPTY;
     const { length } = entries;
     const latest = this.#latest;
-    // An entry never changes, and those between two entries are always the same.
+    // Entries are immutable, and equal first and last entries imply equal entries in between (log matching).
     if (
       latest.entries.length === length &&
       latest.entries[0] === entries[0] &&
       latest.entries[length - 1] === entries[length - 1]
     )
       return latest.encoded;
-    // Joining encoded messages merges their fields, so a message with nothing but entries can follow the head.
+    // Concatenating protobuf messages merges their fields, so a message with only entries can follow the head.
     const encoded = Message.encode({ ...NO_FIELDS, entries }).finish();
     this.#latest = { entries, encoded };
     return encoded;

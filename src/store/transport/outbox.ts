@@ -1,12 +1,10 @@
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import type { PreparedMessage } from './message-encoder.js';
 
-/**
- * Messages waiting for one peer, in two queues: those with entries, and small ones that overtake them. Limited by size.
- */
+/** The bounded queue of messages for one peer. Urgent messages have priority over those that carry entries. */
 export class Outbox {
-  readonly #urgent = new Lane();
-  readonly #bulk = new Lane();
+  readonly #urgent = new MessageQueue();
+  readonly #bulk = new MessageQueue();
   #bytes = 0;
 
   get isEmpty(): boolean {
@@ -17,15 +15,15 @@ export class Outbox {
   push(prepared: PreparedMessage, maxBytes: number): boolean {
     if (this.#bytes + prepared.bytes > maxBytes) return false;
     this.#bytes += prepared.bytes;
-    (overtakes(prepared.message) ? this.#urgent : this.#bulk).push(prepared);
+    (isUrgent(prepared.message) ? this.#urgent : this.#bulk).push(prepared);
     return true;
   }
 
   /** The next messages to send: at least one if there is any, and at most `maxBytes` beyond the first. */
   take(maxBytes: number): PreparedMessage[] {
     const batch: PreparedMessage[] = [];
-    const left = this.#urgent.take(batch, maxBytes);
-    this.#bulk.take(batch, left);
+    const remainingBytes = this.#urgent.take(batch, maxBytes);
+    this.#bulk.take(batch, remainingBytes);
     for (const { bytes } of batch) this.#bytes -= bytes;
     return batch;
   }
@@ -42,11 +40,11 @@ export class Outbox {
  * election. They may arrive before appends that were sent earlier: a heartbeat's commit index never exceeds what its
  * receiver has acknowledged, votes and responses are independent, and raft doesn't require any order.
  */
-export function overtakes({ type }: Message): boolean {
+export function isUrgent({ type }: Message): boolean {
   return type !== MessageType.APP && type !== MessageType.PROP;
 }
 
-class Lane {
+class MessageQueue {
   #queue: PreparedMessage[] = [];
   #next = 0;
 
@@ -60,11 +58,11 @@ class Lane {
 
   /** Moves messages to `batch`, which then contains at least one; returns what is left of `maxBytes`. */
   take(batch: PreparedMessage[], maxBytes: number): number {
-    let left = maxBytes;
+    let remainingBytes = maxBytes;
     for (; this.#next < this.#queue.length; this.#next++) {
       const prepared = this.#queue[this.#next] as PreparedMessage;
-      if (prepared.bytes > left && batch.length > 0) break;
-      left -= prepared.bytes;
+      if (prepared.bytes > remainingBytes && batch.length > 0) break;
+      remainingBytes -= prepared.bytes;
       batch.push(prepared);
     }
     // Release the messages taken: immediately if the queue is empty, otherwise when they are the larger part of it.
@@ -73,7 +71,7 @@ class Lane {
       this.#queue = this.#queue.slice(this.#next);
       this.#next = 0;
     }
-    return left;
+    return remainingBytes;
   }
 
   clear(): void {

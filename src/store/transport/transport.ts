@@ -7,9 +7,9 @@ import { Link, type LinkPorts } from './link.js';
 import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
 import type { IncomingPeerListener, IncomingPeers, Peer, PeerHost, Transport } from './types.js';
 
-const MAX_HINTED_URLS = 16;
+const MAX_ADVERTISED_URLS = 16;
 
-/** Calls a member to which there is no connection. */
+/** Calls a member over a one-off connection. */
 export type CallUrl = (url: string, request: PeerRequest, timeoutMs: number) => Promise<PeerResponse>;
 
 /** A member's connections to the others; each is independent of the rest. */
@@ -20,7 +20,7 @@ export class PeerTransport implements Transport, IncomingPeerListener {
   readonly #incoming: IncomingPeers;
   readonly #links = new Map<bigint, Link>();
   /** The members in #links that aren't in the local configuration, but have sent a hello. */
-  readonly #learned = new Set<bigint>();
+  readonly #unlisted = new Set<bigint>();
   #closed = false;
 
   constructor(options: Omit<LinkPorts, 'host'>, callUrl: CallUrl, incoming: IncomingPeers) {
@@ -29,7 +29,7 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     this.#incoming = incoming;
   }
 
-  /** Connects the member behind this transport; must be called before any other method. */
+  /** Attaches the local member; must be called before any other method. */
   connect(host: PeerHost): void {
     const ports = { ...this.#options, host };
     this.#connected = { ports, snapshots: new OutgoingSnapshots(ports) };
@@ -44,13 +44,13 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     if (this.#closed) return;
     const listed = new Set(peers.map(({ id }) => id));
     for (const id of this.#links.keys()) {
-      if (!listed.has(id) && !this.#learned.has(id)) this.#drop(id);
+      if (!listed.has(id) && !this.#unlisted.has(id)) this.#drop(id);
     }
     for (const peer of peers) {
-      this.#learned.delete(peer.id);
+      this.#unlisted.delete(peer.id);
       const link = this.#links.get(peer.id);
       if (link === undefined) this.#links.set(peer.id, new Link(peer, this.#ports));
-      else link.moveTo(peer.peerUrls);
+      else link.setUrls(peer.peerUrls);
     }
   }
 
@@ -72,10 +72,10 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     if (link === undefined || url === undefined) {
       throw new ConfetdError('unavailable', `member ${formatId(to)} is unknown`);
     }
-    const whole = { ...request, to, hello: request.hello ?? this.#ports.host.hello };
+    const addressed = { ...request, to, hello: request.hello ?? this.#ports.host.hello };
     const { session } = link;
-    if (session === undefined) return await this.#callUrl(url, whole, timeoutMs);
-    return await unaryCall(session, whole, this.#ports.clock, timeoutMs);
+    if (session === undefined) return await this.#callUrl(url, addressed, timeoutMs);
+    return await unaryCall(session, addressed, this.#ports.clock, timeoutMs);
   }
 
   activeSince(id: bigint): number | undefined {
@@ -90,27 +90,27 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     this.#closed = true;
     const links = [...this.#links.values()];
     this.#links.clear();
-    this.#learned.clear();
+    this.#unlisted.clear();
     await Promise.all([this.#connected?.snapshots.close(), ...links.map((link) => link.close())]);
   }
 
   /**
-   * A leader may be a member whose addition hasn't been applied here, because only the leader can send that entry. So
-   * every admitted member can be sent responses.
+   * Opens a link to every admitted peer, even one that isn't in the local configuration. The leader may be such a peer:
+   * this member learns of its addition only from the entries that it sends, and must be able to respond.
    */
   onPeerConnected(hello: Hello): void {
     if (this.#closed) return;
     const { memberId: id, peerUrls } = hello;
     const link = this.#links.get(id);
-    if (link !== undefined) link.hint({ ...hello, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) });
-    else if (this.#learned.size < this.#ports.limits.maxUnlistedPeers && peerUrls.length > 0) {
-      this.#learned.add(id);
-      this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_HINTED_URLS) }, this.#ports));
+    if (link !== undefined) link.onHello({ ...hello, peerUrls: peerUrls.slice(0, MAX_ADVERTISED_URLS) });
+    else if (this.#unlisted.size < this.#ports.limits.maxUnlistedPeers && peerUrls.length > 0) {
+      this.#unlisted.add(id);
+      this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_ADVERTISED_URLS) }, this.#ports));
     }
   }
 
   onPeerDisconnected(id: bigint): void {
-    if (this.#learned.delete(id)) this.#drop(id);
+    if (this.#unlisted.delete(id)) this.#drop(id);
   }
 
   #drop(id: bigint): void {

@@ -5,13 +5,13 @@ import type { Message } from '../../proto/generated/raft.js';
 /** Another member and its addresses. */
 export interface Peer {
   readonly id: bigint;
-  /** Tried in turn. */
+  /** Tried round-robin. */
   readonly peerUrls: readonly string[];
 }
 
 /**
- * The network between members, as a member sees it. The real one uses gRPC (see grpc-network.ts); the simulator's
- * loses, delays, repeats and reorders messages behind the same interface.
+ * The network between members, as a member sees it. The real implementation uses gRPC; the simulator's
+ * drops, delays, duplicates and reorders messages.
  */
 export interface PeerNetwork {
   /**
@@ -41,17 +41,17 @@ export interface Transport {
    * for each SNAP message.
    */
   send(messages: readonly Message[]): void;
-  /** Messages leave at the end of a turn of the event loop. This sends them now, before something that blocks it. */
+  /** Messages are normally sent in a microtask. This sends them now, before an operation that blocks the event loop. */
   flush(): void;
   /** Rejects like {@link PeerNetwork.call}, and with `unavailable` for an unknown member. */
   call(to: bigint, request: PeerRequest, timeoutMs: number): Promise<PeerResponse>;
   /**
-   * Clock.monotonicMs() since which the peer has been connected without interruption; undefined if it isn't connected.
+   * The monotonic time since which the peer has been connected without interruption; undefined if it isn't connected.
    */
   activeSince(id: bigint): number | undefined;
   /** Checks now whether the process that opened a connection as this member still responds on it. */
   isResponsive(id: bigint): Promise<boolean>;
-  /** Discards the queues. */
+  /** Closes all connections and discards queued messages. */
   close(): Promise<void>;
 }
 
@@ -63,7 +63,7 @@ export interface IncomingPeers {
   isResponsive(id: bigint): Promise<boolean>;
 }
 
-/** Is told who opens and loses such connections. */
+/** Is notified when other members connect to this one and disconnect from it. */
 export interface IncomingPeerListener {
   /** A peer was admitted. */
   onPeerConnected(hello: Hello): void;
@@ -71,19 +71,19 @@ export interface IncomingPeerListener {
   onPeerDisconnected(id: bigint): void;
 }
 
-/** A copy of the state that is being sent (store/'s BackendCopy). */
+/** A copy of the state that is being sent; mvcc's `BackendCopy` implements this. */
 export interface OutgoingSnapshot {
   readonly bytes: number;
   /** Can be read only once. A chunk is overwritten when the next one is requested. */
   chunks(): AsyncIterable<Buffer>;
   /**
    * Frees the copy's resources; must be called however reading ended. Removing the copy delays other users of the disk,
-   * so callers that aren't in a hurry pass `rest`, which pauses between steps.
+   * so callers that can wait pass `pause`, which is called between steps.
    */
-  close(rest?: Delay): Promise<void>;
+  close(pause?: Delay): Promise<void>;
 }
 
-/** The member behind a transport, which handles everything that arrives. Methods don't throw unless documented. */
+/** The local member, which handles everything that a transport receives. Methods don't throw unless documented. */
 export interface PeerHost {
   /** A member's name for the log, or its ID. */
   memberName(id: bigint): string;
@@ -96,25 +96,25 @@ export interface PeerHost {
    */
   admit(hello: Hello): Promise<Refusal>;
   /**
-   * A peer has refused this member. If the reason is that its data directory can't be used, this member stops;
-   * otherwise it retries.
+   * A peer has rejected this member's hello. The member stops if the reason is that its data directory can't be used;
+   * otherwise the transport retries.
    */
-  onRejected(by: bigint, refusal: Refusal): void;
+  onRejected(by: bigint, reason: Refusal): void;
   /** Raft messages from an admitted peer, in the order of its stream. */
   receive(messages: readonly Message[]): void;
   /** Messages to this member may have been lost. */
   unreachable(id: bigint): void;
-  /** The result of a transfer. */
+  /** Reports the result of a snapshot transfer. */
   snapshotSent(to: bigint, succeeded: boolean): void;
   /** Creates a copy of the state for a slow member; the transport closes it. Rejects if no copy can be made. */
   openSnapshot(): Promise<OutgoingSnapshot>;
   /**
    * Receives the state from a leader: `message` is its SNAP message, `chunks` the copy. `chunks` throws if the stream
-   * is cut off or its digest doesn't match; nothing is kept in that case. Resolves once the state has been stored
+   * is truncated or its digest doesn't match; nothing is kept in that case. Resolves once the state has been stored
    * durably and raft has been notified; rejects otherwise. Only one at a time: a second one supersedes the first, which
    * rejects.
    */
   receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void>;
-  /** Handles a call from an admitted peer; errors are in the response. Anyone may ask for `describe`. */
+  /** Handles a call from an admitted peer; errors are in the response. `describe` needs no admission. */
   handleCall(request: PeerRequest): Promise<PeerResponse>;
 }

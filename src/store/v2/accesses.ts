@@ -7,17 +7,20 @@ interface Node {
   readonly path: ByteString;
 }
 
-/** A read or a watch of a single node. */
+/** The access needed to read or watch a single node. */
 export function nodeAccesses({ path }: Node): readonly KeyAccess[] {
   return [{ key: path, end: '', access: 'read' }];
 }
 
-/** A read or a watch of a node and everything below it. */
+/** The accesses needed to read or watch a node and everything below it. */
 export function treeAccesses({ path }: Node): readonly KeyAccess[] {
   return [...nodeAccesses({ path }), { key: subtreePrefix(path), end: subtreeEnd(path), access: 'read' }];
 }
 
-/** A change also reads: its response contains the previous value, and a failed comparison the current one. */
+/**
+ * The accesses needed for a change. They include reads: the response contains the previous value, and a failed
+ * comparison the current one.
+ */
 export function changeAccesses(request: V2Request): readonly KeyAccess[] {
   const path = toByteString(request.path);
   const node = { key: path, end: '' };
@@ -25,7 +28,7 @@ export function changeAccesses(request: V2Request): readonly KeyAccess[] {
   const ranges =
     request.kind === V2Request_Kind.CREATE_IN_ORDER
       ? [below]
-      : mayConcernDirectory(request)
+      : mayAffectDirectory(request)
         ? [node, below]
         : [node];
   return ranges.flatMap((range) => [
@@ -34,7 +37,7 @@ export function changeAccesses(request: V2Request): readonly KeyAccess[] {
   ]);
 }
 
-/** A TTL without a value may be for a directory; at its end, everything below is deleted. */
-function mayConcernDirectory({ dir, recursive, prevExist, value, ttl }: V2Request): boolean {
+/** A TTL without a value may be for a directory; when it expires, everything below is deleted. */
+function mayAffectDirectory({ dir, recursive, prevExist, value, ttl }: V2Request): boolean {
   return dir || recursive || (prevExist === true && value.length === 0 && ttl !== undefined);
 }

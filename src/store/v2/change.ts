@@ -1,10 +1,13 @@
-import type { Sliced } from '../../lib/index.js';
-import { type ByteString, byteStringToUtf8, toByteString, unreachable } from '../../lib/index.js';
+import {
+  type ByteString,
+  byteStringToUtf8,
+  type Sliced,
+  toByteString,
+  unreachable,
+} from '../../lib/index.js';
 import { type V2Request, V2Request_Kind } from '../../proto/generated/member.js';
-import type { ReadView } from '../mvcc/index.js';
-import { checkKey } from '../mvcc/index.js';
+import { checkKey, type ReadView } from '../mvcc/index.js';
 import { deleteNode } from './delete.js';
-import { getDirectory, putDirectory } from './directories.js';
 import { V2Error } from './errors.js';
 import { toRecord } from './events.js';
 import {
@@ -12,9 +15,11 @@ import {
   type FoundFile,
   type FoundNode,
   findNode,
+  getDirectory,
   isEmpty,
   nodeLease,
   pathError,
+  putDirectory,
   requireNode,
   toNode,
   withExpiry,
@@ -58,7 +63,7 @@ function createdPath(txn: ReadView, { kind }: V2Request, path: ByteString): Byte
 
 function* create(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  refuseRoot(txn, path);
+  rejectRoot(txn, path);
   const parents = yield* missingParents(txn, path);
   if ((yield* findNode(txn, path)) !== undefined) throw pathError(txn, 105, path);
   return write(context, request, { action: 'create', path, parents });
@@ -67,7 +72,7 @@ function* create(context: V2Context, request: V2Request, path: ByteString): Slic
 /** Creates a node, replacing a file if there is one. */
 function* set(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  refuseRoot(txn, path);
+  rejectRoot(txn, path);
   const previous = request.refresh ? yield* requireNode(txn, path) : yield* findNode(txn, path);
   const parents = yield* missingParents(txn, path);
   if (previous?.isDirectory === true) throw pathError(txn, 102, path);
@@ -77,7 +82,7 @@ function* set(context: V2Context, request: V2Request, path: ByteString): Sliced<
 /** Changes the value and TTL of a file, or the TTL of a directory. */
 function* update(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  refuseRoot(txn, path);
+  rejectRoot(txn, path);
   const previous = yield* requireNode(txn, path);
   if (previous.isDirectory && request.value.length > 0) throw pathError(txn, 102, path);
   const parents = yield* missingParents(txn, path);
@@ -86,7 +91,7 @@ function* update(context: V2Context, request: V2Request, path: ByteString): Slic
 
 function* compareAndSwap(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  refuseRoot(txn, path);
+  rejectRoot(txn, path);
   const previous = yield* requireMatch(txn, request, path);
   const parents = yield* missingParents(txn, path);
   return write(context, request, { action: 'compareAndSwap', path, parents, previous });
@@ -94,7 +99,7 @@ function* compareAndSwap(context: V2Context, request: V2Request, path: ByteStrin
 
 function* remove(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  refuseRoot(txn, path);
+  rejectRoot(txn, path);
   const node = yield* requireNode(txn, path);
   if (node.isDirectory && !request.recursive) {
     if (!request.dir) throw pathError(txn, 102, path);
@@ -103,7 +108,7 @@ function* remove(context: V2Context, request: V2Request, path: ByteString): Slic
   return yield* deleteNode(context, node, 'delete', request.recursive);
 }
 
-function refuseRoot(txn: ReadView, path: ByteString): void {
+function rejectRoot(txn: ReadView, path: ByteString): void {
   if (path === ROOT) throw pathError(txn, 107, ROOT);
 }
 
@@ -115,14 +120,14 @@ function* requireMatch(txn: ReadView, request: V2Request, path: ByteString): Sli
   const { prevValue, prevIndex } = request;
   const causes: string[] = [];
   if (prevValue !== undefined && prevValue.length > 0 && !value.equals(prevValue)) {
-    causes.push(`[${textOf(prevValue)} != ${textOf(value)}]`);
+    causes.push(`[${decodeUtf8(prevValue)} != ${decodeUtf8(value)}]`);
   }
   if (prevIndex > 0 && prevIndex !== modRevision) causes.push(`[${prevIndex} != ${modRevision}]`);
   if (causes.length > 0) throw new V2Error(101, causes.join(' '), txn.revision);
   return node;
 }
 
-function textOf(value: Buffer): string {
+function decodeUtf8(value: Buffer): string {
   return byteStringToUtf8(toByteString(value));
 }
 
@@ -138,9 +143,9 @@ interface Parent {
 function* missingParents(txn: ReadView, path: ByteString): Sliced<Parent[]> {
   const rows = txn.table('directories');
   const parents = ancestorPaths(path);
-  const known = parents.findLastIndex((parent) => getDirectory(rows, parent) !== undefined);
+  const lastStored = parents.findLastIndex((parent) => getDirectory(rows, parent) !== undefined);
   const missing: Parent[] = [];
-  for (const parent of parents.slice(known + 1)) {
+  for (const parent of parents.slice(lastStored + 1)) {
     const node = yield* findNode(txn, parent);
     if (node?.isDirectory === false) throw pathError(txn, 104, parent);
     missing.push({ path: parent, created: node?.created ?? txn.revision + 1 });
@@ -148,7 +153,7 @@ function* missingParents(txn: ReadView, path: ByteString): Sliced<Parent[]> {
   return missing;
 }
 
-interface Write {
+interface NodeWrite {
   readonly action: V2Action;
   readonly path: ByteString;
   /** The directories to create first. */
@@ -156,8 +161,12 @@ interface Write {
   readonly previous?: FoundNode | undefined;
 }
 
-/** Writes a node. Nothing can be refused any more, except a path that is too long. */
-function write(context: V2Context, request: V2Request, { action, path, parents, previous }: Write): V2Event {
+/** Writes a node. All checks have passed, except that of the path's length. */
+function write(
+  context: V2Context,
+  request: V2Request,
+  { action, path, parents, previous }: NodeWrite,
+): V2Event {
   const { txn, lessor } = context;
   checkKey(path);
   const index = txn.revision + 1;
@@ -168,7 +177,7 @@ function write(context: V2Context, request: V2Request, { action, path, parents, 
   if (previous !== undefined) lessor.endTtl(txn, nodeLease(previous));
   const lease = request.ttl === undefined ? 0n : lessor.grantTtl(txn, index, path, request.ttl);
 
-  // `dir` says what to create. An update or a swap changes what is there.
+  // `dir` selects the kind of a new node. An update or a swap keeps the kind of the existing node.
   const replaces = action === 'set' || action === 'create';
   const isDirectory = replaces ? request.dir : previous?.isDirectory === true;
   let node: V2Node;

@@ -1,9 +1,8 @@
 import type { ByteString, Sliced } from '../../lib/index.js';
 import { ttlNodePath } from '../lease/index.js';
 import { scanChunks } from '../mvcc/index.js';
-import { getDirectory } from './directories.js';
 import { toRecord } from './events.js';
-import { deletedFile, directoryNode, type FoundNode, toNode } from './nodes.js';
+import { deletedFile, directoryNode, type FoundNode, getDirectory, toNode } from './nodes.js';
 import { subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Action, V2Context, V2Event } from './types.js';
 
@@ -59,14 +58,15 @@ function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<v
   }
 }
 
-/** Applies the end of a node's TTL: deletes the node, a directory with its contents, unless the TTL was replaced. */
+/** Applies the expiry of a node's TTL: deletes the node, a directory with its contents, unless the TTL was replaced. */
 export function* expireNode(context: V2Context, lease: bigint): Sliced<void> {
   const { txn, lessor } = context;
   const path = ttlNodePath(txn.table('leases'), lease);
-  // The node was changed or deleted after the leader had decided that its time was over.
+  // The node was changed or deleted after the leader had proposed its expiry.
   if (path === undefined) return;
   if (path === '') {
-    // etcd has rewritten the lease and dropped the path, which it doesn't know. The key is still attached.
+    // The state has passed through etcd (as a snapshot), which rewrote the lease without its path. The key is still
+    // attached.
     yield* lessor.revoke(txn, lease);
     return;
   }
@@ -77,7 +77,7 @@ export function* expireNode(context: V2Context, lease: bigint): Sliced<void> {
   } else if (kv?.lease === lease) {
     yield* deleteNode(context, { path, isDirectory: false, kv }, 'expire');
   } else {
-    // etcd has changed or deleted the key in a database that it was given, and kept the lease.
+    // The state has passed through etcd, which changed or deleted the key but kept the lease.
     yield* lessor.revoke(txn, lease);
   }
 }

@@ -1,6 +1,6 @@
 import { ConfetdError, type ErrorCode } from '../../lib/index.js';
 
-/** etcd's v2 error codes that the state decides, with their messages and the nearest general code. */
+/** The v2 error codes that depend on the state, each with the closest general code and etcd's message. */
 const V2_ERRORS = {
   100: ['not_found', 'Key not found'],
   101: ['failed_precondition', 'Compare failed'],
@@ -14,12 +14,12 @@ const V2_ERRORS = {
 
 export type V2ErrorCode = keyof typeof V2_ERRORS;
 
-/** A refusal as etcd's v2 API words it. */
+/** An error of etcd's v2 API. */
 export class V2Error extends ConfetdError {
   readonly errorCode: V2ErrorCode;
-  /** Such as the path, or `[1 != 13]`. */
+  /** The `cause` of etcd's response, such as the path or `[1 != 13]`. */
   readonly reason: string;
-  /** The store's revision when the request was refused. */
+  /** The store's revision when the request was rejected. */
   readonly index: number;
 
   constructor(errorCode: V2ErrorCode, reason: string, index: number) {

@@ -7,23 +7,23 @@ import type { V2Action, V2Event, V2Node } from './types.js';
 
 /** Translates events for watchers. Watchers of the same path receive the same object. */
 export class EventTranslator {
-  #last: { readonly from: StoreEvent; readonly event: V2Event | undefined } | undefined;
+  #last: { readonly source: StoreEvent; readonly event: V2Event | undefined } | undefined;
 
   /** Undefined if the v2 API doesn't show the event. */
-  translate(from: StoreEvent, revision: number): V2Event | undefined {
-    if (this.#last?.from !== from) this.#last = { from, event: toEvent(from, revision) };
+  translate(source: StoreEvent, revision: number): V2Event | undefined {
+    if (this.#last?.source !== source) this.#last = { source, event: toEvent(source, revision) };
     return this.#last.event;
   }
 }
 
 function toEvent(event: StoreEvent, revision: number): V2Event | undefined {
   const { v2, kv } = event;
-  if (v2 === undefined) return isValidPath(kv.key) ? fromKeys(event, revision) : undefined;
+  if (v2 === undefined) return isValidPath(kv.key) ? fromV3Event(event, revision) : undefined;
   return v2.refresh ? undefined : fromRecord(event, v2, revision);
 }
 
 /** A change of one key that was made through the v3 API. */
-function fromKeys(event: StoreEvent, index: number): V2Event {
+function fromV3Event(event: StoreEvent, index: number): V2Event {
   const { type, kv, expired } = event;
   const before = event.previous();
   const previous = before === undefined ? {} : { previous: fileNode(before) };
@@ -57,7 +57,7 @@ function fromRecord(event: StoreEvent, record: V2Record, index: number): V2Event
   };
 }
 
-/** What the store's history needs in order to show an event again. */
+/** The record from which the event can be reconstructed for watchers of the history. */
 export function toRecord({ action, node, previous }: V2Event, refresh = false): V2Record {
   return {
     action,

@@ -1,15 +1,16 @@
 import type { ByteString, Sliced } from '../../lib/index.js';
 import { StoredDirectory } from '../../proto/generated/store.js';
-import type { KeyValue, ReadView } from '../mvcc/index.js';
-import { rangeQuery } from '../mvcc/index.js';
+import { type KeyValue, type ReadView, rangeQuery } from '../mvcc/index.js';
 import { type FoundDirectory, pathError, requireNode, toNode } from './nodes.js';
 import { isHiddenName, isValidPath, isValidUtf8, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Event, V2Node } from './types.js';
 
-/** Rows read at once: few if most are skipped because they are below a directory that isn't listed itself. */
-const FEWEST_ROWS = 8;
-const MOST_ROWS = 250;
-/** The work of turning an entry into a node, in rows. */
+/**
+ * Rows per read. The number shrinks while most rows are skipped because they are below a directory that isn't listed.
+ */
+const MIN_CHUNK_ROWS = 8;
+const MAX_CHUNK_ROWS = 250;
+/** The cost of converting an entry to a node, in rows. */
 const NODE_ROWS = 0.5;
 
 /**
@@ -32,13 +33,13 @@ export function* listDirectory(view: ReadView, path: ByteString, recursive: bool
   return yield* toNodes(view, tree.root, recursive);
 }
 
-interface Part<T> {
+interface Page<T> {
   readonly rows: readonly T[];
   /** Where to continue; undefined at the end. */
   readonly next: ByteString | undefined;
 }
 
-interface DirectoryAt extends StoredDirectory {
+interface DirectoryRow extends StoredDirectory {
   readonly key: ByteString;
 }
 
@@ -47,7 +48,7 @@ function* readKeys(
   path: ByteString,
   start: ByteString,
   limit: number,
-): Sliced<Part<KeyValue>> {
+): Sliced<Page<KeyValue>> {
   const query = rangeQuery({ key: start, end: subtreeEnd(path) }, { limit, skipCount: true });
   const { kvs, more } = yield* view.range(query);
   return { rows: kvs, next: more ? `${kvs.at(-1)?.key}\0` : undefined };
@@ -58,10 +59,10 @@ function* readDirectories(
   path: ByteString,
   start: ByteString,
   limit: number,
-): Sliced<Part<DirectoryAt>> {
+): Sliced<Page<DirectoryRow>> {
   const table = view.table('directories');
   const { rows, resumeAfter } = table.chunk({ start, end: subtreeEnd(path), limit });
-  const directories: DirectoryAt[] = [];
+  const directories: DirectoryRow[] = [];
   for (const { key, value } of rows) {
     const row = StoredDirectory.decode(value);
     if (row.created <= view.revision) directories.push({ key, ...row });
@@ -73,18 +74,18 @@ function* readDirectories(
 /** Reads everything below a directory. `add` may return a later key at which to continue. */
 function* scan<T extends { readonly key: ByteString }>(
   path: ByteString,
-  read: (start: ByteString, limit: number) => Sliced<Part<T>>,
+  read: (start: ByteString, limit: number) => Sliced<Page<T>>,
   add: (row: T) => ByteString | undefined,
 ): Sliced<void> {
-  let limit = FEWEST_ROWS;
+  let limit = MIN_CHUNK_ROWS;
   let skipTo = '';
   let start: ByteString | undefined = subtreePrefix(path);
   while (start !== undefined) {
-    const part: Part<T> = yield* read(start, limit);
-    const { rows, next } = part;
+    const page: Page<T> = yield* read(start, limit);
+    const { rows, next } = page;
     for (const row of rows) if (row.key >= skipTo) skipTo = add(row) ?? '';
     const skips: boolean = next !== undefined && skipTo > next;
-    limit = skips ? Math.max(limit >> 1, FEWEST_ROWS) : Math.min(2 * limit, MOST_ROWS);
+    limit = skips ? Math.max(limit >> 1, MIN_CHUNK_ROWS) : Math.min(2 * limit, MAX_CHUNK_ROWS);
     start = skips ? skipTo : next;
   }
 }
@@ -116,11 +117,14 @@ class Branch implements FoundDirectory {
   }
 }
 
-/** What a listing shows. */
+/** Builds the tree of a listing from rows in key order. */
 class Tree {
   readonly root: Branch;
   readonly #recursive: boolean;
-  /** Contains the last entry. The next one is near it, so deep paths aren't followed from the root each time. */
+  /**
+   * The directory of the last entry. The next entry is usually near it, so deep paths aren't walked from the root each
+   * time.
+   */
   #last: Branch;
 
   constructor(path: ByteString, recursive: boolean) {
@@ -136,8 +140,8 @@ class Tree {
     return this.#add(kv.key, kv.createRevision, (parent) => parent.files.push(kv));
   }
 
-  /** The same for a directory with a row. */
-  addDirectory({ key, created, lease }: DirectoryAt): ByteString | undefined {
+  /** Like {@link addFile}, for a directory that has a row. */
+  addDirectory({ key, created, lease }: DirectoryRow): ByteString | undefined {
     return this.#add(key, created, (parent) => {
       const branch = parent.directory(key, created);
       branch.created = created;

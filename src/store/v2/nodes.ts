@@ -1,9 +1,15 @@
-import type { Sliced } from '../../lib/index.js';
-import { type ByteString, byteStringToUtf8 } from '../../lib/index.js';
+import { type ByteString, byteStringToUtf8, type Sliced } from '../../lib/index.js';
+import { StoredDirectory } from '../../proto/generated/store.js';
 import { nodeExpiry } from '../lease/index.js';
-import type { KeyValue, ReadView } from '../mvcc/index.js';
-import { keyFits, rangeQuery, scanChunks } from '../mvcc/index.js';
-import { getDirectory } from './directories.js';
+import {
+  type KeyValue,
+  keyFits,
+  type ReadView,
+  type RowAccess,
+  type RowReads,
+  rangeQuery,
+  scanChunks,
+} from '../mvcc/index.js';
 import { V2Error, type V2ErrorCode } from './errors.js';
 import { ancestorPaths, ROOT, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
 import type { V2Node } from './types.js';
@@ -117,7 +123,20 @@ export function directoryNode(path: ByteString, created: number, modified = crea
   return { path, isDirectory: true, createdIndex: created, modifiedIndex: modified };
 }
 
-/** Undefined or 0 for a node without a TTL. */
+/** Adds the expiry time to a node; `expiresAtMs` is undefined or 0 if it has no TTL. */
 export function withExpiry(node: V2Node, expiresAtMs: number | undefined): V2Node {
   return expiresAtMs === undefined || expiresAtMs === 0 ? node : { ...node, expiresAtMs };
+}
+
+export function getDirectory(rows: Pick<RowReads, 'get'>, path: ByteString): StoredDirectory | undefined {
+  const row = rows.get(path);
+  return row === undefined ? undefined : StoredDirectory.decode(row);
+}
+
+export function putDirectory(
+  rows: Pick<RowAccess, 'put'>,
+  path: ByteString,
+  directory: StoredDirectory,
+): void {
+  rows.put(path, StoredDirectory.encode(directory).finish());
 }

@@ -6,10 +6,10 @@ export const ROOT: ByteString = '/';
 /** Follows '/' in byte order: the range ['/a/', '/a0') contains everything below '/a'. */
 const AFTER_SLASH = '0';
 
-/** Unlike other bytes, these need no decoding to be recognized as UTF-8. */
+/** A fast path: ASCII is valid UTF-8. */
 const ASCII = /^[\0-\x7f]*$/;
 
-/** What every path below a directory begins with. */
+/** The prefix of every path below a directory. */
 export function subtreePrefix(directory: ByteString): ByteString {
   return directory === ROOT ? ROOT : `${directory}/`;
 }
@@ -50,8 +50,8 @@ export function isHiddenFrom(watched: ByteString, path: ByteString): boolean {
 }
 
 /**
- * Undefined if a key is a clean path. Otherwise the key at which a scan can continue: all keys before it are unclean as
- * well.
+ * Undefined if a key is a clean path (as by Go's `path.Clean`). Otherwise the key at which a scan can continue, because
+ * the keys up to it aren't clean either.
  */
 export function skipUnclean(key: ByteString): ByteString | undefined {
   const match = UNCLEAN.exec(key);

@@ -1,20 +1,20 @@
 import type { V2Action, V2ActionCounts } from './types.js';
 
-/** Counts what was done through the v2 API since the member's start. */
+/** Counts the successes and failures of v2 actions since the member started. */
 export class V2Stats {
-  readonly #outcomes = new Map<V2Action, { succeeded: number; failed: number }>();
+  readonly #counts = new Map<V2Action, { succeeded: number; failed: number }>();
 
   get counts(): V2ActionCounts {
-    return this.#outcomes;
+    return this.#counts;
   }
 
   record(action: V2Action, succeeded: boolean): void {
-    let outcome = this.#outcomes.get(action);
-    if (outcome === undefined) {
-      outcome = { succeeded: 0, failed: 0 };
-      this.#outcomes.set(action, outcome);
+    let count = this.#counts.get(action);
+    if (count === undefined) {
+      count = { succeeded: 0, failed: 0 };
+      this.#counts.set(action, count);
     }
-    if (succeeded) outcome.succeeded++;
-    else outcome.failed++;
+    if (succeeded) count.succeeded++;
+    else count.failed++;
   }
 }

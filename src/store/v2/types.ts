@@ -16,7 +16,7 @@ export interface V2Node {
   readonly modifiedIndex: number;
   /** Unix time in milliseconds; undefined if the node doesn't expire. */
   readonly expiresAtMs?: number;
-  /** What a directory contains, sorted by path and without hidden nodes; undefined if it wasn't listed. */
+  /** A directory's children, sorted by path and without hidden nodes; undefined if it wasn't listed. */
   readonly nodes?: readonly V2Node[];
 }
 
@@ -39,7 +39,7 @@ export interface V2Event {
   readonly node: V2Node;
   /** The node before the change; undefined if there was none or its version was compacted. */
   readonly previous?: V2Node;
-  /** The store's revision when the request was answered (header X-Etcd-Index); for a watcher, the event's revision. */
+  /** The store's revision at the time of the response (header X-Etcd-Index); for a watcher, the event's revision. */
   readonly index: number;
 }
 
@@ -47,7 +47,7 @@ export interface V2Query {
   readonly path: ByteString;
   /** Lists everything below the directory, not only its children. */
   readonly recursive: boolean;
-  /** Waits until this member is as new as the cluster was when asked. */
+  /** Makes the read linearizable. */
   readonly quorum: boolean;
 }
 
@@ -73,13 +73,13 @@ export interface V2WatchSink {
 
 /**
  * etcd's v2 keys API as a member serves it, on the same keys as v3. Failures are {@link V2Error}s, or ConfetdErrors
- * where the cluster can't answer.
+ * if the cluster is unavailable.
  */
 export interface V2Keys {
   get(query: V2Query): Promise<V2Event>;
   change(request: V2Request, author?: Author): Promise<V2Event>;
   watch(spec: V2WatchSpec, sink: V2WatchSink): Watcher;
-  /** Since the member's start. Changes count on every member, reads on the one that served them. */
+  /** Counts since the member started. A change counts on every member, a read only on the member that served it. */
   readonly counts: V2ActionCounts;
 }
 

@@ -6,16 +6,16 @@ import type { V2WatchSink, V2WatchSpec } from './types.js';
 
 /** Watches a path in the store's history and delivers one event at a time. */
 export class NodeWatcher implements Watcher, WatchSink {
-  readonly #events: EventTranslator;
+  readonly #translator: EventTranslator;
   readonly #spec: V2WatchSpec;
   readonly #sink: V2WatchSink;
   readonly #watcher: Watcher;
-  /** The rest of a revision of which the sink has accepted a part. */
-  #rest: { readonly batch: WatchBatch; readonly from: number } | undefined;
+  /** The undelivered remainder of a revision during which the sink asked to pause. */
+  #pending: { readonly batch: WatchBatch; readonly from: number } | undefined;
   #cancelled = false;
 
   constructor(store: Store, events: EventTranslator, spec: V2WatchSpec, sink: V2WatchSink) {
-    this.#events = events;
+    this.#translator = events;
     this.#spec = spec;
     this.#sink = sink;
     const key = subtreePrefix(spec.path);
@@ -24,44 +24,46 @@ export class NodeWatcher implements Watcher, WatchSink {
   }
 
   get synced(): boolean {
-    return this.#rest === undefined && this.#watcher.synced;
+    return this.#pending === undefined && this.#watcher.synced;
   }
 
   get position(): number {
-    return this.#rest?.batch.revision ?? this.#watcher.position;
+    return this.#pending?.batch.revision ?? this.#watcher.position;
   }
 
   resume(): void {
-    const rest = this.#rest;
-    this.#rest = undefined;
-    if (rest === undefined || this.#tell(rest.batch, rest.from)) this.#watcher.resume();
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending === undefined || this.#deliverFrom(pending.batch, pending.from)) this.#watcher.resume();
   }
 
   cancel(): void {
     this.#cancelled = true;
-    this.#rest = undefined;
+    this.#pending = undefined;
     this.#watcher.cancel();
   }
 
   deliver(batch: WatchBatch): boolean {
-    return this.#tell(batch, 0);
+    return this.#deliverFrom(batch, 0);
   }
 
   compacted(compactRevision: number): void {
     this.#sink.compacted(compactRevision);
   }
 
-  /** Returns whether the sink wants more. */
-  #tell(batch: WatchBatch, from: number): boolean {
+  /**
+   * Delivers the events from position `from` on. Returns false if the sink asked to pause or the watch was cancelled.
+   */
+  #deliverFrom(batch: WatchBatch, from: number): boolean {
     const { revision, events } = batch;
     for (let at = from; at < events.length; at++) {
       const source = events[at] as StoreEvent;
-      const event = this.#events.translate(source, revision);
+      const event = this.#translator.translate(source, revision);
       if (event === undefined || isHiddenFrom(this.#spec.path, event.node.path)) continue;
       const wantsMore = this.#sink.deliver(event);
       if (this.#cancelled) return false;
       if (wantsMore) continue;
-      if (at + 1 < events.length) this.#rest = { batch, from: at + 1 };
+      if (at + 1 < events.length) this.#pending = { batch, from: at + 1 };
       return false;
     }
     return true;

@@ -7,9 +7,9 @@ import { RecordType } from './record.js';
 /** Upper bound for what a frame adds to its data: length field, record and entry fields, padding. */
 export const FRAME_OVERHEAD = 64;
 
-const FIRST_BYTES = 256 * 1024;
+const INITIAL_BUFFER_BYTES = 256 * 1024;
 /** A buffer that grew beyond this size for one huge batch is released after it. */
-const KEPT_BYTES = 8 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 8 * 1024 * 1024;
 /** Maximum size of the crc field, tag and varint. */
 const CRC_FIELD_BYTES = 6;
 
@@ -19,7 +19,7 @@ const CRC_FIELD_BYTES = 6;
  * and copies each entry three times.
  */
 export class Encoder {
-  #buffer = Buffer.allocUnsafe(FIRST_BYTES);
+  #buffer = Buffer.allocUnsafe(INITIAL_BUFFER_BYTES);
   #length = 0;
   /** The CRC over all data encoded so far, in this batch and earlier ones. */
   #crc: number;
@@ -41,7 +41,7 @@ export class Encoder {
   /** Discards the batch; the CRC continues. */
   reset(): void {
     this.#length = 0;
-    if (this.#buffer.length > KEPT_BYTES) this.#buffer = Buffer.allocUnsafe(FIRST_BYTES);
+    if (this.#buffer.length > MAX_RETAINED_BYTES) this.#buffer = Buffer.allocUnsafe(INITIAL_BUFFER_BYTES);
   }
 
   /** Starts a segment: its CRC continues from the last one's. */

@@ -4,7 +4,7 @@ import { TermRuns } from './term-runs.js';
 
 /** Frames start at multiples of 8 bytes, so 32-bit offsets in this unit can address 32 GiB of a segment. */
 const UNIT_BYTES = 8;
-const FIRST_CAPACITY = 64;
+const INITIAL_CAPACITY = 64;
 
 /** The location of a record: bytes [offset, end) of the segment with this sequence number. */
 export interface RecordLocation {
@@ -33,7 +33,7 @@ class SegmentEntries {
   seed: number;
   end = 0;
   count = 0;
-  #offsets = new Uint32Array(FIRST_CAPACITY);
+  #offsets = new Uint32Array(INITIAL_CAPACITY);
 
   constructor(sequence: number, first: number, seed: number) {
     this.sequence = sequence;
@@ -118,13 +118,13 @@ export class EntryIndex {
     return index >= this.#base && index <= this.#last ? this.#terms.at(index) : undefined;
   }
 
-  /** An entry was written at `place`; its index is at most `lastIndex` + 1. */
-  add(index: number, term: number, place: RecordLocation): void {
+  /** An entry was written at `location`; its index is at most `lastIndex` + 1. */
+  add(index: number, term: number, location: RecordLocation): void {
     assert(index <= this.#last + 1, `entry ${index} follows entry ${this.#last}`);
     if (index <= this.#last) this.#truncate(index);
     this.#last = index;
     this.#terms.push(index, term);
-    this.#tail(index, place.sequence).push(place);
+    this.#tail(index, location.sequence).push(location);
   }
 
   #truncate(index: number): void {
@@ -183,17 +183,17 @@ export class EntryIndex {
       `entries ${low} to ${high - 1} of a log of ${this.firstIndex} to ${this.#last}`,
     );
     const extents: Extent[] = [];
-    let room = maxBytes;
+    let remainingBytes = maxBytes;
     let next = low;
     for (const segment of this.#segments) {
       if (segment.next <= next) continue;
       const until = Math.min(high, segment.next);
       const from = segment.offsetOf(next);
       let to = extents.length === 0 ? next + 1 : next;
-      while (to < until && segment.endOf(to) - from <= room) to++;
+      while (to < until && segment.endOf(to) - from <= remainingBytes) to++;
       if (to === next) break;
       extents.push(segment.extent(next, to));
-      room -= segment.endOf(to - 1) - from;
+      remainingBytes -= segment.endOf(to - 1) - from;
       next = to;
       if (to < segment.next || to === high) break;
     }

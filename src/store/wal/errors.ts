@@ -4,10 +4,10 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
  * For a record that is missing or was damaged after it was written: truncating the log there would lose acknowledged
  * entries.
  */
-export function corruptError(path: string, offset: number, what: string): ConfetdError {
+export function corruptError(path: string, offset: number, description: string): ConfetdError {
   return new ConfetdError(
     'wal_corrupt',
-    `${path}: bad record at byte ${offset}: ${what}; the entries from there on can't be trusted, and nothing was ` +
+    `${path}: bad record at byte ${offset}: ${description}; the entries from there on can't be trusted, and nothing was ` +
       'changed: restore the data directory from a backup, or remove this member from its cluster and add it again ' +
       'with an empty directory',
   );
@@ -17,7 +17,7 @@ export function corruptError(path: string, offset: number, what: string): Confet
 export function writeError(path: string, cause: unknown): ConfetdError {
   return new ConfetdError(
     'disk',
-    `${path}: writing the log failed (${messageOf(cause)}), and what reached the disk is unknown: check the disk ` +
+    `${path}: writing the log failed (${messageOf(cause)}), and description reached the disk is unknown: check the disk ` +
       'that holds the data directory, then start confetd again',
     { cause },
   );

@@ -1,4 +1,13 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The write-ahead log of raft's entries, hard state and snapshot markers, in etcd's file format.
+ *
+ * When an append completes, it survives a power loss. On opening, a torn tail that an interrupted write can explain is
+ * truncated; any other damage fails with `wal_corrupt`, because dropping it could lose acknowledged entries. After a
+ * failed write or sync the log accepts nothing more. Segments are preallocated, so a full disk delays an append but
+ * never tears one.
+ *
+ * Start with `wal.ts`, then `recovery.ts`. `frame.ts` and `record.ts` describe the format.
+ */
 
 export { SEGMENT_BYTES } from './segment.js';
 export type { WalContents, WalOptions } from './types.js';

@@ -1,16 +1,14 @@
-import { systemCode } from '../../lib/index.js';
-import type { Disk } from '../../lib/io/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, systemCode } from '../../lib/index.js';
+import { type Clock, type Disk, sleep } from '../../lib/io/index.js';
 import { closedError } from './errors.js';
-import { type PreallocatedFile, preallocateFile } from './stage.js';
+import { type PreallocatedFile, preallocateFile } from './segment-file.js';
 import type { WalOptions } from './types.js';
 
-const FIRST_RETRY_MS = 100;
-const LAST_RETRY_MS = 5_000;
+const DISK_FULL_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 
 /**
  * Prepares the next segment while the current one fills up, so that no batch has to wait for it. If the disk is full,
- * it retries with increasing pauses until there is space or the log is closed; no records are lost meanwhile.
+ * it retries with backoff until there is space or the log is closed; no records are lost meanwhile.
  *
  * The file keeps a temporary name until the log moves on to it, because a segment's name contains the index of its
  * first entry, which isn't known earlier.
@@ -20,8 +18,8 @@ export class Preallocator {
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #onDiskFull: WalOptions['onDiskFull'];
-  #stage: Promise<PreallocatedFile> | undefined;
-  #full = false;
+  #next: Promise<PreallocatedFile> | undefined;
+  #isDiskFull = false;
   readonly #closing = new AbortController();
 
   constructor(disk: Disk, directory: string, clock: Clock, onDiskFull: WalOptions['onDiskFull']) {
@@ -32,13 +30,13 @@ export class Preallocator {
   }
 
   get started(): boolean {
-    return this.#stage !== undefined;
+    return this.#next !== undefined;
   }
 
   /** Starts preparing segment `sequence`; rejects like {@link take}. */
   start(sequence: number, bytes: number): Promise<PreallocatedFile> {
-    this.#stage ??= this.#prepare(sequence, bytes);
-    return this.#stage;
+    this.#next ??= this.#prepare(sequence, bytes);
+    return this.#next;
   }
 
   /**
@@ -46,25 +44,25 @@ export class Preallocator {
    * disk, which is retried), or with `cancelled` once closed.
    */
   async take(sequence: number, bytes: number): Promise<PreallocatedFile> {
-    let stage = await this.start(sequence, bytes);
+    let prepared = await this.start(sequence, bytes);
     // A batch larger than a whole segment gets a segment of its own size.
-    if (stage.bytes < bytes) {
-      this.#stage = this.#enlarge(stage, sequence, bytes);
-      stage = await this.#stage;
+    if (prepared.bytes < bytes) {
+      this.#next = this.#enlarge(prepared, sequence, bytes);
+      prepared = await this.#next;
     }
-    this.#stage = undefined;
-    return stage;
+    this.#next = undefined;
+    return prepared;
   }
 
   /** Stops waiting; the next start removes a file that was already prepared. */
   async close(): Promise<void> {
     this.#closing.abort();
-    const promised = this.#stage;
-    const stage = await promised?.catch(() => undefined);
+    const pending = this.#next;
+    const prepared = await pending?.catch(() => undefined);
     // A batch that was waiting for it may just have taken it.
-    if (this.#stage !== promised) return;
-    this.#stage = undefined;
-    await stage?.file.close();
+    if (this.#next !== pending) return;
+    this.#next = undefined;
+    await prepared?.file.close();
   }
 
   async #enlarge(small: PreallocatedFile, sequence: number, bytes: number): Promise<PreallocatedFile> {
@@ -73,28 +71,28 @@ export class Preallocator {
   }
 
   async #prepare(sequence: number, bytes: number): Promise<PreallocatedFile> {
-    for (let pause = FIRST_RETRY_MS; ; pause = Math.min(pause * 2, LAST_RETRY_MS)) {
+    for (let retries = 0; ; retries++) {
       if (this.#closing.signal.aborted) throw closedError(this.#directory);
       try {
-        const stage = await preallocateFile(this.#disk, this.#directory, sequence, bytes);
-        this.#tell(false);
-        return stage;
+        const prepared = await preallocateFile(this.#disk, this.#directory, sequence, bytes);
+        this.#setDiskFull(false);
+        return prepared;
       } catch (error) {
-        if (!isFull(error)) throw error;
-        this.#tell(true);
-        await sleep(this.#clock, pause, this.#closing.signal);
+        if (!isDiskFullError(error)) throw error;
+        this.#setDiskFull(true);
+        await sleep(this.#clock, backoffMs(retries, DISK_FULL_BACKOFF), this.#closing.signal);
       }
     }
   }
 
-  #tell(full: boolean): void {
-    if (this.#full === full) return;
-    this.#full = full;
+  #setDiskFull(full: boolean): void {
+    if (this.#isDiskFull === full) return;
+    this.#isDiskFull = full;
     this.#onDiskFull?.(full, this.#directory);
   }
 }
 
-function isFull(error: unknown): boolean {
+function isDiskFullError(error: unknown): boolean {
   const code = systemCode(error);
   return code === 'ENOSPC' || code === 'EDQUOT';
 }

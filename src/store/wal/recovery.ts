@@ -1,16 +1,15 @@
 import { dirname } from 'node:path';
 import { ConfetdError, crc32c } from '../../lib/index.js';
 import type { Disk, DiskFile } from '../../lib/io/index.js';
-import { Entry, HardState } from '../../proto/generated/raft.js';
+import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
 import { Metadata, type Record } from '../../proto/generated/wal.js';
 import { BinaryReader } from '../../proto/index.js';
-import type { EntryIndex, RecordLocation } from './entry-index.js';
+import { EntryIndex, type RecordLocation } from './entry-index.js';
 import { corruptError } from './errors.js';
 import { RecordType, readSnapshot } from './record.js';
-import { Replay } from './replay.js';
 import { endOfData, scanFrames } from './scanner.js';
 import { isTemporaryName, parseSegmentName, type Segment } from './segment.js';
-import { fillZeros } from './stage.js';
+import { fillZeros } from './segment-file.js';
 import { WAL_FORMAT, type WalContents } from './types.js';
 
 /** The result of {@link recover}: the log's contents, and what is needed to continue writing. */
@@ -35,7 +34,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
   if (segments.length === 0) {
     throw new ConfetdError(
       'data_dir',
-      `${directory} holds no log (*.wal): restore the data directory from a backup, or remove the remaining files to ` +
+      `${directory} contains no log (*.wal): restore the data directory from a backup, or remove the remaining files to ` +
         'start a new member',
     );
   }
@@ -87,7 +86,7 @@ export async function recover(disk: Disk, directory: string, afterIndex: number)
         throw corruptError(path, end.offset, end.problem ?? 'a zero length field followed by data');
       await fillZeros(file, end.offset, dataEnd);
     }
-    const contents = contentsOf(path, chain, afterIndex, dataEnd - end.offset);
+    const contents = buildContents(path, chain, afterIndex, dataEnd - end.offset);
     await file.sync();
     for (const name of await disk.list(directory)) {
       if (isTemporaryName(name)) await disk.remove(`${directory}/${name}`);
@@ -123,8 +122,8 @@ async function scanSegment(file: DiskFile, size: number, path: string, segment: 
     let problem: string | undefined;
     if (records === 1) problem = setMetadata(path, record, chain);
     else if (records > 1) {
-      const place = { sequence: segment.sequence, offset, end: frameEnd };
-      problem = addRecord(record, segment, place, chain.replay);
+      const location = { sequence: segment.sequence, offset, end: frameEnd };
+      problem = addRecord(record, segment, location, chain.replay);
     }
     // The record's CRC is correct, so this is what was written and not a torn write, however many zeros it contains.
     if (problem !== undefined) throw corruptError(path, offset, problem);
@@ -163,7 +162,7 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
   if (chain.metadata !== undefined) {
     return data.equals(chain.metadata) ? undefined : 'the metadata differs from that of the previous segment';
   }
-  const { format } = decoded(() => Metadata.decode(data)) ?? { format: undefined };
+  const { format } = tryDecode(() => Metadata.decode(data)) ?? { format: undefined };
   if (format === undefined) return 'its data is not metadata';
   if (format > WAL_FORMAT) {
     throw new ConfetdError(
@@ -179,27 +178,27 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
 function addRecord(
   { type, data }: Record,
   segment: Segment,
-  place: RecordLocation,
+  location: RecordLocation,
   replay: Replay,
 ): string | undefined {
   switch (type) {
     case RecordType.entry: {
-      const entry = decoded(() => Entry.decode(new BinaryReader(data, true)));
+      const entry = tryDecode(() => Entry.decode(new BinaryReader(data, true)));
       if (entry === undefined) return 'its data is not an entry';
       segment.maxIndex = Math.max(segment.maxIndex, entry.index);
       // Only an entry that is kept is copied.
-      return replay.addEntry(entry.index, entry.term, place, () => Entry.decode(data));
+      return replay.addEntry(entry.index, entry.term, location, () => Entry.decode(data));
     }
     case RecordType.hardState: {
-      const state = decoded(() => HardState.decode(data));
+      const state = tryDecode(() => HardState.decode(data));
       if (state === undefined) return 'its data is not a hard state';
       replay.hardState = state;
       return undefined;
     }
     case RecordType.snapshot: {
-      const snapshot = decoded(() => readSnapshot(data));
+      const snapshot = tryDecode(() => readSnapshot(data));
       if (snapshot === undefined) return 'its data is not a snapshot';
-      replay.addSnapshot(snapshot, place);
+      replay.addSnapshot(snapshot, location);
       return undefined;
     }
     default:
@@ -207,7 +206,7 @@ function addRecord(
   }
 }
 
-function contentsOf(path: string, chain: Chain, afterIndex: number, tornBytes: number): WalContents {
+function buildContents(path: string, chain: Chain, afterIndex: number, tornBytes: number): WalContents {
   const { replay } = chain;
   const { snapshot } = replay;
   const { firstIndex } = replay.index;
@@ -228,7 +227,7 @@ function contentsOf(path: string, chain: Chain, afterIndex: number, tornBytes: n
   };
 }
 
-function decoded<T>(decode: () => T): T | undefined {
+function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode();
   } catch {
@@ -239,4 +238,49 @@ function decoded<T>(decode: () => T): T | undefined {
 
 function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
+}
+
+/**
+ * Combines a log's records in the order in which they were written: an entry replaces all from its index on, and a
+ * snapshot record that isn't an entry of the log restarts the log after its index, as an installed snapshot does.
+ */
+class Replay {
+  /** The locations of all retained entries. */
+  readonly index: EntryIndex;
+  readonly #afterIndex: number;
+  /** The entries after `afterIndex`, without gaps. */
+  entries: Entry[] = [];
+  hardState: HardState | undefined;
+  snapshot: SnapshotMetadata | undefined;
+
+  /** `firstIndex` is the index of the first entry that the oldest segment can contain. */
+  constructor(afterIndex: number, firstIndex: number) {
+    this.#afterIndex = afterIndex;
+    this.index = new EntryIndex(Math.max(firstIndex, 1));
+  }
+
+  /**
+   * Adds the entry at `index`; `decode` is called only if the entry is kept. Returns an error description if the entry
+   * is invalid.
+   */
+  addEntry(index: number, term: number, location: RecordLocation, decode: () => Entry): string | undefined {
+    if (index === 0) return 'an entry without an index';
+    const { lastIndex } = this.index;
+    if (index > lastIndex + 1) return `entry ${index} follows entry ${lastIndex}`;
+    if (index <= lastIndex) this.#truncate(index);
+    this.index.add(index, term, location);
+    if (index > this.#afterIndex) this.entries.push(decode());
+    return undefined;
+  }
+
+  addSnapshot(snapshot: SnapshotMetadata, location: RecordLocation): void {
+    this.snapshot = snapshot;
+    if (this.index.addSnapshot(snapshot, location)) this.entries = [];
+  }
+
+  #truncate(from: number): void {
+    const first = this.entries[0];
+    if (first !== undefined)
+      this.entries.length = Math.min(this.entries.length, Math.max(from - first.index, 0));
+  }
 }

@@ -4,7 +4,7 @@ import type { Record } from '../../proto/generated/wal.js';
 import { isZero, LENGTH_BYTES, looksTorn, padBytes, readLength, SECTOR_BYTES } from './frame.js';
 import { readRecord } from './record.js';
 
-/** Bytes processed at once: a few milliseconds of work, after which the event loop gets a turn. */
+/** Bytes processed at once: a few milliseconds of work, after which the scan yields to the event loop. */
 const WINDOW_BYTES = 512 * 1024;
 
 /**
@@ -48,26 +48,26 @@ export async function scanFrames(file: DiskFile, range: ScanRange, visit: Record
   };
 
   for (;;) {
-    const rest = size - base - at;
-    if (rest < LENGTH_BYTES) {
-      await load(rest);
-      const clean = isZero(buffer, at, at + rest);
+    const remaining = size - base - at;
+    if (remaining < LENGTH_BYTES) {
+      await load(remaining);
+      const clean = isZero(buffer, at, at + remaining);
       return { offset: base + at, problem: clean ? undefined : 'a truncated length field', torn: false };
     }
     if (buffer.length - at < LENGTH_BYTES) await load(LENGTH_BYTES);
     const offset = base + at;
     const recordBytes = readLength(buffer, at);
     if (recordBytes === 0) {
-      const sector = Math.min(SECTOR_BYTES - (offset % SECTOR_BYTES), rest);
+      const sector = Math.min(SECTOR_BYTES - (offset % SECTOR_BYTES), remaining);
       await load(sector);
       return { offset, problem: undefined, torn: isZero(buffer, at, at + sector) };
     }
     if (recordBytes === undefined) return { offset, problem: 'an invalid length field', torn: false };
     const total = LENGTH_BYTES + recordBytes + padBytes(recordBytes);
-    if (total > rest)
+    if (total > remaining)
       return {
         offset,
-        problem: `a frame of ${total} bytes, but only ${rest} bytes are left in the file`,
+        problem: `a frame of ${total} bytes, but only ${remaining} bytes are left in the file`,
         torn: false,
       };
     if (buffer.length - at < total) await load(total);

@@ -2,7 +2,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
 import type { Metadata } from '../../proto/generated/wal.js';
 
-/** Stored in every log's metadata (etcd stores none, which reads as 0); a log with a higher format is refused. */
+/** Stored in every log's metadata (etcd stores none, which reads as 0); a log with a higher format is rejected. */
 export const WAL_FORMAT = 1;
 
 export interface WalOptions {

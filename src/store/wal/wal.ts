@@ -1,7 +1,6 @@
 import { dirname } from 'node:path';
 import { assert, ConfetdError } from '../../lib/index.js';
-import type { Clock, Disk } from '../../lib/io/index.js';
-import { BlockingWritePolicy } from '../../lib/io/index.js';
+import { BlockingWritePolicy, type Clock, type Disk } from '../../lib/io/index.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
 import { Metadata } from '../../proto/generated/wal.js';
 import { Encoder, FRAME_OVERHEAD } from './encoder.js';
@@ -9,16 +8,16 @@ import { EntryIndex, type RecordLocation } from './entry-index.js';
 import { closedError, writeError } from './errors.js';
 import { Preallocator } from './preallocator.js';
 import { recover } from './recovery.js';
-import { RetainedSegments } from './retained.js';
+import { RetainedSegments } from './retained-segments.js';
 import { newSegment, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.js';
-import { activate, preallocateFile, type Tail } from './stage.js';
+import { activateSegment, preallocateFile, type Tail } from './segment-file.js';
 import { WAL_FORMAT, type WalContents, type WalOptions } from './types.js';
 
-/** Approximate number of bytes encoded in one turn of the event loop: 1 ms. */
+/** Approximate number of bytes encoded per event loop iteration: 1 ms. */
 const SLICE_BYTES = 128 * 1024;
 
 /** The initial state of an open log. */
-interface Start {
+interface InitialState {
   readonly segments: Segment[];
   readonly metadata: Uint8Array;
   readonly tail: Tail;
@@ -54,19 +53,19 @@ export class Wal {
   #failure: ConfetdError | undefined;
   #closed = false;
 
-  private constructor(disk: Disk, directory: string, options: WalOptions, start: Start) {
+  private constructor(disk: Disk, directory: string, options: WalOptions, initial: InitialState) {
     this.#disk = disk;
     this.#directory = directory;
     this.#clock = options.clock;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#onSync = options.onSync;
     this.#preallocator = new Preallocator(disk, directory, options.clock, options.onDiskFull);
-    this.#metadata = start.metadata;
-    this.#encoder = start.encoder;
-    this.#segments = new RetainedSegments(disk, directory, start.segments, start.index);
-    this.#tail = start.tail;
-    this.#index = start.index;
-    this.#hardState = start.hardState;
+    this.#metadata = initial.metadata;
+    this.#encoder = initial.encoder;
+    this.#segments = new RetainedSegments(disk, directory, initial.segments, initial.index);
+    this.#tail = initial.tail;
+    this.#index = initial.index;
+    this.#hardState = initial.hardState;
     this.#prepareNext();
   }
 
@@ -85,7 +84,7 @@ export class Wal {
     if ((await disk.list(directory)).some((name) => parseSegmentName(name) !== undefined)) {
       throw new ConfetdError(
         'data_dir',
-        `${directory} already holds a log: set --data-dir to another directory`,
+        `${directory} already contains a log: set --data-dir to another directory`,
       );
     }
     const encoded = Metadata.encode({ ...metadata, format: WAL_FORMAT }).finish();
@@ -98,11 +97,11 @@ export class Wal {
     const bytes = Math.max(options.segmentBytes ?? SEGMENT_BYTES, encoder.batch.length);
     const path = `${directory}/${segment.name}`;
     try {
-      const stage = await preallocateFile(disk, directory, 0, bytes);
-      const tail = await activate(disk, directory, stage, segment, encoder);
+      const prepared = await preallocateFile(disk, directory, 0, bytes);
+      const tail = await activateSegment(disk, directory, prepared, segment, encoder);
       await disk.syncDirectory(dirname(directory));
-      const start = { segments: [segment], metadata: encoded, tail, encoder, index: new EntryIndex(1) };
-      return new Wal(disk, directory, options, start);
+      const initial = { segments: [segment], metadata: encoded, tail, encoder, index: new EntryIndex(1) };
+      return new Wal(disk, directory, options, initial);
     } catch (error) {
       throw writeError(path, error);
     }
@@ -120,8 +119,8 @@ export class Wal {
     afterIndex: number,
     options: WalOptions,
   ): Promise<{ wal: Wal; contents: WalContents }> {
-    const found = await recover(disk, directory, afterIndex);
-    const { contents, segments, metadata, tail, crc, index } = found;
+    const recovered = await recover(disk, directory, afterIndex);
+    const { contents, segments, metadata, tail, crc, index } = recovered;
     const path = `${directory}/${(segments.at(-1) as Segment).name}`;
     const file = await disk.open(path, 'durable');
     const wal = new Wal(disk, directory, options, {
@@ -172,16 +171,16 @@ export class Wal {
     return this.#exclusive(async () => {
       const conf = snapshot.confState;
       const members = (conf?.voters.length ?? 0) + (conf?.learners.length ?? 0);
-      await this.#makeRoom(3 * FRAME_OVERHEAD + 10 * members);
+      await this.#ensureSpace(3 * FRAME_OVERHEAD + 10 * members);
       this.#encoder.addSnapshot(snapshot);
-      const place = this.#place(0, this.#encoder.length);
+      const location = this.#locate(0, this.#encoder.length);
       // A log must never end before its commit index, so the hard state is limited to the snapshot's index; later
       // entries will raise it.
       const { index } = snapshot;
       const state = hardState && { ...hardState, commit: Math.min(hardState.commit, index) };
       if (state !== undefined) this.#encoder.addHardState(state);
       await this.#write();
-      this.#index.addSnapshot(snapshot, place);
+      this.#index.addSnapshot(snapshot, location);
       this.#hardState = state ?? this.#hardState;
     });
   }
@@ -241,52 +240,52 @@ export class Wal {
       assert(entry.index === next++, 'entries appended out of order');
       bytes += entry.data.length + FRAME_OVERHEAD;
     }
-    if (bytes > SLICE_BYTES || !this.#hasRoom(bytes)) return this.#appendInSlices(entries, changed, bytes);
-    const places = entries.map((entry) => this.#encode(entry));
-    return this.#finish(entries, places, changed);
+    if (bytes > SLICE_BYTES || !this.#hasSpace(bytes)) return this.#appendInSlices(entries, changed, bytes);
+    const locations = entries.map((entry) => this.#encode(entry));
+    return this.#finish(entries, locations, changed);
   }
 
-  /** A lagging follower receives thousands of entries at once. */
+  /** Encodes a large batch in slices, such as the thousands of entries that a lagging follower receives at once. */
   async #appendInSlices(
     entries: readonly Entry[],
     hardState: HardState | undefined,
     bytes: number,
   ): Promise<void> {
-    await this.#makeRoom(bytes);
-    const places: RecordLocation[] = [];
+    await this.#ensureSpace(bytes);
+    const locations: RecordLocation[] = [];
     let yieldAt = SLICE_BYTES;
     for (const entry of entries) {
       if (this.#encoder.length > yieldAt) {
         yieldAt = this.#encoder.length + SLICE_BYTES;
         await this.#clock.yield();
       }
-      places.push(this.#encode(entry));
+      locations.push(this.#encode(entry));
     }
-    await this.#finish(entries, places, hardState);
+    await this.#finish(entries, locations, hardState);
   }
 
   /** Adds the hard state to the batch of these entries, and writes it. */
   #finish(
     entries: readonly Entry[],
-    places: readonly RecordLocation[],
+    locations: readonly RecordLocation[],
     hardState: HardState | undefined,
   ): Promise<void> | undefined {
     if (hardState !== undefined) this.#encoder.addHardState(hardState);
     const writing = this.#write();
-    if (writing !== undefined) return writing.then(() => this.#appended(entries, places, hardState));
-    this.#appended(entries, places, hardState);
+    if (writing !== undefined) return writing.then(() => this.#appended(entries, locations, hardState));
+    this.#appended(entries, locations, hardState);
     return undefined;
   }
 
   #appended(
     entries: readonly Entry[],
-    places: readonly RecordLocation[],
+    locations: readonly RecordLocation[],
     hardState: HardState | undefined,
   ): void {
     this.#hardState = hardState ?? this.#hardState;
     const segment = this.#segments.last;
     for (const [at, { index, term }] of entries.entries()) {
-      this.#index.add(index, term, places[at] as RecordLocation);
+      this.#index.add(index, term, locations[at] as RecordLocation);
       segment.maxIndex = Math.max(segment.maxIndex, index);
     }
   }
@@ -295,11 +294,11 @@ export class Wal {
   #encode(entry: Entry): RecordLocation {
     const begin = this.#encoder.length;
     this.#encoder.addEntry(entry);
-    return this.#place(begin, this.#encoder.length);
+    return this.#locate(begin, this.#encoder.length);
   }
 
   /** The location of bytes [begin, end) of the batch. */
-  #place(begin: number, end: number): RecordLocation {
+  #locate(begin: number, end: number): RecordLocation {
     const { used } = this.#tail;
     const { sequence } = this.#segments.last;
     return { sequence, offset: used + begin, end: used + end };
@@ -313,10 +312,10 @@ export class Wal {
     const { file, path, used, bytes } = this.#tail;
     const { batch } = this.#encoder;
     assert(used + batch.length <= bytes, 'a batch does not fit into its segment');
-    const beganMs = this.#clock.monotonicMs();
+    const startMs = this.#clock.monotonicMs();
     if (file.writeBlocking === undefined || !this.#direct.allows(batch.length)) {
       return file.write(used, batch).then(
-        () => this.#written(beganMs, 'recordPooled'),
+        () => this.#written(startMs, 'recordPooled'),
         (error) => {
           throw this.#fail(writeError(path, error));
         },
@@ -327,37 +326,37 @@ export class Wal {
     } catch (error) {
       return Promise.reject(this.#fail(writeError(path, error)));
     }
-    this.#written(beganMs, 'recordBlocking');
+    this.#written(startMs, 'recordBlocking');
     return undefined;
   }
 
   /** The batch is durable. */
-  #written(beganMs: number, how: 'recordPooled' | 'recordBlocking'): void {
+  #written(startMs: number, how: 'recordPooled' | 'recordBlocking'): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#direct[how](nowMs - beganMs, nowMs);
-    this.#onSync?.(nowMs - beganMs);
+    this.#direct[how](nowMs - startMs, nowMs);
+    this.#onSync?.(nowMs - startMs);
     this.#tail.used += this.#encoder.length;
     this.#encoder.reset();
     this.#prepareNext();
   }
 
-  #hasRoom(bytes: number): boolean {
+  #hasSpace(bytes: number): boolean {
     return this.#tail.used + bytes <= this.#tail.bytes;
   }
 
   /** Moves on to the next segment if the tail has less than `bytes` left. */
-  async #makeRoom(bytes: number): Promise<void> {
-    if (this.#hasRoom(bytes)) return;
+  async #ensureSpace(bytes: number): Promise<void> {
+    if (this.#hasSpace(bytes)) return;
     const head = this.#metadata.length + 3 * FRAME_OVERHEAD;
     const segment = newSegment(this.#segments.last.sequence + 1, this.lastIndex + 1);
     const size = Math.max(this.#segmentBytes, head + bytes);
     try {
-      const stage = await this.#preallocator.take(segment.sequence, size);
+      const prepared = await this.#preallocator.take(segment.sequence, size);
       this.#encoder.addCrc();
       this.#encoder.addMetadata(this.#metadata);
       if (this.#hardState !== undefined) this.#encoder.addHardState(this.#hardState);
       const full = this.#tail;
-      this.#tail = await activate(this.#disk, this.#directory, stage, segment, this.#encoder);
+      this.#tail = await activateSegment(this.#disk, this.#directory, prepared, segment, this.#encoder);
       this.#segments.add(segment);
       await full.file.close();
     } catch (error) {

@@ -1,10 +1,9 @@
-import type { ByteString } from '../../../lib/index.js';
-import { ConfetdError } from '../../../lib/index.js';
+import { type ByteString, ConfetdError } from '../../../lib/index.js';
 import type { Delay } from '../../../lib/io/index.js';
 
 /**
  * Tables of the state. `latest`: key → its newest version. `past`: (key, revision) → a version that was replaced or
- * deleted. `events`: (revision, position) → a change. `authors`: see store/authors.ts. `leaseKeys`: (lease, key) → no
+ * deleted. `events`: (revision, position) → a change. `authors`: see authors.ts. `leaseKeys`: (lease, key) → no
  * value. `meta`: the store's own metadata, and what a member must know before it opens its log. The other tables belong
  * to the modules that they are named after.
  */
@@ -61,9 +60,9 @@ export interface BackendCopy {
   chunks(): AsyncIterable<Buffer>;
   /**
    * Frees the copy's resources; must be called however reading ended. Removing the copy delays other users of the disk,
-   * so callers that aren't in a hurry pass `rest`, which pauses between steps.
+   * so callers that can wait pass `pause`, which is called between steps.
    */
-  close(rest?: Delay): Promise<void>;
+  close(pause?: Delay): Promise<void>;
 }
 
 /** Sizes of a state in bytes. */
@@ -84,7 +83,7 @@ export class BackendFullError extends Error {
   override readonly name = 'BackendFullError';
 }
 
-/** The error of whoever still uses a state that a snapshot has replaced, or whose member is stopping. */
+/** The error for using a state that a snapshot has replaced, or whose member is stopping. */
 export function stateClosedError(): ConfetdError {
   return new ConfetdError('unavailable', 'the state was closed or replaced; retry');
 }
@@ -99,7 +98,7 @@ export interface Backend {
   range(table: TableName, range: RowRange): Row[];
   /**
    * Writes one batch atomically; resolves when it is durable and visible to reads. Only one write at a time. A long
-   * batch is taken over several turns of the event loop, so its contents must not change until then. After a rejection
+   * batch is consumed over several event loop iterations, so its contents must not change until then. After a rejection
    * with {@link BackendFullError} the write may be retried; after any other error the state is unknown and nothing more
    * may be written.
    */

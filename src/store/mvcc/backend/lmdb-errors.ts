@@ -13,13 +13,13 @@ const MDB_LAST_ERROR = -30_779;
  * transaction before its meta page is written; tests on full file systems show that the environment remains usable.
  * After a partial write LMDB reports EIO; for an EIO from the system it also names the page that it was writing.
  */
-export function isFull(cause: unknown): boolean {
+export function isDiskFullError(cause: unknown): boolean {
   const code = errorNumber(cause);
   if (code === EIO) return !messageOf(cause).includes('Attempting to write page');
   return code === ENOSPC || code === EDQUOT || code === MDB_MAP_FULL;
 }
 
-export function fullMessage(cause: unknown): string {
+export function diskFullMessage(cause: unknown): string {
   return errorNumber(cause) === EIO ? 'No space left on device: a write was cut short' : messageOf(cause);
 }
 
@@ -28,22 +28,11 @@ function errorNumber(error: unknown): number | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'number' ? error.code : undefined;
 }
 
-/** lmdb reports only that a commit failed; the cause is in a separate promise that rejects in the same turn. */
-export async function causeOf(failure: unknown): Promise<unknown> {
-  if (!(failure instanceof Error) || !('commitError' in failure)) return failure;
-  try {
-    await failure.commitError;
-    return failure;
-  } catch (cause) {
-    return cause;
-  }
-}
-
 /** Explains why a database can't be opened, and what to do. */
-export function openFailure(directory: string, error: unknown): ConfetdError {
+export function openError(directory: string, error: unknown): ConfetdError {
   const code = errorNumber(error) ?? 0;
   if (code >= MDB_FIRST_ERROR && code <= MDB_LAST_ERROR && code !== MDB_MAP_FULL) {
-    return damagedDatabase(directory, messageOf(error), error);
+    return damagedDatabaseError(directory, messageOf(error), error);
   }
   if (systemCode(error) === 'EEXIST') {
     return new ConfetdError(
@@ -60,7 +49,7 @@ export function openFailure(directory: string, error: unknown): ConfetdError {
 }
 
 /** The usual cause is a directory that was copied while its daemon was writing. */
-export function damagedDatabase(directory: string, reason: string, cause?: unknown): ConfetdError {
+export function damagedDatabaseError(directory: string, reason: string, cause?: unknown): ConfetdError {
   return new ConfetdError(
     'data_dir',
     `the database in ${directory} is damaged (${reason}): it was probably copied while confetd was running. To back up a running member, use \`confetctl snapshot save\`, or copy its data directory while it is stopped. If other members are running, remove this one from the cluster and add it again with an empty directory`,

@@ -48,107 +48,108 @@ const OVERFLOW_REFERENCE_BYTES = 24;
  * only within bounds; it doesn't detect changed values.
  */
 export class CopyValidator {
-  #rest: Buffer = Buffer.alloc(0);
+  #partialPage: Buffer = Buffer.alloc(0);
   #pageBytes = 0;
   #lastPage = 0;
   #page = 0;
   /** Remaining pages of an overflow value, which have no header. */
-  #bare = 0;
+  #overflowPagesLeft = 0;
 
   /** Throws `data_loss` at the first malformed page. */
   add(chunk: Buffer): void {
-    let bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    let bytes = this.#partialPage.length === 0 ? chunk : Buffer.concat([this.#partialPage, chunk]);
     if (this.#pageBytes === 0) {
-      this.#rest = Buffer.from(bytes);
+      this.#partialPage = Buffer.from(bytes);
       if (bytes.length < META_BYTES) return;
       this.#pageBytes = this.#readPageSize(bytes);
     }
     const pageBytes = this.#pageBytes;
     let at = 0;
-    for (; bytes.length - at >= pageBytes; at += pageBytes) this.#look(bytes.subarray(at, at + pageBytes));
+    for (; bytes.length - at >= pageBytes; at += pageBytes)
+      this.#checkPage(bytes.subarray(at, at + pageBytes));
     bytes = bytes.subarray(at);
     // A copy, because the caller may reuse the chunk's memory.
-    this.#rest = Buffer.from(bytes);
+    this.#partialPage = Buffer.from(bytes);
   }
 
   /** Throws `data_loss` if the copy is incomplete. */
   end(): void {
     if (
       this.#pageBytes === 0 ||
-      this.#rest.length > 0 ||
-      this.#bare > 0 ||
+      this.#partialPage.length > 0 ||
+      this.#overflowPagesLeft > 0 ||
       this.#page !== this.#lastPage + 1
     ) {
-      throw this.#damaged();
+      throw this.#damagedError();
     }
   }
 
   #readPageSize(meta: Buffer): number {
     const pageBytes = meta.readUInt32LE(PAGE_SIZE_AT);
-    const isPower = (pageBytes & (pageBytes - 1)) === 0;
-    if (meta.readUInt32LE(MAGIC_AT) !== MAGIC || !isPower || pageBytes < 512 || pageBytes > 65_536) {
-      throw this.#damaged();
+    const isPowerOfTwo = (pageBytes & (pageBytes - 1)) === 0;
+    if (meta.readUInt32LE(MAGIC_AT) !== MAGIC || !isPowerOfTwo || pageBytes < 512 || pageBytes > 65_536) {
+      throw this.#damagedError();
     }
     return pageBytes;
   }
 
-  #look(page: Buffer): void {
+  #checkPage(page: Buffer): void {
     const number = this.#page++;
-    if (number >= META_PAGES && number > this.#lastPage) throw this.#damaged();
-    if (this.#bare > 0) {
-      this.#bare--;
+    if (number >= META_PAGES && number > this.#lastPage) throw this.#damagedError();
+    if (this.#overflowPagesLeft > 0) {
+      this.#overflowPagesLeft--;
       return;
     }
     const flags = page.readUInt16LE(FLAGS);
-    const sound =
+    const isValid =
       uint48At(page, 0) === number &&
       page.readUInt16LE(6) === 0 &&
       (number < META_PAGES
-        ? flags === META && this.#isMeta(page)
+        ? flags === META && this.#checkMeta(page)
         : flags === BRANCH || flags === LEAF
-          ? this.#isTree(page, flags)
-          : flags === OVERFLOW && this.#isOverflow(page));
-    if (!sound) throw this.#damaged();
+          ? this.#checkTree(page, flags)
+          : flags === OVERFLOW && this.#checkOverflow(page));
+    if (!isValid) throw this.#damagedError();
   }
 
-  #isMeta(page: Buffer): boolean {
+  #checkMeta(page: Buffer): boolean {
     this.#lastPage = uint48At(page, LAST_PAGE_AT);
     return page.readUInt32LE(MAGIC_AT) === MAGIC && page.readUInt32LE(PAGE_SIZE_AT) === page.length;
   }
 
-  #isOverflow(page: Buffer): boolean {
+  #checkOverflow(page: Buffer): boolean {
     const pages = page.readUInt32LE(LOWER);
-    this.#bare = pages - 1;
-    return pages > 0 && this.#page + this.#bare <= this.#lastPage + 1;
+    this.#overflowPagesLeft = pages - 1;
+    return pages > 0 && this.#page + this.#overflowPagesLeft <= this.#lastPage + 1;
   }
 
-  #isTree(page: Buffer, flags: number): boolean {
+  #checkTree(page: Buffer, flags: number): boolean {
     const lower = page.readUInt16LE(LOWER);
     const upper = page.readUInt16LE(UPPER);
-    const room = page.length;
-    if (lower > upper || upper > room - HEADER_BYTES) return false;
+    const pageBytes = page.length;
+    if (lower > upper || upper > pageBytes - HEADER_BYTES) return false;
     for (let at = 0; at < lower; at += 2) {
       const node = HEADER_BYTES + page.readUInt16LE(HEADER_BYTES + at);
-      if (node < HEADER_BYTES + upper || node + NODE_HEADER_BYTES > room) return false;
-      const key = page.readUInt16LE(node + 6);
-      let end = node + NODE_HEADER_BYTES + key;
+      if (node < HEADER_BYTES + upper || node + NODE_HEADER_BYTES > pageBytes) return false;
+      const keyBytes = page.readUInt16LE(node + 6);
+      let end = node + NODE_HEADER_BYTES + keyBytes;
       if (flags === BRANCH) {
-        const below = uint48At(page, node);
-        if (below < META_PAGES || below > this.#lastPage) return false;
+        const child = uint48At(page, node);
+        if (child < META_PAGES || child > this.#lastPage) return false;
       } else {
         const kind = page.readUInt16LE(node + 4);
         if (kind > SUB_TREE) return false;
         end += kind === BIG_DATA ? OVERFLOW_REFERENCE_BYTES : page.readUInt32LE(node);
       }
-      if (end > room) return false;
+      if (end > pageBytes) return false;
     }
     return true;
   }
 
-  #damaged(): ConfetdError {
+  #damagedError(): ConfetdError {
     return new ConfetdError(
       'data_loss',
-      `the snapshot is damaged or cut off at page ${this.#page}; send it again`,
+      `the snapshot is damaged or truncated at page ${this.#page}; send it again`,
     );
   }
 }

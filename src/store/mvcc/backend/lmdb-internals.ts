@@ -1,18 +1,20 @@
 /**
- * The adapter for the three internals of lmdb whose behaviour confetd changes: `env.startWriting`, a table's `writeKey`
- * and `_endWrites`. Any release may change them, and the state would then be damaged without an error, so lmdb is loaded
- * only in the version that was tested. docs/decisions/0002 says how to update it.
+ * The adapter for everything that confetd uses of lmdb beyond its declared API. Any release may change these internals,
+ * and the state could then be corrupted without an error, so only the tested version is loaded. docs/decisions/0002 says
+ * why the public API isn't enough, and how to update lmdb.
  */
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import type { RootDatabase } from 'lmdb';
-import { ConfetdError } from '../../../lib/index.js';
-import type { Table } from './lmdb-rows.js';
+import type { Database, RootDatabase } from 'lmdb';
+import { type ByteString, ConfetdError, writeByteString } from '../../../lib/index.js';
 
 const TESTED_VERSION = '3.5.9';
 
-/** Loads lmdb. Fails with `config` if the version that `readVersion` finds isn't the tested one. */
+/**
+ * Loads lmdb.
+ * @throws `config` if the version that `readVersion` returns isn't the tested one.
+ */
 export async function loadLmdb(readVersion = installedVersion): Promise<typeof import('lmdb')> {
   const version = await readVersion();
   if (version !== TESTED_VERSION) {
@@ -31,25 +33,102 @@ async function installedVersion(): Promise<string> {
   return manifest.version;
 }
 
+/** Options of `open` that lmdb's types don't declare. */
+export const UNDECLARED_OPTIONS = {
+  // After a crash, only flushed transactions count, even if the machine hasn't rebooted.
+  safeRestore: true,
+  // lmdb incompletely saves a list of free pages that it has kept from an earlier transaction, and later commits fail.
+  maxFreeSpaceToRetain: 0,
+} as const;
+
+/** A table whose keys are byte strings, and whose values are copied out of lmdb's memory. */
+export type Table = Database<Buffer, ByteString> & typeof CODEC_HOOKS;
+
+/**
+ * Replacements for a table's functions that convert keys and values. lmdb's own need a buffer for each key and allocate
+ * two off-heap buffers per row; garbage collection then takes half of the time of a range read.
+ */
+const CODEC_HOOKS = {
+  writeKey: (key: ByteString, target: Buffer, start: number): number => {
+    // On a RangeError, lmdb retries with a new buffer.
+    if (start + key.length > target.length) throw new RangeError('the key does not fit into the buffer');
+    return writeByteString(target, start, key);
+  },
+  readKey: (bytes: Buffer, start: number, end: number): ByteString => bytes.toString('latin1', start, end),
+  decoder: { decode: copyValue },
+  decoderCopies: true,
+};
+
+/**
+ * Opens a table, and creates it if necessary. The hooks are assigned afterwards, because the public option `keyEncoder`
+ * works only without `keyEncoding: 'binary'`, and lmdb then also replaces LMDB's function for comparing keys.
+ */
+export function openTable(root: RootDatabase<Buffer, Buffer>, name: string): Table {
+  const table = root.openDB<Buffer, ByteString>({ name, encoding: 'binary', keyEncoding: 'binary' });
+  return Object.assign(table, CODEC_HOOKS);
+}
+
+/** Returns a copy of a row's value; undefined if there is no such row. */
+export function getValue(table: Table, key: ByteString): Buffer | undefined {
+  // Copying into Node's pool costs less than half as much as the separate buffer that `getBinary` allocates.
+  const shared = table.getBinaryFast(key);
+  return shared && copyValue(shared, shared.length);
+}
+
+/** `shared` is lmdb's own buffer: it is valid until the next read, and longer than the length that it reports. */
+function copyValue(shared: Uint8Array, length: number): Buffer {
+  const copy = Buffer.allocUnsafe(length);
+  copy.set(new Uint8Array(shared.buffer, shared.byteOffset, length));
+  return copy;
+}
+
+/** The fields of `getStats()` that confetd reads; lmdb declares none. */
+interface LmdbStats {
+  readonly lastTxnId: number;
+  readonly pageSize: number;
+  readonly lastPageNumber: number;
+  readonly treeBranchPageCount: number;
+  readonly treeLeafPageCount: number;
+  readonly overflowPages: number;
+}
+
+export function readStats(table: Pick<Database, 'getStats'>): LmdbStats {
+  return table.getStats() as LmdbStats;
+}
+
+/**
+ * Returns the cause of a failed write. lmdb's error says only that a commit failed; the cause is in its `commitError`, a
+ * promise that rejects immediately afterwards.
+ */
+export async function unwrapCommitError(failure: unknown): Promise<unknown> {
+  if (!(failure instanceof Error) || !('commitError' in failure)) return failure;
+  try {
+    await failure.commitError;
+    return failure;
+  } catch (cause) {
+    return cause;
+  }
+}
+
 /** The part of lmdb's undeclared native interface that is used here. */
 interface Environment {
   /**
-   * Starts a thread that performs the writes queued from this address on. `progress` is called with 1 while it
-   * continues.
+   * Starts the writer thread on the queue at this address. lmdb's `progress` callback settles the writes that are done.
    */
   startWriting(address: number, progress: (status: number) => void): void;
 }
 
-const GOES_ON = 1;
+/** The status for `progress` while the transaction is still open. */
+const STILL_WRITING = 1;
 
 /**
- * lmdb queues writes in shared memory and in the next turn starts a thread, which commits when it reaches the end of
- * the queue. Writes queued over several turns are therefore one transaction only if the thread starts after the queue
- * is complete: this class delays it until then. Nothing is written before that.
+ * Delays lmdb's writer thread. lmdb queues writes in shared memory, and in the next event loop iteration starts a
+ * thread that commits when it reaches the end of the queue. Writes that are queued over several iterations are
+ * therefore one transaction only if the thread starts after the queue is complete. Nothing is written before that.
  */
-export class WriteStart {
-  #isHeld = false;
-  #start: (() => void) | undefined;
+export class WriterGate {
+  #isClosed = false;
+  #delayedStart: (() => void) | undefined;
   #progress: ((status: number) => void) | undefined;
 
   constructor(root: RootDatabase<Buffer, Buffer>) {
@@ -57,31 +136,31 @@ export class WriteStart {
     const startWriting = environment.startWriting.bind(environment);
     const start: Environment['startWriting'] = (address, progress) => {
       this.#progress = progress;
-      if (this.#isHeld) this.#start = () => startWriting(address, progress);
+      if (this.#isClosed) this.#delayedStart = () => startWriting(address, progress);
       else startWriting(address, progress);
     };
     Object.defineProperty(environment, 'startWriting', { value: start, configurable: true });
   }
 
-  /** Delays the thread from now on. */
-  hold(): void {
-    this.#isHeld = true;
+  /** From now on, the thread doesn't start until {@link open} is called. */
+  close(): void {
+    this.#isClosed = true;
   }
 
-  /** Starts the thread. */
-  release(): void {
-    this.#isHeld = false;
-    const start = this.#start;
-    this.#start = undefined;
+  /** Lets the thread start. */
+  open(): void {
+    this.#isClosed = false;
+    const start = this.#delayedStart;
+    this.#delayedStart = undefined;
     start?.();
   }
 
   /**
-   * Lets lmdb release the writes that the thread has completed so far; doing so at the end would take long for half a
-   * million rows.
+   * Lets lmdb settle the writes that the thread has completed so far. Settling half a million at the end would block
+   * the event loop.
    */
-  tidy(): void {
-    this.#progress?.(GOES_ON);
+  settleCompleted(): void {
+    this.#progress?.(STILL_WRITING);
   }
 }
 
@@ -90,13 +169,13 @@ export class WriteStart {
  *
  * The queue is a chain of buffers. lmdb drops a buffer when the last write in it is marked as done, but the thread that
  * does the writes then still reads the address of the next buffer from it. If the thread is interrupted there for long
- * enough, the buffer is garbage-collected and its memory is used for something else. The thread then takes what it finds
- * for a write and marks it as done, which damages the heap of the process. See docs/decisions/0002.
+ * enough, the buffer is garbage-collected and its memory is used for something else. The thread then mistakes what it finds
+ * for a write and marks it as done, which corrupts the heap of the process. See docs/decisions/0002.
  */
 export class QueueMemory {
   readonly #buffers: Buffer[] = [];
 
-  /** The same table, for writes. */
+  /** Returns a view of the table whose writes retain the queue's buffers. */
   writer(table: Table): Table {
     const writeKey: Table['writeKey'] = (key, target, start) => {
       if (this.#buffers.at(-1) !== target) this.#buffers.push(target);
@@ -105,7 +184,7 @@ export class QueueMemory {
     return Object.create(table, { writeKey: { value: writeKey } }) as Table;
   }
 
-  /** The thread has ended. */
+  /** Must be called once the writer thread has finished the batch. */
   release(): void {
     this.#buffers.length = 0;
   }

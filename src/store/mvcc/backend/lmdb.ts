@@ -1,33 +1,52 @@
 import { statfs } from 'node:fs/promises';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase, RootDatabaseOptionsWithPath } from 'lmdb';
-import type { ByteString } from '../../../lib/index.js';
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { type ByteString, ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Disk, writeFile } from '../../../lib/io/index.js';
-import type { Backend, BackendCopy, Row, RowRange, StateSize, TableName, Write } from './backend.js';
-import { BackendFullError, HISTORY_TABLES, stateClosedError, TABLES } from './backend.js';
-import { checkLength } from './file-length.js';
-import { causeOf, fullMessage, isFull, openFailure } from './lmdb-errors.js';
+import {
+  type Backend,
+  type BackendCopy,
+  BackendFullError,
+  HISTORY_TABLES,
+  type Row,
+  type RowRange,
+  type StateSize,
+  stateClosedError,
+  TABLES,
+  type TableName,
+  type Write,
+} from './backend.js';
+import { allocateLockFile, checkFileLength, removeDatabase } from './lmdb-directory.js';
+import { diskFullMessage, isDiskFullError, openError } from './lmdb-errors.js';
 import { CopyValidator } from './lmdb-file.js';
-import { closeAfterFailedWrite, loadLmdb, QueueMemory, WriteStart } from './lmdb-internals.js';
-import { CODING, readRow, readRows, type Table } from './lmdb-rows.js';
-import { makeLockFile } from './lock-file.js';
-import { removeDatabase } from './remove-database.js';
+import {
+  closeAfterFailedWrite,
+  loadLmdb,
+  openTable,
+  QueueMemory,
+  readStats,
+  type Table,
+  UNDECLARED_OPTIONS,
+  unwrapCommitError,
+  WriterGate,
+} from './lmdb-internals.js';
+import { readRow, readRows } from './lmdb-rows.js';
 
 const GIBIBYTE = 2 ** 30;
 const DATA_FILE = 'data.mdb';
 /** Nothing is written with less free space, because LMDB notices a full disk only in the middle of a batch. */
 const MIN_FREE_BYTES = 4 * 1024 * 1024;
 
-/** Rows of a batch that are passed to lmdb in one turn: about two milliseconds. */
-const WHOLE_WRITES = 2_500;
-/** Rows per turn for the rest of a longer batch. Must be below 1,000, above which lmdb may block its caller. */
+/** A batch with fewer rows than this is passed to lmdb at once, which takes about two milliseconds. */
+const FIRST_SLICE_WRITES = 2_500;
+/** Rows per event loop iteration for the rest of a longer batch. Above 1,000, lmdb may block its caller. */
 const SLICE_WRITES = 500;
-const TIDY_MS = 1;
+/** Interval at which the completed writes of a long batch are settled. */
+const SETTLE_INTERVAL_MS = 1;
 /** Delay between the end of a transfer and the removal of its copy, while the receiver catches up with the log. */
-const BEFORE_REMOVAL_MS = 3_000;
+const REMOVAL_DELAY_MS = 3_000;
 /** Pause between the steps of removing a copy: 45 steps without a pause delayed the log's syncs by 20 ms and more. */
-const REMOVAL_REST_MS = 40;
+const REMOVAL_PAUSE_MS = 40;
 
 export interface LmdbOptions {
   /** Directory of the database; created if missing. */
@@ -38,7 +57,7 @@ export interface LmdbOptions {
   readonly disk: Disk;
 }
 
-/** The state in LMDB. The options it is opened with come from tests with power loss: see docs/decisions. */
+/** The backend on LMDB. Its options were chosen by simulating power losses: see docs/decisions/0002. */
 export class LmdbBackend implements Backend {
   readonly #root: RootDatabase<Buffer, Buffer>;
   readonly #tables: Readonly<Record<TableName, Table>>;
@@ -46,53 +65,51 @@ export class LmdbBackend implements Backend {
   readonly #writers: Readonly<Record<TableName, Table>>;
   readonly #queueMemory = new QueueMemory();
   readonly #options: LmdbOptions;
-  readonly #start: WriteStart;
+  readonly #gate: WriterGate;
   #copies = 0;
   /** Settles when no copy is in progress. */
   #backups: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
-  /** The result of the last write; `unsynced` means that a sync failed or never finished. */
-  #state: 'sound' | 'writing' | 'failed' | 'unsynced' = 'sound';
+  /** The state of the last write; `unsynced` means that it is visible but its sync failed. */
+  #state: 'ok' | 'writing' | 'failed' | 'unsynced' = 'ok';
 
   private constructor(root: RootDatabase<Buffer, Buffer>, options: LmdbOptions) {
     this.#root = root;
     this.#options = options;
-    this.#start = new WriteStart(root);
-    const open = (name: TableName): Table =>
-      Object.assign(
-        root.openDB<Buffer, ByteString>({ name, encoding: 'binary', keyEncoding: 'binary' }),
-        CODING,
-      );
-    const tables = Object.fromEntries(TABLES.map((name) => [name, open(name)])) as Record<TableName, Table>;
+    this.#gate = new WriterGate(root);
+    const tables = Object.fromEntries(TABLES.map((name) => [name, openTable(root, name)])) as Record<
+      TableName,
+      Table
+    >;
     this.#tables = tables;
     this.#writers = Object.fromEntries(
       TABLES.map((name) => [name, this.#queueMemory.writer(tables[name])]),
     ) as Record<TableName, Table>;
   }
 
-  /** Throws `data_dir` if LMDB can't open or create the database, and `config` for an untested lmdb. */
+  /** @throws `data_dir` if LMDB can't open or create the database, and `config` for an untested version of lmdb. */
   static async open(options: LmdbOptions): Promise<LmdbBackend> {
     const lmdb = await loadLmdb();
     // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
     const { openCloseOnExec } = await import('../../../lib/node/close-on-exec.js');
     try {
-      await makeLockFile(options.disk, options.directory);
-      await checkLength(options.disk, options.directory, DATA_FILE);
+      await allocateLockFile(options.disk, options.directory);
+      await checkFileLength(options.disk, options.directory, DATA_FILE);
       // LMDB opens its data file without O_CLOEXEC.
       const root = openCloseOnExec(() => lmdb.open<Buffer, Buffer>(openOptions(options)));
       return new LmdbBackend(root, options);
     } catch (error) {
-      throw error instanceof ConfetdError ? error : openFailure(options.directory, error);
+      throw error instanceof ConfetdError ? error : openError(options.directory, error);
     }
   }
 
   get(table: TableName, key: ByteString): Buffer | undefined {
-    this.#refuseIfClosed();
+    this.#assertOpen();
     return readRow(this.#tables[table], key);
   }
 
   range(table: TableName, range: RowRange): Row[] {
-    this.#refuseIfClosed();
+    this.#assertOpen();
     return readRows(this.#tables[table], range);
   }
 
@@ -102,40 +119,43 @@ export class LmdbBackend implements Backend {
     if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError(`No space left on device: ${directory}`);
     const source = writes[Symbol.iterator]();
     const before = this.#lastTransaction();
-    const first = take(source, WHOLE_WRITES);
+    const first = take(source, FIRST_SLICE_WRITES);
     if (first.length === 0) return;
-    const isLong = first.length === WHOLE_WRITES;
-    if (isLong) this.#start.hold();
+    const isLong = first.length === FIRST_SLICE_WRITES;
+    if (isLong) this.#gate.close();
     const committed = [this.#queue(first)];
     this.#state = 'writing';
-    if (isLong) await this.#queueRest(source, committed);
+    if (isLong) await this.#queueRemainder(source, committed);
     try {
       const written = Promise.all([...committed, this.#root.flushed]);
-      // Not awaited: a failure must be handled in the turn in which it happens.
-      if (isLong) void this.#tidyUntil(written);
+      // Not awaited, because that would delay the handling of a failed write.
+      if (isLong) void this.#settleUntil(written);
       await written;
     } catch (error) {
-      const cause = await causeOf(error);
+      const cause = await unwrapCommitError(error);
       // The batch is visible to readers but wasn't synced: its pages may be lost, and that can't be repaired.
       const visible = this.#lastTransaction() !== before;
       this.#state = visible ? 'unsynced' : 'failed';
-      throw !visible && isFull(cause) ? new BackendFullError(fullMessage(cause), { cause }) : cause;
+      throw !visible && isDiskFullError(cause)
+        ? new BackendFullError(diskFullMessage(cause), { cause })
+        : cause;
     } finally {
       this.#queueMemory.release();
     }
-    this.#state = 'sound';
+    this.#state = 'ok';
     this.#root.resetReadTxn();
   }
 
   #queue(writes: readonly Write[]): Promise<boolean> {
-    // An exception in this callback would commit the writes before it, so they have been listed already.
+    // An exception in this callback would commit the writes before it, which is why they are collected in an array
+    // first.
     let last: Promise<boolean> | undefined;
     return this.#root.batch(() => {
       for (const { table, key, value } of writes) {
         const writer = this.#writers[table];
         const written = value === undefined ? writer.remove(key) : writer.put(key, value);
         // On a full disk each of these promises rejects. The batch reports the error once; without a handler the other
-        // rejections would end the process.
+        // rejections would crash the process.
         if (written !== last) written.catch(() => {});
         last = written;
       }
@@ -143,10 +163,10 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Queues the rest of a long batch in slices, in the same transaction: see {@link WriteStart}. If reading the batch
+   * Queues the rest of a long batch in slices, in the same transaction: see {@link WriterGate}. If reading the batch
    * fails, the writing thread is never started, nothing is written, and the batch never resolves.
    */
-  async #queueRest(source: Iterator<Write>, committed: Promise<boolean>[]): Promise<void> {
+  async #queueRemainder(source: Iterator<Write>, committed: Promise<boolean>[]): Promise<void> {
     for (;;) {
       await setImmediate();
       const more = take(source, SLICE_WRITES);
@@ -154,18 +174,18 @@ export class LmdbBackend implements Backend {
       const slice = this.#queue(more);
       if (slice !== committed.at(-1)) committed.push(slice);
     }
-    this.#start.release();
+    this.#gate.open();
   }
 
-  async #tidyUntil(written: Promise<unknown>): Promise<void> {
-    let isOver = false;
-    const over = () => {
-      isOver = true;
+  async #settleUntil(written: Promise<unknown>): Promise<void> {
+    let isDone = false;
+    const onDone = () => {
+      isDone = true;
     };
-    written.then(over, over);
-    while (!isOver) {
-      await setTimeout(TIDY_MS);
-      if (!isOver) this.#start.tidy();
+    written.then(onDone, onDone);
+    while (!isDone) {
+      await setTimeout(SETTLE_INTERVAL_MS);
+      if (!isDone) this.#gate.settleCompleted();
     }
   }
 
@@ -173,21 +193,21 @@ export class LmdbBackend implements Backend {
   #lastTransaction(): number | undefined {
     try {
       this.#root.resetReadTxn();
-      return statsOf(this.#root).lastTxnId;
+      return readStats(this.#root).lastTxnId;
     } catch {
       return undefined;
     }
   }
 
   size(): StateSize {
-    this.#refuseIfClosed();
-    const { lastPageNumber, pageSize } = statsOf(this.#root);
-    let pages = 2 + pagesOf(this.#root);
+    this.#assertOpen();
+    const { lastPageNumber, pageSize } = readStats(this.#root);
+    let pages = 2 + countPages(this.#root);
     let history = 0;
     for (const name of TABLES) {
-      const own = pagesOf(this.#tables[name]);
-      pages += own;
-      if (HISTORY_TABLES.includes(name)) history += own;
+      const tablePages = countPages(this.#tables[name]);
+      pages += tablePages;
+      if (HISTORY_TABLES.includes(name)) history += tablePages;
     }
     const total = (lastPageNumber + 1) * pageSize;
     return { total, inUse: Math.min(total, pages * pageSize), history: history * pageSize };
@@ -195,7 +215,7 @@ export class LmdbBackend implements Backend {
 
   async copy(): Promise<BackendCopy> {
     const { disk, directory } = this.#options;
-    this.#refuseIfClosed();
+    this.#assertOpen();
     const target = `${directory}.copy-${++this.#copies}`;
     await LmdbBackend.remove(target, disk);
     try {
@@ -221,8 +241,8 @@ export class LmdbBackend implements Backend {
     return removeDatabase(disk, directory, DATA_FILE);
   }
 
-  /** After a read from a closed database, lmdb would throw in a timer of its own, which ends the process. */
-  #refuseIfClosed(): void {
+  /** After a read from a closed database, lmdb would throw in a timer of its own, which crashes the process. */
+  #assertOpen(): void {
     if (this.#closing !== undefined) throw stateClosedError();
   }
 
@@ -246,7 +266,7 @@ export class LmdbBackend implements Backend {
   static async import(chunks: AsyncIterable<Buffer>, options: LmdbOptions): Promise<LmdbBackend> {
     const { disk, directory } = options;
     await disk.makeDirectory(directory);
-    await writeFile(disk, `${directory}/${DATA_FILE}`, checkedCopy(chunks));
+    await writeFile(disk, `${directory}/${DATA_FILE}`, validateCopy(chunks));
     await disk.syncDirectory(directory);
     const backend = await LmdbBackend.open(options);
     try {
@@ -261,13 +281,13 @@ export class LmdbBackend implements Backend {
   }
 }
 
-async function* checkedCopy(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
-  const check = new CopyValidator();
+async function* validateCopy(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
+  const validator = new CopyValidator();
   for await (const chunk of chunks) {
-    check.add(chunk);
+    validator.add(chunk);
     yield chunk;
   }
-  check.end();
+  validator.end();
 }
 
 async function openCopy(disk: Disk, directory: string): Promise<BackendCopy> {
@@ -279,20 +299,15 @@ async function openCopy(disk: Disk, directory: string): Promise<BackendCopy> {
     bytes,
     directory,
     chunks: () => disk.stream(path),
-    close: async (rest) => {
-      await rest?.(BEFORE_REMOVAL_MS);
-      await removeDatabase(disk, directory, DATA_FILE, () => rest?.(REMOVAL_REST_MS));
+    close: async (pause) => {
+      await pause?.(REMOVAL_DELAY_MS);
+      await removeDatabase(disk, directory, DATA_FILE, () => pause?.(REMOVAL_PAUSE_MS));
     },
   };
 }
 
-/**
- * Options chosen by tests with power loss: with `safeRestore`, which lmdb doesn't declare, only flushed data counts
- * after a crash.
- */
-function openOptions(
-  options: LmdbOptions,
-): RootDatabaseOptionsWithPath & { safeRestore: boolean; maxFreeSpaceToRetain: number } {
+/** docs/decisions/0002 explains these options. */
+function openOptions(options: LmdbOptions): RootDatabaseOptionsWithPath {
   return {
     path: options.directory,
     // Treat the path as a directory even if its name contains a dot.
@@ -302,37 +317,22 @@ function openOptions(
     encoding: 'binary',
     keyEncoding: 'binary',
     overlappingSync: true,
-    safeRestore: true,
-    // lmdb saves a list of free pages that it has kept from the transaction before incompletely, and later commits fail.
-    maxFreeSpaceToRetain: 0,
-    // Every write is a separate batch. With event turn batching, lmdb creates a promise per turn that no caller can
-    // handle, and its rejection on a full disk would end the process.
+    ...UNDECLARED_OPTIONS,
+    // Every write is a separate batch. With this option on, lmdb creates a promise per event loop iteration that no
+    // caller can handle, and its rejection on a full disk would crash the process.
     eventTurnBatching: false,
   };
 }
 
-interface Stats {
-  readonly lastTxnId: number;
-  readonly pageSize: number;
-  readonly lastPageNumber: number;
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
-function statsOf(table: Pick<Database, 'getStats'>): Stats {
-  return table.getStats() as Stats;
-}
-
-function pagesOf(table: Pick<Database, 'getStats'>): number {
-  const { treeBranchPageCount, treeLeafPageCount, overflowPages } = statsOf(table);
+function countPages(table: Pick<Database, 'getStats'>): number {
+  const { treeBranchPageCount, treeLeafPageCount, overflowPages } = readStats(table);
   return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }
 
-/** The next part of a batch. */
-function take(source: Iterator<Write>, most: number): Write[] {
+/** Removes up to `limit` writes from the iterator. */
+function take(source: Iterator<Write>, limit: number): Write[] {
   const writes: Write[] = [];
-  while (writes.length < most) {
+  while (writes.length < limit) {
     const next = source.next();
     if (next.done === true) break;
     writes.push(next.value);

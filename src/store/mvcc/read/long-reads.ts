@@ -1,20 +1,20 @@
 import { ConfetdError } from '../../../lib/index.js';
 
-/** Tracks reads that take several turns, and the revisions that they still need. */
+/** Tracks reads that span several event loop iterations, and the revisions that they still need. */
 export class LongReads {
   /** Number of active reads by the oldest revision that they need. */
   readonly #pins = new Map<number, number>();
   /** Incremented when the state is replaced: a read can't continue in another state. */
-  #incarnation = 0;
+  #epoch = 0;
 
-  /** The state was closed or replaced. */
-  end(): void {
-    this.#incarnation++;
+  /** Aborts all active reads, because the state was closed or replaced. */
+  abortAll(): void {
+    this.#epoch++;
   }
 
-  /** The oldest revision that is still needed, including `others`; undefined if none is. */
-  oldest(others: number | undefined): number | undefined {
-    let oldest = others;
+  /** The oldest revision that a read needs, or `otherRevision` if that is older; undefined if there is neither. */
+  oldest(otherRevision: number | undefined): number | undefined {
+    let oldest = otherRevision;
     for (const revision of this.#pins.keys()) {
       if (oldest === undefined || revision < oldest) oldest = revision;
     }
@@ -22,20 +22,20 @@ export class LongReads {
   }
 
   /**
-   * Runs slices in separate turns; nothing visible to a read at `pinned` is deleted meanwhile. Rejects with
-   * `unavailable` if the state is closed or replaced.
+   * Runs slices with a `pause` before each. Compaction deletes nothing that is visible at revision `pinned` meanwhile.
+   * Rejects with `unavailable` if the state is closed or replaced.
    */
   async run(
     pinned: number,
-    rest: () => Promise<void>,
+    pause: () => Promise<void>,
     work: { readonly done: () => boolean; readonly slice: () => void },
   ): Promise<void> {
-    const incarnation = this.#incarnation;
+    const epoch = this.#epoch;
     this.#pins.set(pinned, (this.#pins.get(pinned) ?? 0) + 1);
     try {
       while (!work.done()) {
-        await rest();
-        if (this.#incarnation !== incarnation) {
+        await pause();
+        if (this.#epoch !== epoch) {
           throw new ConfetdError('unavailable', 'the state was closed or replaced during the read; retry');
         }
         work.slice();

@@ -2,14 +2,14 @@ import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
 import { type Bounds, latestBounds } from '../keys.js';
 import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf, visibleAt } from '../record.js';
 import type { TableAccess } from '../table-access.js';
-import type { KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
+import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
 import { VersionScan } from './version-scan.js';
 
-/** Rows read in one turn. A read that needs no more than this returns immediately. */
+/** Rows per slice. A read that needs no more than this returns synchronously. */
 export const SLICE_ROWS = 1_000;
 /** Rows read from a table at once; fewer if they are large. */
 const CHUNK_ROWS = 250;
-const FIRST_CHUNK_ROWS = 32;
+const INITIAL_CHUNK_ROWS = 32;
 const CHUNK_BYTES = 1024 * 1024;
 /** Bytes after which a slice ends early. */
 const SLICE_BYTES = 4 * 1024 * 1024;
@@ -24,13 +24,13 @@ export function singleKeyResult(
 ): RangeResult {
   const { countOnly, keysOnly } = query;
   const kvs: KeyValue[] = [];
-  if (kv !== undefined && !countOnly && withinBounds(query, kv.modRevision, kv.createRevision)) {
+  if (kv !== undefined && !countOnly && withinRevisionBounds(query, kv.modRevision, kv.createRevision)) {
     kvs.push(keysOnly ? { ...kv, value: EMPTY_VALUE } : kv);
   }
   return { kvs, count: kv === undefined ? 0 : 1, more: false, revision: storeRevision };
 }
 
-function withinBounds(query: RangeQuery, modified: number, created: number): boolean {
+function withinRevisionBounds(query: RangeQuery, modified: number, created: number): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = query;
   return (
     (minModRevision === 0 || modified >= minModRevision) &&
@@ -54,12 +54,12 @@ export class RangeScan {
   #done = false;
   #count = 0;
   #matches = 0;
-  /** There are more matches than the result may have. */
-  #cut = false;
+  /** Whether there are more matches than the result can hold. */
+  #isTruncated = false;
   #resultBytes = 0;
   #kvs: KeyValue[] = [];
   #sliceBytes = 0;
-  #chunkRows = FIRST_CHUNK_ROWS;
+  #chunkRows = INITIAL_CHUNK_ROWS;
 
   /** `revision` is the revision to read at, `storeRevision` the current one. */
   constructor(tables: TableAccess, query: RangeQuery, revision: number, storeRevision: number) {
@@ -88,7 +88,7 @@ export class RangeScan {
     while (!this.#done && visited < rows && this.#sliceBytes < SLICE_BYTES) {
       const limit = Math.min(this.#chunkRows, rows - visited);
       visited += storeRevision === this.#revision ? this.#readLatest(limit) : this.#readVersions(limit);
-      if (this.#query.skipCount === true && this.#cut) this.#done = true;
+      if (this.#query.skipCount === true && this.#isTruncated) this.#done = true;
     }
     return visited;
   }
@@ -100,7 +100,7 @@ export class RangeScan {
     return {
       kvs: keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY_VALUE })) : kvs,
       count: this.#count,
-      more: this.#cut || (!countOnly && limit > 0 && this.#matches > limit),
+      more: this.#isTruncated || (!countOnly && limit > 0 && this.#matches > limit),
       revision: this.#storeRevision,
     };
   }
@@ -109,14 +109,14 @@ export class RangeScan {
    * Reads at the newest revision: every row of `latest` matches, and values aren't read if only the count is needed.
    */
   #readLatest(limit: number): number {
-    const keysOnly = this.#query.countOnly || this.#cut;
+    const keysOnly = this.#query.countOnly || this.#isTruncated;
     const { end } = this.#bounds;
     const { rows, resumeAfter } = this.#tables.chunk('latest', { start: this.#next, end, limit, keysOnly });
     for (const { key, value } of rows) {
       if (keysOnly) this.#count++;
-      else this.#take(key, value);
+      else this.#visit(key, value);
     }
-    this.#sizeChunks(rows, ({ value }) => value);
+    this.#adaptChunkSize(rows, ({ value }) => value);
     if (resumeAfter === undefined) this.#done = true;
     else this.#next = `${resumeAfter}\0`;
     return resumeAfter === undefined ? Math.max(rows.length, 1) : limit;
@@ -127,15 +127,15 @@ export class RangeScan {
     this.#versions ??= new VersionScan(this.#tables, { start: this.#next, end: this.#bounds.end });
     const versions = this.#versions.slice(limit);
     for (const { key, record } of versions) {
-      if (visibleAt(record, this.#revision)) this.#take(key, record);
+      if (visibleAt(record, this.#revision)) this.#visit(key, record);
     }
-    this.#sizeChunks(versions, ({ record }) => record);
+    this.#adaptChunkSize(versions, ({ record }) => record);
     this.#done = this.#versions.done;
     return this.#done ? Math.max(versions.length, 1) : limit;
   }
 
-  #sizeChunks<T>(read: readonly T[], bytesOf: (row: T) => Buffer): void {
-    const bytes = read.reduce((sum, row) => sum + bytesOf(row).length, 0);
+  #adaptChunkSize<T>(read: readonly T[], getRecord: (row: T) => Buffer): void {
+    const bytes = read.reduce((sum, row) => sum + getRecord(row).length, 0);
     this.#sliceBytes += bytes;
     const average = Math.max(bytes / Math.max(read.length, 1), 1);
     this.#chunkRows = Math.min(Math.max(Math.floor(CHUNK_BYTES / average), 1), CHUNK_ROWS);
@@ -147,14 +147,14 @@ export class RangeScan {
     return (limit > 0 && this.#kvs.length >= limit) || this.#resultBytes >= maxBytes;
   }
 
-  #take(key: ByteString, record: Buffer): void {
+  #visit(key: ByteString, record: Buffer): void {
     this.#count++;
     const { countOnly, limit, keysOnly } = this.#query;
     // Further rows can change only the count.
-    if (countOnly || this.#cut || !this.#passes(record)) return;
+    if (countOnly || this.#isTruncated || !this.#matchesFilters(record)) return;
     this.#matches++;
     if (this.#compare === undefined && this.#isFull) {
-      this.#cut = true;
+      this.#isTruncated = true;
       return;
     }
     const byValue = this.#query.target === 'value' && this.#compare !== undefined;
@@ -166,8 +166,10 @@ export class RangeScan {
     }
   }
 
-  #passes(record: Buffer): boolean {
-    return !this.#filtered || withinBounds(this.#query, modRevisionOf(record), createRevisionOf(record));
+  #matchesFilters(record: Buffer): boolean {
+    return (
+      !this.#filtered || withinRevisionBounds(this.#query, modRevisionOf(record), createRevisionOf(record))
+    );
   }
 }
 
@@ -195,7 +197,26 @@ export function* scanInSlices(
   pace: SliceBudget,
   newest: { readonly revision: number },
 ): Sliced<RangeResult> {
-  const most = Math.min(SLICE_ROWS, pace.rows);
-  while (!scan.done) if (pace.consume(scan.slice(most, newest.revision))) yield;
+  const maxRows = Math.min(SLICE_ROWS, pace.rows);
+  while (!scan.done) if (pace.consume(scan.slice(maxRows, newest.revision))) yield;
   return scan.result();
+}
+
+/** A query for all of a range at the newest revision, sorted by key; `options` overrides the defaults. */
+export function rangeQuery({ key, end }: KeyRange, options: Partial<RangeQuery> = {}): RangeQuery {
+  return {
+    key,
+    end,
+    revision: 0,
+    limit: 0,
+    order: 'none',
+    target: 'key',
+    keysOnly: false,
+    countOnly: false,
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
+    ...options,
+  };
 }

@@ -1,12 +1,11 @@
-import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
-import { etcdError } from '../../../lib/index.js';
+import { type ByteString, etcdError, type SliceBudget, type Sliced } from '../../../lib/index.js';
 import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
 import type { ModuleTable, WriteTxn } from '../write-txn.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
 import { keyValueAt } from './single-key.js';
 
-/** Reads at one revision. */
+/** A read-only view of the store at one revision. */
 export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'rangeSingleKey' | 'range'> {
   /** The current rows of another module, which have no history. */
   table(name: ModuleTable): RowReads;
@@ -41,12 +40,12 @@ export class RevisionView implements ReadView {
   }
 
   rangeSingleKey(query: RangeQuery): RangeResult {
-    return singleKeyResult(query, this.#getAt(query.key, this.#revisionOf(query)), this.revision);
+    return singleKeyResult(query, this.#getAt(query.key, this.#resolveRevision(query)), this.revision);
   }
 
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.rangeSingleKey(query);
-    const scan = new RangeScan(this.#host.tables, query, this.#revisionOf(query), this.revision);
+    const scan = new RangeScan(this.#host.tables, query, this.#resolveRevision(query), this.revision);
     return yield* scanInSlices(scan, this.pace, this.#host);
   }
 
@@ -59,7 +58,7 @@ export class RevisionView implements ReadView {
   }
 
   /** Everything readable when the view was created remains readable. */
-  #revisionOf({ revision }: RangeQuery): number {
+  #resolveRevision({ revision }: RangeQuery): number {
     if (revision <= 0) return this.revision;
     if (revision < this.#compacted) throw etcdError('compacted');
     if (revision > this.revision) throw etcdError('futureRevision');

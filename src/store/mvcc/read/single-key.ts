@@ -4,7 +4,7 @@ import { decodeRecord, modRevisionOf, visibleAt } from '../record.js';
 import type { TableAccess } from '../table-access.js';
 import type { KeyValue } from '../types.js';
 
-/** A key's pair at a revision. `newest` is the revision of the store or of the open transaction. */
+/** A key's key-value pair at a revision. `newest` is the revision of the store or of the open transaction. */
 export function keyValueAt(
   rows: TableAccess,
   key: ByteString,

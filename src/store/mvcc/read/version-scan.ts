@@ -43,7 +43,7 @@ export class VersionScan {
     const lastPast = past.resumeAfter;
     const lastPastKey = lastPast === undefined ? undefined : keyOfPast(lastPast);
 
-    // If one table was cut off, the other must not get ahead of it: its remaining rows belong to a later slice.
+    // If one table's chunk ended early, the other must not get ahead of it: its further rows belong to a later slice.
     let old = past.rows.map(({ key, value }) => ({ key: keyOfPast(key), record: value }));
     let current = latest.rows;
     if (lastPastKey !== undefined && (lastLatest === undefined || lastPastKey <= lastLatest)) {

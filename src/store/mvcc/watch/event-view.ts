@@ -13,11 +13,11 @@ export interface EventSource {
 /** How a hub's watchers see the store's events. */
 export interface EventView {
   /** Whether an event from history is visible. `first` is the first event of its revision. */
-  shows(event: EventSource, first: EventSource): boolean;
+  isVisible(event: EventSource, first: EventSource): boolean;
   /** The key by which the watchers of an event are found. */
-  keyOf(event: EventSource): ByteString;
+  watchKey(event: EventSource): ByteString;
   /** Whether the event also concerns the watchers of everything below its key. */
-  reachesBelow(event: EventSource): boolean;
+  affectsSubtree(event: EventSource): boolean;
 }
 
 /**
@@ -25,14 +25,14 @@ export interface EventView {
  * only watchers of everything from the empty key on see.
  */
 export const KEYS: EventView = {
-  shows: () => true,
-  keyOf: ({ key }) => key,
-  reachesBelow: () => false,
+  isVisible: () => true,
+  watchKey: ({ key }) => key,
+  affectsSubtree: () => false,
 };
 
-/** A revision that was made through the v2 API is one event, at one path. In other revisions each key is an event. */
+/** A revision that was created through the v2 API is one event, at one path. In other revisions each key is an event. */
 export const PATHS: EventView = {
-  shows: (event, first) => event === first || first.v2 === undefined,
-  keyOf: ({ key, v2 }) => `${v2 === undefined ? key : toByteString(v2.path)}/`,
-  reachesBelow: ({ v2 }) => v2?.dir === true && (v2.action === 'delete' || v2.action === 'expire'),
+  isVisible: (event, first) => event === first || first.v2 === undefined,
+  watchKey: ({ key, v2 }) => `${v2 === undefined ? key : toByteString(v2.path)}/`,
+  affectsSubtree: ({ v2 }) => v2?.dir === true && (v2.action === 'delete' || v2.action === 'expire'),
 };

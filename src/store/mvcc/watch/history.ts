@@ -1,5 +1,4 @@
-import type { ByteString } from '../../../lib/index.js';
-import { assert } from '../../../lib/index.js';
+import { assert, type ByteString } from '../../../lib/index.js';
 import type { V2Record } from '../../../proto/generated/store.js';
 import { readOrigin } from '../authors.js';
 import type { Row } from '../backend/backend.js';
@@ -29,7 +28,7 @@ export interface PastRevisions {
   /** The revision at which to continue. */
   readonly next: number;
   /** The revision at `next` has more events than one read returns and must be read in slices. */
-  readonly isLong: boolean;
+  readonly isLarge: boolean;
 }
 
 /**
@@ -41,26 +40,26 @@ export function readHistory(host: HistoryHost, view: EventView, from: number, li
   const end = eventKey(revision + 1, 0);
   let rows: readonly Row[] = tables.range('events', { start: eventKey(from, 0), end, limit });
   let next = revision + 1;
-  let isLong = false;
+  let isLarge = false;
   const last = rows.at(-1);
   if (rows.length === limit && last !== undefined) {
     // The last revision may be incomplete, so it is left for the next read.
     next = revisionOfEvent(last.key);
     rows = rows.filter(({ key }) => revisionOfEvent(key) < next);
-    isLong = rows.length === 0;
+    isLarge = rows.length === 0;
   }
   const revisions: { revision: number; first: EventSource; events: EventSource[] }[] = [];
   for (const { key, value } of rows) {
-    const of = revisionOfEvent(key);
-    const event = new PastEvent(host, of, decodeEvent(value));
+    const eventRevision = revisionOfEvent(key);
+    const event = new PastEvent(host, eventRevision, decodeEvent(value));
     let current = revisions.at(-1);
-    if (current?.revision !== of) {
-      current = { revision: of, first: event, events: [] };
+    if (current?.revision !== eventRevision) {
+      current = { revision: eventRevision, first: event, events: [] };
       revisions.push(current);
     }
-    if (view.shows(event, current.first)) current.events.push(event);
+    if (view.isVisible(event, current.first)) current.events.push(event);
   }
-  return { revisions, next, isLong };
+  return { revisions, next, isLarge };
 }
 
 /** Reads the events of one revision in slices. The state may be replaced in between. */
@@ -93,7 +92,7 @@ export class RevisionReader {
     const events = rows.map(({ value }) => new PastEvent(this.#host, this.revision, decodeEvent(value)));
     this.#first ??= events[0];
     const first = this.#first;
-    return first === undefined ? [] : events.filter((event) => this.#view.shows(event, first));
+    return first === undefined ? [] : events.filter((event) => this.#view.isVisible(event, first));
   }
 }
 

@@ -4,7 +4,7 @@ import type { HubWatcher } from './watcher.js';
 import { PendingBatches, type WatcherIndex } from './watcher-index.js';
 
 /** Provides the events of a revision in slices. */
-interface Source {
+interface EventReader {
   /** The next events; fewer than the limit means that these are the last. */
   read(limit: number): readonly EventSource[];
   /** What was read is no longer valid and must be read again. */
@@ -15,16 +15,16 @@ interface Source {
 export class LargeRevision {
   readonly revision: number;
   readonly #committedAtMs: number | undefined;
-  readonly #open: () => Source;
-  #source: Source;
-  #gathered: PendingBatches;
+  readonly #open: () => EventReader;
+  #reader: EventReader;
+  #batches: PendingBatches;
 
-  private constructor(revision: number, committedAtMs: number | undefined, open: () => Source) {
+  private constructor(revision: number, committedAtMs: number | undefined, open: () => EventReader) {
     this.revision = revision;
     this.#committedAtMs = committedAtMs;
     this.#open = open;
-    this.#source = open();
-    this.#gathered = new PendingBatches(revision, committedAtMs);
+    this.#reader = open();
+    this.#batches = new PendingBatches(revision, committedAtMs);
   }
 
   /** A revision that has just been committed. */
@@ -45,25 +45,25 @@ export class LargeRevision {
     return new LargeRevision(revision, undefined, () => new RevisionReader(history, view, revision));
   }
 
-  /** Processes up to `limit` events. Returns true when all are gathered. `index` must be the same on every call. */
-  gather(index: WatcherIndex, limit: number): boolean {
-    if (this.#source.isStale) {
-      this.drop();
-      this.#source = this.#open();
+  /** Processes up to `limit` events. Returns true when all have been assigned. `index` must be the same on every call. */
+  collect(index: WatcherIndex, limit: number): boolean {
+    if (this.#reader.isStale) {
+      this.discard();
+      this.#reader = this.#open();
     }
-    const events = this.#source.read(limit);
-    index.gather(this.#gathered, events);
+    const events = this.#reader.read(limit);
+    index.collect(this.#batches, events);
     return events.length < limit;
   }
 
-  /** Delivers the revision. `full` is called for watchers that accepted it and want no more for now. */
-  tell(full: (watcher: HubWatcher) => void): void {
-    this.#gathered.tell(full);
+  /** Delivers the revision. `onBackpressure` is called for each watcher whose sink asks to pause. */
+  deliver(onBackpressure: (watcher: HubWatcher) => void): void {
+    this.#batches.deliver(onBackpressure);
   }
 
   /** Discards the revision without delivering it. */
-  drop(): void {
-    this.#gathered.drop();
-    this.#gathered = new PendingBatches(this.revision, this.#committedAtMs);
+  discard(): void {
+    this.#batches.discard();
+    this.#batches = new PendingBatches(this.revision, this.#committedAtMs);
   }
 }

@@ -1,12 +1,13 @@
 import type { Clock } from '../../../lib/io/index.js';
+import type { LiveEvent } from '../events.js';
 import type { Watcher, WatchSink, WatchSpec } from '../types.js';
-import type { EventSource, EventView } from './event-view.js';
+import { type EventSource, type EventView, KEYS, PATHS } from './event-view.js';
 import { type HistoryHost, readHistory } from './history.js';
 import { LargeRevision } from './large-revision.js';
 import { HubWatcher, type WatcherHost } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
-/** Events read at once for one cohort, and the time that one step may take on the main thread. */
+/** Events read per step for one cohort, and the time that one step may block the event loop. */
 const REPLAY_EVENTS = 250;
 const STEP_MS = 1;
 
@@ -14,22 +15,22 @@ export interface WatchHubPorts {
   readonly history: HistoryHost;
   readonly view: EventView;
   readonly clock: Clock;
-  /** A revision with more events than this is delivered over several turns, with this many events in each. */
+  /** A revision with more events than this is processed in slices of this many events. */
   readonly sliceRows: number;
   /** Called if history can't be read. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Replaying watchers that are receiving the same long revision. */
-interface Cohort {
+/** Replaying watchers that are receiving the same large revision. */
+interface LargeCohort {
   readonly watchers: ReadonlySet<HubWatcher>;
   readonly index: WatcherIndex;
-  readonly long: LargeRevision;
+  readonly large: LargeRevision;
 }
 
 /**
- * Delivers events to watchers: those that are up to date receive them in the turn of the commit, the others from
- * history, in slices. A watcher receives complete revisions, each once, in order.
+ * Delivers events to watchers: synced ones receive them synchronously at the commit, the others from history, in
+ * slices. A watcher receives complete revisions, each once, in order.
  *
  * A commit with very many events is processed in slices as well. Until it is delivered, all synced watchers are behind
  * the store; they receive revisions committed in the meantime from history.
@@ -42,10 +43,13 @@ export class WatchHub implements WatcherHost {
    * Undefined if synced watchers have received everything. Otherwise the last revision delivered to them, and the one
    * in progress.
    */
-  #behind: { delivered: number; long: LargeRevision | undefined } | undefined;
-  /** Replaying watchers by position: those at the same position read history together. Cohorts take turns. */
+  #behind: { delivered: number; large: LargeRevision | undefined } | undefined;
+  /**
+   * Replaying watchers by position. Those at the same position, a cohort, share their reads. Cohorts are served
+   * round-robin.
+   */
   readonly #cohorts = new Map<number, Set<HubWatcher>>();
-  readonly #longCohorts = new Set<Cohort>();
+  readonly #largeCohorts = new Set<LargeCohort>();
   readonly #paused = new Set<HubWatcher>();
   #running = false;
   #stopped = false;
@@ -65,7 +69,7 @@ export class WatchHub implements WatcherHost {
   }
 
   get delivering(): number {
-    return this.#behind?.long?.revision ?? this.delivered;
+    return this.#behind?.large?.revision ?? this.delivered;
   }
 
   /** The oldest revision whose history synced watchers still need; undefined if they need none. */
@@ -85,17 +89,17 @@ export class WatchHub implements WatcherHost {
     if (this.#behind !== undefined || this.#synced.isEmpty) return;
     const now = this.#ports.clock.monotonicMs();
     if (events.length > this.#ports.sliceRows) {
-      this.#behind = { delivered: revision - 1, long: LargeRevision.live(revision, events, now) };
+      this.#behind = { delivered: revision - 1, large: LargeRevision.live(revision, events, now) };
       this.#start();
     } else {
-      this.#synced.tell(revision, events, now, (watcher) => this.#isFull(watcher, revision));
+      this.#synced.deliver(revision, events, now, (watcher) => this.#pauseSynced(watcher, revision));
     }
   }
 
   /** The state was replaced by a newer one: watchers receive the revisions in between from its history. */
   restored(previousRevision: number): void {
     const delivered = this.#behind?.delivered ?? previousRevision;
-    this.#behind?.long?.drop();
+    this.#behind?.large?.discard();
     this.#behind = undefined;
     for (const watcher of this.#synced.watchers()) {
       watcher.from = Math.max(watcher.from, delivered + 1);
@@ -108,21 +112,21 @@ export class WatchHub implements WatcherHost {
   stop(): void {
     this.#stopped = true;
     this.#behind = undefined;
-    for (const watcher of this.#synced.watchers()) this.cancelled(watcher);
+    for (const watcher of this.#synced.watchers()) this.cancelWatcher(watcher);
     for (const cohort of this.#cohorts.values()) for (const watcher of cohort) watcher.state = 'ended';
-    for (const { watchers } of this.#longCohorts) for (const watcher of watchers) watcher.state = 'ended';
+    for (const { watchers } of this.#largeCohorts) for (const watcher of watchers) watcher.state = 'ended';
     for (const watcher of this.#paused) watcher.state = 'ended';
     this.#cohorts.clear();
-    this.#longCohorts.clear();
+    this.#largeCohorts.clear();
     this.#paused.clear();
   }
 
-  resumed(watcher: HubWatcher): void {
+  resumeWatcher(watcher: HubWatcher): void {
     this.#paused.delete(watcher);
-    this.#goOn(watcher);
+    this.#reschedule(watcher);
   }
 
-  cancelled(watcher: HubWatcher): void {
+  cancelWatcher(watcher: HubWatcher): void {
     if (watcher.state === 'synced') this.#synced.remove(watcher);
     this.#paused.delete(watcher);
     const cohort = this.#cohorts.get(watcher.from);
@@ -130,8 +134,8 @@ export class WatchHub implements WatcherHost {
     watcher.state = 'ended';
   }
 
-  /** Handles a synced watcher that wants no more events for now. */
-  #isFull(watcher: HubWatcher, revision: number): void {
+  /** Pauses a synced watcher whose sink has signalled backpressure. */
+  #pauseSynced(watcher: HubWatcher, revision: number): void {
     if (watcher.state !== 'synced') return;
     this.#synced.remove(watcher);
     this.#pause(watcher, revision + 1);
@@ -143,8 +147,8 @@ export class WatchHub implements WatcherHost {
     this.#paused.add(watcher);
   }
 
-  /** Puts a watcher into the state that its position requires. */
-  #goOn(watcher: HubWatcher): void {
+  /** Makes a watcher synced or replaying, according to its position. */
+  #reschedule(watcher: HubWatcher): void {
     if (watcher.from <= this.delivering) {
       this.#replay(watcher);
       return;
@@ -172,19 +176,19 @@ export class WatchHub implements WatcherHost {
 
   async #run(): Promise<void> {
     const { clock } = this.#ports;
-    while (this.#cohorts.size > 0 || this.#longCohorts.size > 0 || this.#behind !== undefined) {
-      // Never in the caller's turn: the caller must have its watcher before the first event arrives.
+    while (this.#cohorts.size > 0 || this.#largeCohorts.size > 0 || this.#behind !== undefined) {
+      // Yields first, because the caller must have its watcher before the first event arrives.
       await clock.yield();
       this.#catchUp();
-      this.#advanceLong();
-      const until = clock.monotonicMs() + STEP_MS;
+      this.#advanceLarge();
+      const deadlineMs = clock.monotonicMs() + STEP_MS;
       while (this.#cohorts.size > 0) {
         for (const [position, cohort] of this.#cohorts) {
           this.#cohorts.delete(position);
           this.#advance(position, cohort);
           break;
         }
-        if (clock.monotonicMs() >= until) break;
+        if (clock.monotonicMs() >= deadlineMs) break;
       }
     }
     this.#running = false;
@@ -195,16 +199,16 @@ export class WatchHub implements WatcherHost {
     const behind = this.#behind;
     if (behind === undefined) return;
     const { history, view, sliceRows } = this.#ports;
-    if (behind.long !== undefined) {
-      if (!behind.long.gather(this.#synced, sliceRows)) return;
-      const { revision } = behind.long;
+    if (behind.large !== undefined) {
+      if (!behind.large.collect(this.#synced, sliceRows)) return;
+      const { revision } = behind.large;
       // Update the state first: watchers that a sink adds or resumes during delivery must come after this revision.
-      const { long } = behind;
+      const { large } = behind;
       behind.delivered = revision;
-      behind.long = undefined;
-      long.tell((watcher) => this.#isFull(watcher, revision));
+      behind.large = undefined;
+      large.deliver((watcher) => this.#pauseSynced(watcher, revision));
     } else {
-      const { revisions, next, isLong } = readHistory(
+      const { revisions, next, isLarge } = readHistory(
         history,
         view,
         behind.delivered + 1,
@@ -212,63 +216,63 @@ export class WatchHub implements WatcherHost {
       );
       for (const { revision, events } of revisions) {
         behind.delivered = revision;
-        this.#synced.tell(revision, events, undefined, (watcher) => this.#isFull(watcher, revision));
+        this.#synced.deliver(revision, events, undefined, (watcher) => this.#pauseSynced(watcher, revision));
       }
       behind.delivered = next - 1;
-      if (isLong) behind.long = LargeRevision.past(history, view, next);
+      if (isLarge) behind.large = LargeRevision.past(history, view, next);
     }
     if (this.#behind === behind && behind.delivered === history.revision) this.#behind = undefined;
   }
 
   #advance(position: number, cohort: ReadonlySet<HubWatcher>): void {
     const { history, view } = this.#ports;
-    if (this.#isCompacted(position, cohort)) return;
-    const { revisions, next, isLong } = readHistory(history, view, position, this.#replayEvents);
+    if (this.#endIfCompacted(position, cohort)) return;
+    const { revisions, next, isLarge } = readHistory(history, view, position, this.#replayEvents);
     const index = new WatcherIndex(view);
     for (const watcher of cohort) index.add(watcher);
-    if (isLong) {
+    if (isLarge) {
       // Watchers at `next` may start before it, because there is nothing in between.
-      this.#longCohorts.add({ watchers: cohort, index, long: LargeRevision.past(history, view, next) });
+      this.#largeCohorts.add({ watchers: cohort, index, large: LargeRevision.past(history, view, next) });
       return;
     }
     for (const { revision, events } of revisions) {
-      index.tell(revision, events, undefined, (watcher) => this.#isFullReplaying(watcher, index, revision));
+      index.deliver(revision, events, undefined, (watcher) => this.#pauseReplaying(watcher, index, revision));
     }
-    this.#advanced(cohort, next);
+    this.#moveCohort(cohort, next);
   }
 
-  /** Processes one slice of a long revision for replaying watchers; cohorts take turns. */
-  #advanceLong(): void {
-    const [cohort] = this.#longCohorts;
+  /** Processes one slice of a large revision for the next cohort, round-robin. */
+  #advanceLarge(): void {
+    const [cohort] = this.#largeCohorts;
     if (cohort === undefined) return;
-    this.#longCohorts.delete(cohort);
-    const { watchers, index, long } = cohort;
-    if (this.#isCompacted(long.revision, watchers)) return;
-    if (!long.gather(index, this.#ports.sliceRows)) {
-      this.#longCohorts.add(cohort);
+    this.#largeCohorts.delete(cohort);
+    const { watchers, index, large } = cohort;
+    if (this.#endIfCompacted(large.revision, watchers)) return;
+    if (!large.collect(index, this.#ports.sliceRows)) {
+      this.#largeCohorts.add(cohort);
       return;
     }
-    long.tell((watcher) => this.#isFullReplaying(watcher, index, long.revision));
-    this.#advanced(watchers, long.revision + 1);
+    large.deliver((watcher) => this.#pauseReplaying(watcher, index, large.revision));
+    this.#moveCohort(watchers, large.revision + 1);
   }
 
-  #isFullReplaying(watcher: HubWatcher, index: WatcherIndex, revision: number): void {
+  #pauseReplaying(watcher: HubWatcher, index: WatcherIndex, revision: number): void {
     if (watcher.state !== 'replaying') return;
     index.remove(watcher);
     this.#pause(watcher, revision + 1);
   }
 
-  #advanced(cohort: ReadonlySet<HubWatcher>, next: number): void {
+  #moveCohort(cohort: ReadonlySet<HubWatcher>, next: number): void {
     for (const watcher of cohort) {
       // Other watchers were paused, or cancelled by a sink.
       if (watcher.state !== 'replaying') continue;
       watcher.from = next;
-      this.#goOn(watcher);
+      this.#reschedule(watcher);
     }
   }
 
-  /** Whether the history at a position was compacted. If so, its watchers have been notified. */
-  #isCompacted(position: number, cohort: ReadonlySet<HubWatcher>): boolean {
+  /** If the history at a position was compacted, notifies and ends the cohort's watchers, and returns true. */
+  #endIfCompacted(position: number, cohort: ReadonlySet<HubWatcher>): boolean {
     const { compactedRevision } = this.#ports.history;
     if (position >= compactedRevision) return false;
     for (const watcher of cohort) {
@@ -277,5 +281,42 @@ export class WatchHub implements WatcherHost {
       watcher.sink.compacted(compactedRevision);
     }
     return true;
+  }
+}
+
+/** The two ways to watch the store: by key, and by path as the v2 API does. */
+export class WatchHubs {
+  readonly keys: WatchHub;
+  readonly paths: WatchHub;
+
+  constructor(ports: Omit<WatchHubPorts, 'view'>) {
+    this.keys = new WatchHub({ ...ports, view: KEYS });
+    this.paths = new WatchHub({ ...ports, view: PATHS });
+  }
+
+  /** The oldest revision whose history synced watchers still need; undefined if they need none. */
+  get oldestNeeded(): number | undefined {
+    const keys = this.keys.oldestNeeded;
+    const paths = this.paths.oldestNeeded;
+    return keys === undefined || paths === undefined ? (keys ?? paths) : Math.min(keys, paths);
+  }
+
+  /**
+   * `v2Event` is what watchers of paths see instead of the events; if there are no events, watchers of keys see it too.
+   */
+  commit(revision: number, events: readonly LiveEvent[], v2Event: LiveEvent | undefined): void {
+    const pathEvents = v2Event === undefined ? events : [v2Event];
+    this.keys.commit(revision, events.length === 0 ? pathEvents : events);
+    this.paths.commit(revision, pathEvents);
+  }
+
+  restored(previousRevision: number): void {
+    this.keys.restored(previousRevision);
+    this.paths.restored(previousRevision);
+  }
+
+  stop(): void {
+    this.keys.stop();
+    this.paths.stop();
   }
 }

@@ -4,7 +4,7 @@ import type { EventSource, EventView } from './event-view.js';
 import type { HubWatcher } from './watcher.js';
 
 /** All watchers of the same key or range. */
-export interface Group {
+export interface WatcherGroup {
   readonly key: ByteString;
   readonly end: ByteString;
   readonly watchers: Set<HubWatcher>;
@@ -17,11 +17,11 @@ export interface Group {
  * that isn't a prefix. Watchers of the same range share one batch, however many there are.
  */
 export class WatcherIndex {
-  readonly #keys = new Map<ByteString, Group>();
-  readonly #prefixes = new Map<ByteString, Group>();
+  readonly #keys = new Map<ByteString, WatcherGroup>();
+  readonly #prefixes = new Map<ByteString, WatcherGroup>();
   /** Number of groups in `#prefixes` by prefix length. */
   readonly #prefixLengths = new Map<number, number>();
-  readonly #ranges = new Map<string, Group>();
+  readonly #ranges = new Map<string, WatcherGroup>();
   readonly #view: EventView;
 
   constructor(view: EventView) {
@@ -30,7 +30,7 @@ export class WatcherIndex {
 
   add(watcher: HubWatcher): void {
     const { key, end } = watcher.spec;
-    const { groups, name } = this.#place(key, end);
+    const { groups, name } = this.#locate(key, end);
     let group = groups.get(name);
     if (group === undefined) {
       group = { key, end, watchers: new Set(), events: [] };
@@ -41,7 +41,7 @@ export class WatcherIndex {
   }
 
   remove(watcher: HubWatcher): void {
-    const { groups, name } = this.#place(watcher.spec.key, watcher.spec.end);
+    const { groups, name } = this.#locate(watcher.spec.key, watcher.spec.end);
     const group = groups.get(name);
     if (group?.watchers.delete(watcher) !== true || group.watchers.size > 0) return;
     groups.delete(name);
@@ -58,115 +58,119 @@ export class WatcherIndex {
   }
 
   /**
-   * Delivers one revision to all watchers of its keys. `full` is called for watchers that accepted it and want no more
-   * for now.
+   * Delivers one revision to the watchers of its keys. `onBackpressure` is called for each watcher whose sink asks to
+   * pause.
    */
-  tell(
+  deliver(
     revision: number,
     events: readonly EventSource[],
     committedAtMs: number | undefined,
-    full: (watcher: HubWatcher) => void,
+    onBackpressure: (watcher: HubWatcher) => void,
   ): void {
-    const gathered = new PendingBatches(revision, committedAtMs);
-    this.gather(gathered, events);
-    gathered.tell(full);
+    const batches = new PendingBatches(revision, committedAtMs);
+    this.collect(batches, events);
+    batches.deliver(onBackpressure);
   }
 
   /**
    * Assigns events to the watchers of their keys, to be delivered when the revision is complete. One revision at a
    * time.
    */
-  gather(gathered: PendingBatches, events: readonly EventSource[]): void {
+  collect(batches: PendingBatches, events: readonly EventSource[]): void {
     const view = this.#view;
     for (const event of events) {
-      const key = view.keyOf(event);
-      this.#match(key, (group) => gathered.add(group, event));
-      if (view.reachesBelow(event)) this.#matchBelow(key, (group) => gathered.add(group, event));
+      const key = view.watchKey(event);
+      this.#match(key, (group) => batches.add(group, event));
+      if (view.affectsSubtree(event)) this.#matchSubtree(key, (group) => batches.add(group, event));
     }
   }
 
   /** Finds the watchers of longer keys with this prefix. */
-  #matchBelow(prefix: ByteString, found: (group: Group) => void): void {
+  #matchSubtree(prefix: ByteString, onMatch: (group: WatcherGroup) => void): void {
     for (const groups of [this.#keys, this.#prefixes]) {
       for (const [key, group] of groups) {
-        if (key.length > prefix.length && key.startsWith(prefix)) found(group);
+        if (key.length > prefix.length && key.startsWith(prefix)) onMatch(group);
       }
     }
   }
 
-  #match(key: ByteString, found: (group: Group) => void): void {
+  #match(key: ByteString, onMatch: (group: WatcherGroup) => void): void {
     const exact = this.#keys.get(key);
-    if (exact !== undefined) found(exact);
+    if (exact !== undefined) onMatch(exact);
     for (const length of this.#prefixLengths.keys()) {
       // The empty prefix stands for all keys, and the empty key isn't one.
       if (length > key.length || key === '') continue;
       const group = this.#prefixes.get(key.slice(0, length));
-      if (group !== undefined) found(group);
+      if (group !== undefined) onMatch(group);
     }
     for (const group of this.#ranges.values()) {
-      if (key >= group.key && (group.end === FROM_KEY_END || key < group.end)) found(group);
+      if (key >= group.key && (group.end === FROM_KEY_END || key < group.end)) onMatch(group);
     }
   }
 
-  #place(key: ByteString, end: ByteString): { groups: Map<string, Group>; name: string } {
+  #locate(key: ByteString, end: ByteString): { groups: Map<string, WatcherGroup>; name: string } {
     if (end === '') return { groups: this.#keys, name: key };
     if (end === FROM_KEY_END && key === '\0') return { groups: this.#prefixes, name: '' };
     if (key !== '' && end === prefixEnd(key)) return { groups: this.#prefixes, name: key };
     return { groups: this.#ranges, name: `${key.length}:${key}${end}` };
   }
 
-  #countLength(length: number, by: 1 | -1): void {
-    const count = (this.#prefixLengths.get(length) ?? 0) + by;
+  #countLength(length: number, delta: 1 | -1): void {
+    const count = (this.#prefixLengths.get(length) ?? 0) + delta;
     if (count === 0) this.#prefixLengths.delete(length);
     else this.#prefixLengths.set(length, count);
   }
 }
 
-/** The events of one revision by watcher, delivered when all of them have been gathered. */
+/** The events of one revision by watcher, delivered when all of them have been collected. */
 export class PendingBatches {
   readonly revision: number;
   readonly #committedAtMs: number | undefined;
-  readonly #touched: Group[] = [];
+  readonly #groups: WatcherGroup[] = [];
 
   constructor(revision: number, committedAtMs: number | undefined) {
     this.revision = revision;
     this.#committedAtMs = committedAtMs;
   }
 
-  add(group: Group, event: EventSource): void {
-    if (group.events.length === 0) this.#touched.push(group);
+  add(group: WatcherGroup, event: EventSource): void {
+    if (group.events.length === 0) this.#groups.push(group);
     group.events.push(event.load());
   }
 
-  /** Delivers the revision. `full` is called for watchers that accepted it and want no more for now. */
-  tell(full: (watcher: HubWatcher) => void): void {
-    for (const group of this.#touched) {
+  /** Delivers the revision. `onBackpressure` is called for each watcher whose sink asks to pause. */
+  deliver(onBackpressure: (watcher: HubWatcher) => void): void {
+    for (const group of this.#groups) {
       const batch = { revision: this.revision, events: group.events, committedAtMs: this.#committedAtMs };
       group.events = [];
-      tellGroup(group, batch, full);
+      deliverToGroup(group, batch, onBackpressure);
     }
   }
 
   /** Discards the revision without delivering it. */
-  drop(): void {
-    for (const group of this.#touched) group.events = [];
+  discard(): void {
+    for (const group of this.#groups) group.events = [];
   }
 }
 
-function tellGroup(group: Group, batch: WatchBatch, full: (watcher: HubWatcher) => void): void {
+function deliverToGroup(
+  group: WatcherGroup,
+  batch: WatchBatch,
+  onBackpressure: (watcher: HubWatcher) => void,
+): void {
   let puts: WatchBatch | undefined;
   let deletes: WatchBatch | undefined;
   for (const watcher of group.watchers) {
     const { noPut, noDelete } = watcher.spec;
     // Skip watchers that start later, including any that a sink has just added, and those that have ended.
     if (watcher.from > batch.revision || watcher.state === 'ended' || (noPut && noDelete)) continue;
-    let own = batch;
-    if (noPut) own = deletes ??= only(batch, 'delete');
-    if (noDelete) own = puts ??= only(batch, 'put');
-    if (own.events.length > 0 && !watcher.sink.deliver(own)) full(watcher);
+    let filtered = batch;
+    if (noPut) filtered = deletes ??= filterBatch(batch, 'delete');
+    if (noDelete) filtered = puts ??= filterBatch(batch, 'put');
+    if (filtered.events.length > 0 && !watcher.sink.deliver(filtered)) onBackpressure(watcher);
   }
 }
 
-function only(batch: WatchBatch, type: StoreEvent['type']): WatchBatch {
+function filterBatch(batch: WatchBatch, type: StoreEvent['type']): WatchBatch {
   return { ...batch, events: batch.events.filter((event) => event.type === type) };
 }

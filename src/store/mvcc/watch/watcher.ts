@@ -20,8 +20,8 @@ export interface WatcherHost {
    * one reads it from history.
    */
   readonly delivering: number;
-  resumed(watcher: HubWatcher): void;
-  cancelled(watcher: HubWatcher): void;
+  resumeWatcher(watcher: HubWatcher): void;
+  cancelWatcher(watcher: HubWatcher): void;
 }
 
 /** One watcher. It stores a position in history, never a queue. */
@@ -50,10 +50,10 @@ export class HubWatcher implements Watcher {
   }
 
   resume(): void {
-    if (this.state === 'paused') this.#host.resumed(this);
+    if (this.state === 'paused') this.#host.resumeWatcher(this);
   }
 
   cancel(): void {
-    if (this.state !== 'ended') this.#host.cancelled(this);
+    if (this.state !== 'ended') this.#host.cancelWatcher(this);
   }
 }

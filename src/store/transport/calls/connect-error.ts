@@ -3,13 +3,13 @@ import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 /** Explains why a peer could not be reached. */
 export function connectError(url: string, error: unknown): ConfetdError {
   if (error instanceof ConfetdError) return error;
-  return new ConfetdError('unavailable', `${url}: ${reason(error)}`, { cause: error });
+  return new ConfetdError('unavailable', `${url}: ${describeFailure(error)}`, { cause: error });
 }
 
-function reason(error: unknown): string {
+function describeFailure(error: unknown): string {
   const code = systemCode(error) ?? '';
-  const known = REASONS.find(([pattern]) => pattern.test(code) || pattern.test(messageOf(error)));
-  return known === undefined ? messageOf(error) : known[1];
+  const match = REASONS.find(([pattern]) => pattern.test(code) || pattern.test(messageOf(error)));
+  return match === undefined ? messageOf(error) : match[1];
 }
 
 const REASONS: readonly (readonly [RegExp, string])[] = [

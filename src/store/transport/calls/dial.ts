@@ -2,10 +2,8 @@ import http2, { type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { ConfetdError } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { KeepAlive } from '../../../lib/io/index.js';
-import type { ConnectingTls } from '../../../lib/node/index.js';
-import { serverName } from '../../../lib/node/index.js';
+import { type Clock, KeepAlive } from '../../../lib/io/index.js';
+import { type ConnectingTls, serverName } from '../../../lib/node/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
@@ -22,11 +20,11 @@ export interface ConnectPorts {
 
 export interface DialPorts extends ConnectPorts {
   readonly limits: PeerLimits;
-  /** For metrics: called with the time of each ping. */
+  /** For metrics: called with the round-trip time of each ping. */
   readonly onRoundTrip?: (roundTripMs: number) => void;
 }
 
-/** Maximum number of unanswered pings before another one fails; the timeout normally triggers earlier. */
+/** Maximum number of outstanding pings; the keepalive timeout normally fires before it is reached. */
 const MAX_PINGS = 64;
 
 /** A connection to a peer that carries any number of calls. */
@@ -42,7 +40,7 @@ export class PeerSession {
     this.#session = session;
     this.#maxBytes = limits.receiveBytes;
     const ping = (): void => {
-      // It fails while the session is closing. Then nothing counts but what else is received.
+      // A ping throws while the session is closing. Only other incoming data then shows that the peer is alive.
       if (session.closed || session.destroyed) return;
       session.ping((error, roundTripMs) => {
         if (error !== null) return;
@@ -50,8 +48,8 @@ export class PeerSession {
         onRoundTrip?.(roundTripMs);
       });
     };
-    const silent = () => this.destroy(new ConfetdError('unavailable', `${url} has stopped responding`));
-    this.#keepAlive = new KeepAlive(clock, keepAliveLimits(limits), ping, silent);
+    const onTimeout = () => this.destroy(new ConfetdError('unavailable', `${url} has stopped responding`));
+    this.#keepAlive = new KeepAlive(clock, keepAliveLimits(limits), ping, onTimeout);
     session.on('error', (error) => {
       this.#failure ??= connectError(url, error);
     });
@@ -67,14 +65,17 @@ export class PeerSession {
     return this.#failure;
   }
 
-  /** Begins a call. Throws `unavailable` if the connection is closed. */
+  /**
+   * Starts a call.
+   * @throws `unavailable` if the connection is closed.
+   */
   call<Request, Response>(method: CalledMethod<Request, Response>): OutgoingCall<Request, Response> {
     if (!this.isOpen)
       throw this.#failure ?? new ConfetdError('unavailable', `${this.url}: the connection was closed`);
     return new OutgoingCall(this.#session, method, this.url, this.#maxBytes);
   }
 
-  /** To be called when data arrives from the peer. */
+  /** Resets the keepalive timer; must be called when the peer shows that it is alive. */
   readonly markAlive = (): void => this.#keepAlive.onActivity();
 
   /** Aborts all calls. */
@@ -117,14 +118,14 @@ export async function connectHttp2(
 /** Like {@link dial}, for any protocol over TCP or TLS. */
 export async function connectSocket(
   url: string,
-  { clock, tls: latest }: ConnectPorts,
+  { clock, tls: loadTls }: ConnectPorts,
   protocol: 'h2' | 'http/1.1',
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Socket> {
   const address = parsePeerUrl(url);
   const { host, port } = address;
-  const files = address.tls ? await latest?.() : undefined;
+  const files = address.tls ? await loadTls?.() : undefined;
   return await new Promise((resolve, reject) => {
     const socket = address.tls
       ? connectTls({

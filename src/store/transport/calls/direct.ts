@@ -1,16 +1,16 @@
 import http, { type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../../../lib/io/index.js';
-import { KeepAlive } from '../../../lib/io/index.js';
+import { type Clock, KeepAlive } from '../../../lib/io/index.js';
 import { framed } from '../../../proto/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type ConnectPorts, connectSocket } from './dial.js';
 
 /*
- * A direct connection carries the batches of one stream of messages, framed like in gRPC but without HTTP/2, which takes
- * most of the processor time of a small batch. It begins as an HTTP/1.1 request that is upgraded (RFC 9110, section 7.8).
+ * A direct connection carries the message batches of one stream with gRPC's framing but without HTTP/2, which would
+ * take most of the CPU time of a small batch (docs/decisions/0012). It begins as an HTTP/1.1 upgrade (RFC 9110, section
+ * 7.8). The ticket that the peer issued in the handshake ties the connection to its gRPC stream.
  */
 
 const PROTOCOL = 'confetd-messages';
@@ -20,14 +20,14 @@ const TICKET = 'confetd-ticket';
 const PING = framed(Buffer.alloc(0));
 const PONG = Buffer.alloc(1);
 
-/** The calling side of a direct connection. */
+/** The client side of a direct connection. */
 export class DirectConnection {
   readonly #socket: Socket;
   readonly #keepAlive: KeepAlive;
 
   constructor(socket: Socket, clock: Clock, limits: PeerLimits) {
     this.#socket = socket;
-    // A firewall may drop the packets of this connection only, while pings over HTTP/2 are still answered.
+    // A firewall may drop the packets of this connection only, while HTTP/2 pings still succeed.
     this.#keepAlive = new KeepAlive(
       clock,
       keepAliveLimits(limits),
@@ -47,16 +47,16 @@ export class DirectConnection {
     return this.#socket.write(frame);
   }
 
-  onceDrained(then: () => void): void {
+  onceDrained(listener: () => void): void {
     this.#socket.once('drain', () => {
       this.#keepAlive.onActivity();
-      then();
+      listener();
     });
   }
 
-  onceClosed(then: () => void): void {
-    if (this.#socket.destroyed) then();
-    else this.#socket.once('close', then);
+  onceClosed(listener: () => void): void {
+    if (this.#socket.destroyed) listener();
+    else this.#socket.once('close', listener);
   }
 
   destroy(): void {
@@ -96,7 +96,7 @@ export async function connectDirectly(
   });
 }
 
-/** The ticket, if a request to upgrade a connection asks for a direct one. */
+/** The ticket in an upgrade request; undefined if the request isn't for a direct connection. */
 export function requestedTicket({ headers }: IncomingMessage): string | undefined {
   const ticket = headers[TICKET];
   return headers.upgrade === PROTOCOL && typeof ticket === 'string' ? ticket : undefined;
@@ -106,7 +106,7 @@ export function acceptUpgrade(socket: Duplex): void {
   socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`);
 }
 
-/** Responds to an empty message, unless the sender doesn't read the responses. */
+/** Responds to a ping, unless the sender has stopped reading: the responses would then pile up in memory. */
 export function respondToPing(socket: Duplex): void {
   if (!socket.writableNeedDrain) socket.write(PONG);
 }

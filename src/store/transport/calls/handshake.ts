@@ -4,20 +4,20 @@ import { formatId } from '../../cluster/index.js';
 import type { PeerHost } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
-/** One of the two members refuses the connection. */
+/** The peer has rejected this member's hello, or isn't the member that was expected. */
 export class HandshakeRejectedError extends Error {
-  override readonly name = 'RefusedError';
-  readonly refusal: Refusal;
+  override readonly name = 'HandshakeRejectedError';
+  readonly reason: Refusal;
 
-  constructor(refusal: Refusal, message: string) {
+  constructor(reason: Refusal, message: string) {
     super(message);
-    this.refusal = refusal;
+    this.reason = reason;
   }
 }
 
 /**
- * Begins a stream of messages to member `to`: both sides check each other's hello before any other message. Rejects
- * with {@link HandshakeRejectedError} if the peer refuses, and with `unavailable` for all other errors.
+ * Opens a stream of messages to member `to`: both sides check each other's hello before any other message.
+ * @throws {@link HandshakeRejectedError} if the peer rejects this member, and `unavailable` for all other failures.
  */
 export async function handshake(
   call: OutgoingCall<MessageBatch, Welcome>,
@@ -27,20 +27,20 @@ export async function handshake(
   call.request({ hello: host.hello, to, messages: [] });
   const { refusal, hello, ticket } = await call.next();
   if (refusal !== Refusal.ADMITTED)
-    throw new HandshakeRejectedError(refusal, `it refused this member: ${rejectionName(refusal)}`);
+    throw new HandshakeRejectedError(refusal, `it rejected this member: ${rejectionName(refusal)}`);
   if (hello?.memberId !== to)
     throw new HandshakeRejectedError(Refusal.OTHER_MEMBER, 'another member is listening there');
-  const ours = await host.admit(hello);
-  if (ours !== Refusal.ADMITTED) {
+  const admission = await host.admit(hello);
+  if (admission !== Refusal.ADMITTED) {
     throw new ConfetdError(
       'unavailable',
-      `this member refuses member ${formatId(to)}: ${rejectionName(ours)}`,
+      `this member rejects member ${formatId(to)}: ${rejectionName(admission)}`,
     );
   }
   return { hello, ticket };
 }
 
-/** The name of a refusal for the log. */
-export function rejectionName(refusal: Refusal): string {
-  return Refusal[refusal] ?? `unknown reason ${refusal}`;
+/** The name of a rejection reason, for messages. */
+export function rejectionName(reason: Refusal): string {
+  return Refusal[reason] ?? `unknown reason ${reason}`;
 }

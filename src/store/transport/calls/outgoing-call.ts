@@ -21,22 +21,22 @@ export class OutgoingCall<Request, Response> {
   readonly ended: Promise<ConfetdError | undefined>;
   readonly #stream: ClientHttp2Stream;
   readonly #method: CalledMethod<Request, Response>;
-  readonly #whom: string;
+  readonly #url: string;
   readonly #reader: MessageReader;
   #status: ConfetdError | null | undefined;
   #failure: unknown;
-  #waiting: ((response: Response) => void) | undefined;
-  #arrived: Response[] = [];
+  #resolveNext: ((response: Response) => void) | undefined;
+  #buffered: Response[] = [];
 
-  /** Each response may have up to `maxBytes`; `whom` is the peer's URL, for error messages. */
+  /** `maxBytes` limits the size of each response; `url` is the peer's, for error messages. */
   constructor(
     session: ClientHttp2Session,
     method: CalledMethod<Request, Response>,
-    whom: string,
+    url: string,
     maxBytes: number,
   ) {
     this.#method = method;
-    this.#whom = whom;
+    this.#url = url;
     this.#reader = new MessageReader(maxBytes);
     this.#stream = session.request(
       {
@@ -47,19 +47,19 @@ export class OutgoingCall<Request, Response> {
       },
       { endStream: false },
     );
-    const read = (headers: IncomingHttpHeaders): void => {
-      this.#status ??= statusError(headers, whom);
+    const onHeaders = (headers: IncomingHttpHeaders): void => {
+      this.#status ??= parseStatus(headers, url);
     };
-    this.#stream.on('response', read);
-    this.#stream.on('trailers', read);
-    this.#stream.on('data', (chunk: Buffer) => this.#read(chunk));
+    this.#stream.on('response', onHeaders);
+    this.#stream.on('trailers', onHeaders);
+    this.#stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     // If the peer has ended the call, it doesn't need any more data.
     this.#stream.on('end', () => this.#stream.close(constants.NGHTTP2_CANCEL));
     this.#stream.on('error', (error) => {
       this.#failure ??= error;
     });
     this.ended = new Promise((resolve) => {
-      this.#stream.on('close', () => resolve(this.#outcome()));
+      this.#stream.on('close', () => resolve(this.#finalError()));
     });
   }
 
@@ -72,12 +72,12 @@ export class OutgoingCall<Request, Response> {
     return this.#stream.write(frame);
   }
 
-  onceDrained(then: () => void): void {
-    this.#stream.once('drain', then);
+  onceDrained(listener: () => void): void {
+    this.#stream.once('drain', listener);
   }
 
-  /** Sends the pieces of a frame. Resolves when their buffers may be reused, or when the call has ended. */
-  send(pieces: readonly Buffer[]): Promise<void> {
+  /** Sends a frame that consists of several buffers. Resolves when they may be reused, or when the call has ended. */
+  send(buffers: readonly Buffer[]): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
         this.#stream.off('close', done);
@@ -85,7 +85,7 @@ export class OutgoingCall<Request, Response> {
       };
       this.#stream.once('close', done);
       this.#stream.cork();
-      for (const piece of pieces) this.#stream.write(piece, piece === pieces.at(-1) ? done : undefined);
+      for (const buffer of buffers) this.#stream.write(buffer, buffer === buffers.at(-1) ? done : undefined);
       this.#stream.uncork();
     });
   }
@@ -107,46 +107,46 @@ export class OutgoingCall<Request, Response> {
 
   /** The next response. Rejects if the call ends first. */
   next(): Promise<Response> {
-    const response = this.#arrived.shift();
+    const response = this.#buffered.shift();
     if (response !== undefined) return Promise.resolve(response);
     return new Promise((resolve, reject) => {
-      this.#waiting = resolve;
+      this.#resolveNext = resolve;
       void this.ended.then((error) =>
-        reject(error ?? new ConfetdError('unavailable', `${this.#whom}: the call ended without a response`)),
+        reject(error ?? new ConfetdError('unavailable', `${this.#url}: the call ended without a response`)),
       );
     });
   }
 
-  #read(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     try {
       for (const bytes of this.#reader.read(chunk)) {
         const response = this.#method.responseDeserialize(bytes);
-        const waiting = this.#waiting;
-        this.#waiting = undefined;
-        if (waiting !== undefined) waiting(response);
+        const resolveNext = this.#resolveNext;
+        this.#resolveNext = undefined;
+        if (resolveNext !== undefined) resolveNext(response);
         // None of our methods returns more than one response at a time.
-        else if (this.#arrived.length === 0) this.#arrived.push(response);
+        else if (this.#buffered.length === 0) this.#buffered.push(response);
         else throw new ConfetdError('invalid_argument', 'more responses than requested');
       }
     } catch (error) {
       this.#failure = new ConfetdError(
         'unavailable',
-        `${this.#whom} sent an invalid response: ${messageOf(error)}`,
+        `${this.#url} sent an invalid response: ${messageOf(error)}`,
       );
       this.cancel();
     }
   }
 
-  #outcome(): ConfetdError | undefined {
+  #finalError(): ConfetdError | undefined {
     if (this.#failure instanceof ConfetdError) return this.#failure;
     if (this.#status instanceof ConfetdError) return this.#status;
     if (this.#status === null) return undefined;
-    if (this.#failure !== undefined) return connectError(this.#whom, this.#failure);
-    return new ConfetdError('unavailable', `${this.#whom}: the connection was closed`);
+    if (this.#failure !== undefined) return connectError(this.#url, this.#failure);
+    return new ConfetdError('unavailable', `${this.#url}: the connection was closed`);
   }
 }
 
-/** The gRPC statuses that members use (grpc/doc/statuscodes.md). */
+/** Error codes for the gRPC statuses that members use (grpc/doc/statuscodes.md). */
 const CODES: Readonly<Record<string, ErrorCode>> = {
   '3': 'invalid_argument',
   '8': 'resource_exhausted',
@@ -155,11 +155,8 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   '15': 'data_loss',
 };
 
-/**
- * The result of a call according to its headers or trailers: undefined if they don't contain one, null for success. The
- * error message begins with `whom`.
- */
-function statusError(headers: IncomingHttpHeaders, whom: string): ConfetdError | null | undefined {
+/** The status of a call according to its headers or trailers: null for OK, undefined if they contain no status. */
+function parseStatus(headers: IncomingHttpHeaders, url: string): ConfetdError | null | undefined {
   const httpStatus = headers[':status'];
   const status = headers['grpc-status'];
   if (status === '0') return null;
@@ -167,15 +164,15 @@ function statusError(headers: IncomingHttpHeaders, whom: string): ConfetdError |
     if (httpStatus === undefined || Number(httpStatus) === 200) return undefined;
     return new ConfetdError(
       'unavailable',
-      `${whom} returned HTTP status ${String(httpStatus)}: it is not a confetd member`,
+      `${url} returned HTTP status ${String(httpStatus)}: it is not a confetd member`,
     );
   }
   const text = headers['grpc-message'];
-  const message = typeof text === 'string' ? decode(text) : `gRPC status ${status}`;
-  return new ConfetdError(CODES[status] ?? 'unavailable', `${whom}: ${message}`);
+  const message = typeof text === 'string' ? percentDecode(text) : `gRPC status ${status}`;
+  return new ConfetdError(CODES[status] ?? 'unavailable', `${url}: ${message}`);
 }
 
-function decode(text: string): string {
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

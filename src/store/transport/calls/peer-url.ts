@@ -14,7 +14,10 @@ export interface PeerAddress {
 const PEER_PORT = 2380;
 const MAX_URL_LENGTH = 1024;
 
-/** Parses a peer URL. Fails with `unavailable`, because the URL may be used later to call another member. */
+/**
+ * Parses a peer URL.
+ * @throws `unavailable` if it is invalid, because to callers that means that the member can't be reached.
+ */
 export function parsePeerUrl(url: string): PeerAddress {
   const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(url);
   const [, scheme, hostname, portText] = match ?? [];

@@ -12,17 +12,17 @@ export async function unaryCall(
   timeoutMs: number,
 ): Promise<PeerResponse> {
   const call = session.call(PeerService.call);
-  let late = false;
+  let timedOut = false;
   const timer = clock.schedule(timeoutMs, () => {
-    late = true;
+    timedOut = true;
     call.cancel();
   });
   try {
     call.request(request);
     call.end();
-    return accepted(await call.next(), session.url);
+    return checkResponse(await call.next(), session.url);
   } catch (error) {
-    if (late)
+    if (timedOut)
       throw new ConfetdError('unavailable', `${session.url} did not respond within ${timeoutMs / 1000}s`);
     if (error instanceof ConfetdError) throw error;
     throw session.failure ?? error;
@@ -31,7 +31,7 @@ export async function unaryCall(
   }
 }
 
-function accepted(response: PeerResponse, url: string): PeerResponse {
+function checkResponse(response: PeerResponse, url: string): PeerResponse {
   const { refusal, error } = response;
   if (error !== undefined) {
     // The peer's own message may be passed on to clients: etcd's errors keep their texts.
@@ -41,7 +41,7 @@ function accepted(response: PeerResponse, url: string): PeerResponse {
   if (refusal !== Refusal.ADMITTED) {
     throw new ConfetdError(
       'unavailable',
-      `${url}: the member refused the request: ${rejectionName(refusal)}`,
+      `${url}: the member rejected the request: ${rejectionName(refusal)}`,
     );
   }
   return response;

@@ -1,5 +1,5 @@
 import { ConfetdError, messageOf } from '../../../lib/index.js';
-import { sleep, type Timer } from '../../../lib/io/index.js';
+import { type Clock, sleep, type Timer } from '../../../lib/io/index.js';
 import {
   PeerService,
   Refusal,
@@ -12,21 +12,20 @@ import { rejectionName } from '../calls/handshake.js';
 import type { OutgoingCall } from '../calls/outgoing-call.js';
 import type { LinkPorts } from '../link.js';
 import type { OutgoingSnapshot } from '../types.js';
-import { RateLimiter } from './rate-limit.js';
 import { framePart, snapshotParts } from './snapshot-stream.js';
 
 /** Snapshot transfers to other members: one at a time per receiver, each on its own connection. */
 export class OutgoingSnapshots {
   readonly #ports: LinkPorts;
-  readonly #rate: RateLimiter;
-  readonly #underWay = new Map<bigint, Promise<void>>();
+  readonly #limiter: RateLimiter;
+  readonly #transfers = new Map<bigint, Promise<void>>();
   /** Copies that are being removed. This takes time, and the end of a transfer doesn't wait for it. */
-  readonly #freeing = new Set<Promise<void>>();
+  readonly #removals = new Set<Promise<void>>();
   readonly #closing = new AbortController();
 
   constructor(ports: LinkPorts) {
     this.#ports = ports;
-    this.#rate = new RateLimiter(ports.clock, ports.limits.snapshotBytesPerSecond);
+    this.#limiter = new RateLimiter(ports.clock, ports.limits.snapshotBytesPerSecond);
   }
 
   /**
@@ -36,9 +35,9 @@ export class OutgoingSnapshots {
   send(message: Message, url: string | undefined): void {
     const { host, log, clock } = this.#ports;
     const { to } = message;
-    // A second transfer to the same member is not started. Raft is notified in a later turn, as for any other transfer.
-    const running = this.#underWay.has(to) || url === undefined || this.#closing.signal.aborted;
-    if (running) {
+    // A second transfer to the same member is not started. Raft is notified asynchronously, as usual.
+    const cannotStart = this.#transfers.has(to) || url === undefined || this.#closing.signal.aborted;
+    if (cannotStart) {
       void clock.yield().then(() => host.snapshotSent(to, false));
       return;
     }
@@ -52,10 +51,10 @@ export class OutgoingSnapshots {
         return false;
       },
     );
-    this.#underWay.set(
+    this.#transfers.set(
       to,
       transfer.then((succeeded) => {
-        this.#underWay.delete(to);
+        this.#transfers.delete(to);
         host.snapshotSent(to, succeeded);
       }),
     );
@@ -64,12 +63,12 @@ export class OutgoingSnapshots {
   /** Aborts active transfers. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await Promise.all(this.#underWay.values());
-    await Promise.all(this.#freeing);
+    await Promise.all(this.#transfers.values());
+    await Promise.all(this.#removals);
   }
 
-  #free(copy: OutgoingSnapshot): void {
-    const freed = copy
+  #remove(copy: OutgoingSnapshot): void {
+    const removal = copy
       .close((ms) => sleep(this.#ports.clock, ms, this.#closing.signal))
       .catch((error: unknown) => {
         this.#ports.log.warn(
@@ -77,8 +76,8 @@ export class OutgoingSnapshots {
           `could not remove a copy of the state; it is removed at the next start: ${messageOf(error)}`,
         );
       })
-      .finally(() => this.#freeing.delete(freed));
-    this.#freeing.add(freed);
+      .finally(() => this.#removals.delete(removal));
+    this.#removals.add(removal);
   }
 
   async #transfer(message: Message, url: string): Promise<void> {
@@ -97,7 +96,7 @@ export class OutgoingSnapshots {
         session.destroy();
       }
     } finally {
-      this.#free(copy);
+      this.#remove(copy);
     }
   }
 
@@ -105,38 +104,38 @@ export class OutgoingSnapshots {
     message: Message,
     copy: OutgoingSnapshot,
     call: OutgoingCall<SnapshotPart, SnapshotReceipt>,
-    heard: () => void,
+    markAlive: () => void,
   ): Promise<void> {
     const { host, clock, limits } = this.#ports;
     let stalled: ConfetdError | undefined;
-    const giveUp = (ms: number, what: string): Timer =>
+    const startTimeout = (ms: number, description: string): Timer =>
       clock.schedule(ms, () => {
-        stalled = new ConfetdError('unavailable', `${what} for ${ms / 1000}s`);
+        stalled = new ConfetdError('unavailable', `${description} for ${ms / 1000}s`);
         call.cancel();
       });
-    // An early response is a refusal and ends the transfer. Nothing may be waiting for it yet when the call ends.
+    // An early response is a rejection and ends the transfer. The call may fail before anything awaits the response.
     let receipt: SnapshotReceipt | undefined;
-    const answer = call.next().then((received) => {
+    const response = call.next().then((received) => {
       receipt = received;
     });
-    answer.catch(() => {});
+    response.catch(() => {});
     const head = { hello: host.hello, to: message.to, message };
-    const partBytes = this.#rate.partBytes(limits.snapshotPartBytes);
-    const counts = this.#ports.traffic.forPeer(message.to);
+    const partBytes = this.#limiter.partBytes(limits.snapshotPartBytes);
+    const stats = this.#ports.traffic.forPeer(message.to);
     for await (const part of snapshotParts(head, copy.chunks(), partBytes)) {
       if (call.isClosed || receipt !== undefined) break;
-      if (part.data.length > 0) await this.#rate.acquire(part.data.length);
-      const timer = giveUp(limits.snapshotStallMs, 'the receiver has accepted no data');
+      if (part.data.length > 0) await this.#limiter.acquire(part.data.length);
+      const timer = startTimeout(limits.snapshotStallMs, 'the receiver has accepted no data');
       await call.send(framePart(part));
-      counts.sentBytes += part.data.length;
+      stats.sentBytes += part.data.length;
       timer.cancel();
-      heard();
+      markAlive();
       await clock.yield();
     }
     call.end();
-    const timer = giveUp(limits.snapshotReceiptMs, 'the receiver has not confirmed the snapshot');
+    const timer = startTimeout(limits.snapshotReceiptMs, 'the receiver has not confirmed the snapshot');
     try {
-      await answer;
+      await response;
     } catch (error) {
       throw stalled ?? error;
     } finally {
@@ -145,8 +144,38 @@ export class OutgoingSnapshots {
     if (receipt?.refusal !== Refusal.ADMITTED) {
       throw new ConfetdError(
         'unavailable',
-        `the receiver refused it: ${rejectionName(receipt?.refusal ?? Refusal.STARTING)}`,
+        `the receiver rejected it: ${rejectionName(receipt?.refusal ?? Refusal.STARTING)}`,
       );
     }
+  }
+}
+
+/** Capacity of the bucket, as time: short enough to limit bursts, long enough to make up for late timers. */
+const BURST_MS = 50;
+
+/** A token bucket: callers wait until the rate allows their bytes. */
+class RateLimiter {
+  readonly #clock: Clock;
+  readonly #bytesPerMs: number;
+  /** The time at which the bytes acquired so far no longer exceed the rate. */
+  #availableAtMs: number;
+
+  /** `bytesPerSecond` 0 means no limit. */
+  constructor(clock: Clock, bytesPerSecond: number) {
+    this.#clock = clock;
+    this.#bytesPerMs = bytesPerSecond === 0 ? Number.POSITIVE_INFINITY : bytesPerSecond / 1000;
+    this.#availableAtMs = clock.monotonicMs();
+  }
+
+  /** The size of one part, small enough for a smooth flow even at a low rate. */
+  partBytes(maxBytes: number): number {
+    return Math.max(1024, Math.min(maxBytes, Math.floor(this.#bytesPerMs * 100)));
+  }
+
+  async acquire(bytes: number): Promise<void> {
+    const now = this.#clock.monotonicMs();
+    this.#availableAtMs = Math.max(this.#availableAtMs, now - BURST_MS) + bytes / this.#bytesPerMs;
+    const waitMs = this.#availableAtMs - now;
+    if (waitMs > 0) await sleep(this.#clock, waitMs);
   }
 }

@@ -4,8 +4,8 @@ import { type Hello, SnapshotPart } from '../../../proto/generated/peer.js';
 import type { Message } from '../../../proto/generated/raft.js';
 import { EMPTY, MESSAGE_PREFIX_BYTES, WireType, writeMessagePrefix } from '../../../proto/index.js';
 
-/** The field of a part that has its data. */
-const DATA = 4;
+/** Field number of SnapshotPart.data. */
+const DATA_FIELD = 4;
 
 /** The first part's contents: sender, receiver and the SNAP message that the state belongs to. */
 export interface SnapshotHead {
@@ -37,13 +37,13 @@ function part(data: Buffer, digest: Buffer): SnapshotPart {
 }
 
 /**
- * A part as gRPC frames it, in pieces. Its data comes last and isn't copied: with a state of gigabytes, copies would cause
- * pauses of the garbage collector.
+ * Encodes a part as a gRPC frame in several buffers. The data comes last and isn't copied: with gigabytes of state,
+ * copies would cause garbage collection pauses.
  */
 export function framePart(part: SnapshotPart): readonly Buffer[] {
   const { data } = part;
   const writer = SnapshotPart.encode({ ...part, data: EMPTY });
-  if (data.length > 0) writer.tag(DATA, WireType.LengthDelimited).uint32(data.length);
+  if (data.length > 0) writer.tag(DATA_FIELD, WireType.LengthDelimited).uint32(data.length);
   const fields = writer.finish();
   const head = Buffer.alloc(MESSAGE_PREFIX_BYTES);
   writeMessagePrefix(head, fields.length + data.length);
@@ -51,28 +51,33 @@ export function framePart(part: SnapshotPart): readonly Buffer[] {
 }
 
 /**
- * The data of a snapshot's parts after the first, which has already been read. Throws `data_loss` if the parts end
- * without a digest, with a wrong one, or continue after it. The data is complete only when the iteration ends normally.
+ * Yields the data of a snapshot's parts after the first, which has already been read. The data is complete and verified
+ * only when the iteration ends normally.
+ * @throws `data_loss` if the parts end without a digest or with a wrong one, or continue after it.
  */
 export async function* snapshotChunks(
   parts: AsyncIterable<SnapshotPart>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const hash = createHash('sha256');
   let digest: Buffer | undefined;
-  for await (const { hello, message, data, digest: told } of parts) {
-    if (digest !== undefined || hello !== undefined || message !== undefined) throw damaged('out of order');
-    if (told.length > 0) {
-      if (data.length > 0) throw damaged('out of order');
-      digest = told;
+  for await (const { hello, message, data, digest: sentDigest } of parts) {
+    if (digest !== undefined || hello !== undefined || message !== undefined)
+      throw damagedError('out of order');
+    if (sentDigest.length > 0) {
+      if (data.length > 0) throw damagedError('out of order');
+      digest = sentDigest;
     } else {
       hash.update(data);
       yield data;
     }
   }
-  if (digest === undefined) throw damaged('cut off before its end');
-  if (!hash.digest().equals(digest)) throw damaged("damaged in transit: its digest doesn't match");
+  if (digest === undefined) throw damagedError('truncated');
+  if (!hash.digest().equals(digest)) throw damagedError("damaged in transit: its digest doesn't match");
 }
 
-function damaged(how: string): ConfetdError {
-  return new ConfetdError('data_loss', `a snapshot from another member is ${how}; it will be sent again`);
+function damagedError(description: string): ConfetdError {
+  return new ConfetdError(
+    'data_loss',
+    `a snapshot from another member is ${description}; it will be sent again`,
+  );
 }

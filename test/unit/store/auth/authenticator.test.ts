@@ -79,9 +79,9 @@ test('failureLog are logged without tokens, passwords, or names that may be mist
   await expect(authenticator.logIn({ user: 'u', address: '10.0.0.1' }, 'guess')).rejects.toThrow();
   await expect(identify({ login: { user: 'secret', password: 'u', address: '10.0.0.2' } })).rejects.toThrow();
   expect(lines).toEqual([
-    expect.stringMatching(/^refused a token .* must log in again \{\}$/),
-    'refused a log-in: wrong password {"user":"u","address":"10.0.0.1"}',
-    'refused a log-in: there is no such user {"address":"10.0.0.2"}',
+    expect.stringMatching(/^rejected a token .* must log in again \{\}$/),
+    'login failed: wrong password {"user":"u","address":"10.0.0.1"}',
+    'login failed: there is no such user {"address":"10.0.0.2"}',
   ]);
 });
 
@@ -138,7 +138,7 @@ test('a password, or a certificate, names a user too', async () => {
 
 test('without --client-cert-auth, a certificate is recorded but names no user', () => {
   const { cluster } = setUp();
-  const logins = { ...cluster.logins, certificates: false };
+  const logins = { ...cluster.logins, acceptsCertificates: false };
   const log = {} as TokenLog;
   const authenticator = new MemberAuthenticator({ state: cluster.state, logins, log });
   expect(authenticator.identify({ token: '', certificate: 'u' })).toMatchObject({

@@ -2,7 +2,7 @@ import type { Clock } from '../../../../src/lib/io/clock.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import { rangeQuery } from '../../../../src/store/mvcc/read/range-query.js';
+import { rangeQuery } from '../../../../src/store/mvcc/read/range-scan.js';
 import { Store } from '../../../../src/store/mvcc/store.js';
 import type {
   KeyValue,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { overtakes } from '../../../../src/store/transport/outbox.js';
+import { isUrgent } from '../../../../src/store/transport/outbox.js';
 import { append, eventually, message, PeerNode } from './harness.js';
 
 type Step =
@@ -53,7 +53,7 @@ it('whatever breaks, each lane arrives as a subsequence of what was sent, in ord
           return two.host.received.some(({ index }) => index >= last);
         });
         for (const urgent of [true, false]) {
-          const lane = two.host.received.filter((each) => overtakes(each) === urgent);
+          const lane = two.host.received.filter((each) => isUrgent(each) === urgent);
           const indexes = lane.map(({ index }) => index);
           expect(indexes).toEqual([...new Set(indexes)].sort((a, b) => a - b));
           expect(indexes.every((index) => index <= sent)).toBe(true);

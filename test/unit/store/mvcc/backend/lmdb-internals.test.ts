@@ -2,11 +2,17 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   closeAfterFailedWrite,
+  getValue,
   loadLmdb,
+  openTable,
   QueueMemory,
-  WriteStart,
+  readStats,
+  type Table,
+  UNDECLARED_OPTIONS,
+  unwrapCommitError,
+  WriterGate,
 } from '../../../../../src/store/mvcc/backend/lmdb-internals.js';
-import { CODING, type Table } from '../../../../../src/store/mvcc/backend/lmdb-rows.js';
+
 import { makePlace, removePlace } from '../backends.js';
 
 const VALUE = Buffer.from('value');
@@ -14,32 +20,37 @@ const VALUE = Buffer.from('value');
 async function open() {
   const place = await makePlace();
   onTestFinished(() => removePlace(place));
-  const coding = { encoding: 'binary', keyEncoding: 'binary' } as const;
+  const encodings = { encoding: 'binary', keyEncoding: 'binary' } as const;
   const path = `${place.directory}/state`;
-  const root = (await loadLmdb()).open<Buffer, Buffer>({ path, eventTurnBatching: false, ...coding });
-  const table: Table = Object.assign(root.openDB<Buffer, string>({ name: 'table', ...coding }), CODING);
+  const root = (await loadLmdb()).open<Buffer, Buffer>({
+    path,
+    eventTurnBatching: false,
+    ...UNDECLARED_OPTIONS,
+    ...encodings,
+  });
+  const table = openTable(root, 'table');
   const lastTransaction = () => {
     root.resetReadTxn();
-    return (root.getStats() as { lastTxnId: number }).lastTxnId;
+    return readStats(root).lastTxnId;
   };
   return { root, table, lastTransaction };
 }
 
-test('another version of lmdb is refused', async () => {
+test('another version of lmdb is rejected', async () => {
   await expect(loadLmdb(async () => '99.0.0')).rejects.toMatchObject({
     code: 'config',
     message: expect.stringContaining('but 99.0.0 is installed'),
   });
 });
 
-test('startWriting: writes of several turns wait for the release, and are one transaction', async () => {
+test('startWriting: writes queued over several event loop iterations wait for the gate, and are one transaction', async () => {
   const { root, table, lastTransaction } = await open();
   const { env } = root as typeof root & { env: { startWriting: () => void } };
   const native = vi.fn(env.startWriting.bind(env));
   Object.defineProperty(env, 'startWriting', { value: native, configurable: true });
-  const start = new WriteStart(root);
+  const gate = new WriterGate(root);
   const before = lastTransaction();
-  start.hold();
+  gate.close();
   const written: Promise<boolean>[] = [];
   for (const key of ['a', 'b', 'c']) {
     written.push(table.put(key, VALUE));
@@ -47,7 +58,7 @@ test('startWriting: writes of several turns wait for the release, and are one tr
     await setImmediate();
   }
   expect(native).not.toHaveBeenCalled();
-  start.release();
+  gate.open();
   await Promise.all(written);
   expect([lastTransaction() - before, table.getKeysCount({ start: 'a', end: 'z' })]).toEqual([1, 3]);
   await root.close();
@@ -64,10 +75,49 @@ test('writeKey: lmdb passes the buffers of its queue to the writer', async () =>
   await root.close();
 });
 
+test('writeKey and readKey: keys are byte strings, in byte order', async () => {
+  const { root, table } = await open();
+  const keys = ['\x00', '\x00\x00', 'a', 'a\x00', '\x80', '\xff'];
+  await Promise.all(keys.toReversed().map((key) => table.put(key, VALUE)));
+  expect([...table.getKeys({ start: '\x00' })]).toEqual(keys);
+  await root.close();
+});
+
+test('decoder: values have their exact length, and later reads do not overwrite them', async () => {
+  const { root, table } = await open();
+  const rows = [5, 0, 300, 100_000, 1].map((bytes, at) => ({
+    key: `k${at}`,
+    value: Buffer.alloc(bytes, at + 1),
+  }));
+  await Promise.all(rows.map(({ key, value }) => table.put(key, value)));
+  const values = rows.map(({ key }) => getValue(table, key));
+  expect([...table.getRange({ start: 'k' })]).toEqual(rows);
+  expect(values).toEqual(rows.map(({ value }) => value));
+  await root.close();
+});
+
+test('getStats: the counts of pages account for a large value', async () => {
+  const { root, table } = await open();
+  await table.put('key', Buffer.alloc(1_000_000));
+  root.resetReadTxn();
+  const { pageSize, overflowPages, treeLeafPageCount, treeBranchPageCount } = readStats(table);
+  expect([treeLeafPageCount, treeBranchPageCount]).toEqual([1, 0]);
+  expect(overflowPages * pageSize).toBeGreaterThan(1_000_000);
+  expect(readStats(root).lastPageNumber).toBeGreaterThan(overflowPages);
+  await root.close();
+});
+
+test('commitError: the cause of a failed commit is unwrapped, and other errors are not', async () => {
+  const cause = new Error('No space left on device');
+  const failure = Object.assign(new Error('Commit failed'), { commitError: Promise.reject(cause) });
+  expect(await unwrapCommitError(failure)).toBe(cause);
+  expect(await unwrapCommitError(cause)).toBe(cause);
+});
+
 test('_endWrites: a database is closed although a batch is never flushed', async () => {
   const { root, table } = await open();
   // Like a failed batch, one whose thread doesn't start is never flushed.
-  new WriteStart(root).hold();
+  new WriterGate(root).close();
   void table.put('key', VALUE);
   await setImmediate();
   await closeAfterFailedWrite(root);

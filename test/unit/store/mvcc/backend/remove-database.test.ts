@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { removeDatabase } from '../../../../../src/store/mvcc/backend/remove-database.js';
+import { removeDatabase } from '../../../../../src/store/mvcc/backend/lmdb-directory.js';
 import { makePlace, type Place, removePlace } from '../backends.js';
 
 const MiB = 1024 * 1024;

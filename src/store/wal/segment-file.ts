@@ -30,7 +30,7 @@ export interface PreallocatedFile {
   readonly bytes: number;
 }
 
-/** Creates such a file durably, or removes it and rejects with the disk's error. */
+/** Durably creates the file for a future segment. On failure, removes it and rejects with the disk's error. */
 export async function preallocateFile(
   disk: Disk,
   directory: string,
@@ -68,24 +68,24 @@ export interface Tail {
  * durable before the next. So a file with a segment's name always has a complete header, and all records before it are
  * durable.
  */
-export async function activate(
+export async function activateSegment(
   disk: Disk,
   directory: string,
-  stage: PreallocatedFile,
+  prepared: PreallocatedFile,
   segment: Segment,
   encoder: Encoder,
 ): Promise<Tail> {
   const path = `${directory}/${segment.name}`;
   const used = encoder.length;
   try {
-    await stage.file.write(0, encoder.batch);
-    await stage.file.sync();
+    await prepared.file.write(0, encoder.batch);
+    await prepared.file.sync();
   } finally {
-    await stage.file.close();
+    await prepared.file.close();
   }
-  await disk.rename(stage.path, path);
+  await disk.rename(prepared.path, path);
   await disk.syncDirectory(directory);
   const file = await disk.open(path, 'durable');
   encoder.reset();
-  return { file, path, bytes: stage.bytes, used };
+  return { file, path, bytes: prepared.bytes, used };
 }
