@@ -14,7 +14,7 @@ const UNIT = 'test/unit/**/*.test.ts';
 /** Unit tests that try thousands of crashes, histories or broken inputs. `npm test` leaves them to CI and `test:all`. */
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,histories,store-model}.test.ts',
-  'test/unit/store/member/{durability,kill-then-power,long-entries,directory/state-directory}.test.ts',
+  'test/unit/store/member/{durability,interrupted-start,long-entries,directory/state-directory}.test.ts',
   'test/unit/{render/engine/groups,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
 ];
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 /** The first 8 bytes of a SHA-1, big-endian: etcd derives both kinds of ID this way. */
-function id(parts: readonly (string | Buffer)[]): bigint {
+function hashToId(parts: readonly (string | Buffer)[]): bigint {
   const hash = createHash('sha1');
   for (const part of parts) hash.update(part);
   return hash.digest().readBigUInt64BE(0);
@@ -15,13 +15,13 @@ export function memberId(peerUrls: readonly string[], token: string, addedAtSeco
   const parts = [...peerUrls].sort();
   parts.push(token);
   if (addedAtSeconds !== undefined) parts.push(String(addedAtSeconds));
-  return id(parts);
+  return hashToId(parts);
 }
 
 /** etcd's cluster ID, derived from the sorted IDs of the members it was bootstrapped with. */
 export function clusterId(memberIds: readonly bigint[]): bigint {
   const sorted = [...memberIds].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
-  return id(
+  return hashToId(
     sorted.map((member) => {
       const bytes = Buffer.alloc(8);
       bytes.writeBigUInt64BE(member);
@@ -30,7 +30,7 @@ export function clusterId(memberIds: readonly bigint[]): bigint {
   );
 }
 
-/** As etcd prints IDs: lower-case hex without leading zeros. */
+/** Formats an ID as etcd prints it: lower-case hex without leading zeros. */
 export function formatId(value: bigint): string {
   return value.toString(16);
 }

@@ -1,4 +1,13 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Cluster membership as data: who the members are, how they get their IDs, and which changes are valid. Nothing here
+ * talks to raft or to peers; `store/member/` does that.
+ *
+ * Member and cluster IDs are derived exactly as in etcd (`identity.ts`). The validation of a membership change
+ * (`member-change.ts`) depends only on replicated state, so every member reaches the same result.
+ *
+ * Start with `members.ts`. `initial-cluster.ts` parses --initial-cluster, and `discovery/` finds the initial members
+ * through a discovery service or DNS SRV records instead.
+ */
 
 export {
   type DiscoveryPorts,
@@ -6,8 +15,8 @@ export {
   discover,
   waitForRegisteredMembers,
 } from './discovery/discover.js';
-export { formatRegistration } from './discovery/members.js';
 export { discoverSrv, findSrvUrls } from './discovery/srv.js';
+export { formatRegistration } from './discovery/token.js';
 export { clusterId, formatId, memberId, tokenDigest } from './identity.js';
 export {
   bootstrapEntries,
@@ -27,6 +36,7 @@ export {
   memberName,
   putMember,
   putRemovedMember,
+  RaftCluster,
   removeMember,
 } from './members.js';
 export { isPeerUrl, samePeerUrls } from './peer-urls.js';

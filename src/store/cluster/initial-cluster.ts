@@ -20,9 +20,10 @@ export interface InitialCluster {
 
 /**
  * Parses --initial-cluster (`name=url,name=url`; a member with two URLs is listed twice) and derives the IDs that etcd
- * would use. They apply to this member and its cluster only in a new cluster: a member that joins gets its IDs from the
- * others. Fails with `usage` if the text is malformed, assigns one URL to two members, or doesn't contain this member
- * with its advertised peer URLs.
+ * would use. These IDs are valid only in a new cluster: a joining member gets its IDs from its peers.
+ *
+ * @throws `usage` if the text is malformed, assigns one URL to two members, or doesn't contain this member with its
+ * advertised peer URLs.
  */
 export function parseInitialCluster(options: {
   initialCluster: string;
@@ -51,7 +52,11 @@ export function parseInitialCluster(options: {
   return { clusterId: clusterId(members.map((member) => member.id)), self, members };
 }
 
-/** The URLs of each name in --initial-cluster. Fails with `usage`. */
+/**
+ * Returns the URLs of each name in --initial-cluster.
+ *
+ * @throws `usage` if the text is malformed or contains a URL twice.
+ */
 export function parseMembers(initialCluster: string): ReadonlyMap<string, readonly string[]> {
   const urlsByName = new Map<string, string[]>();
   for (const part of initialCluster.split(',')) {
@@ -64,20 +69,23 @@ export function parseMembers(initialCluster: string): ReadonlyMap<string, readon
       );
     }
     const member = part.slice(0, at).trim();
-    refuseTwice(urlsByName, member, url);
+    rejectDuplicateUrl(urlsByName, member, url);
     urlsByName.set(member, [...(urlsByName.get(member) ?? []), url]);
   }
   return urlsByName;
 }
 
-/** Two members can't share a URL. */
-function refuseTwice(urlsByName: ReadonlyMap<string, readonly string[]>, name: string, url: string): void {
+function rejectDuplicateUrl(
+  urlsByName: ReadonlyMap<string, readonly string[]>,
+  name: string,
+  url: string,
+): void {
   for (const [other, urls] of urlsByName) {
     if (!urls.includes(url)) continue;
-    const who = other === name ? `${name} twice` : `both ${other} and ${name}`;
+    const owners = other === name ? `${name} twice` : `both ${other} and ${name}`;
     throw new ConfetdError(
       'usage',
-      `--initial-cluster has a duplicate URL: it gives ${url} to ${who}; give each member its own`,
+      `--initial-cluster has a duplicate URL: it gives ${url} to ${owners}; give each member its own`,
     );
   }
 }

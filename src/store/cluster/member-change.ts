@@ -12,40 +12,40 @@ export interface MemberView {
 }
 
 /**
- * Why a membership change isn't allowed, with etcd's error text; undefined if it is. Depends only on the replicated
- * membership, so that all members reach the same decision when they apply it.
+ * Returns etcd's error if a membership change isn't allowed, and undefined if it is. The result depends only on the
+ * replicated membership, so all members reach the same decision when they apply the change.
  */
 export function memberChangeError(
   view: MemberView,
-  { kind, member: wanted }: MemberChange,
+  { kind, member: requested }: MemberChange,
 ): ConfetdError | undefined {
-  // To raft, ID 0 means nobody.
-  if (wanted === undefined || wanted.id === 0n || view.isRemoved(wanted.id))
+  // In raft, ID 0 means "no member".
+  if (requested === undefined || requested.id === 0n || view.isRemoved(requested.id))
     return etcdError('memberNotFound');
   const { members } = view;
-  const known = members.find(({ id }) => id === wanted.id);
+  const existing = members.find(({ id }) => id === requested.id);
   if (kind === MemberChange_Kind.ADD) {
-    if (known !== undefined) return etcdError('memberIdExists');
-    if (hasUrlOf(members, wanted)) return etcdError('peerUrlExists');
+    if (existing !== undefined) return etcdError('memberIdExists');
+    if (hasUrlConflict(members, requested)) return etcdError('peerUrlExists');
     const learners = members.filter(({ isLearner }) => isLearner).length;
-    return wanted.isLearner && learners >= MAX_LEARNERS ? etcdError('tooManyLearners') : undefined;
+    return requested.isLearner && learners >= MAX_LEARNERS ? etcdError('tooManyLearners') : undefined;
   }
-  if (known === undefined) return etcdError('memberNotFound');
+  if (existing === undefined) return etcdError('memberNotFound');
   switch (kind) {
     case MemberChange_Kind.REMOVE:
-      return members.some(({ id, isLearner }) => !isLearner && id !== known.id)
+      return members.some(({ id, isLearner }) => !isLearner && id !== existing.id)
         ? undefined
         : new ConfetdError('failed_precondition', 'etcdserver: the last voting member can not be removed');
     case MemberChange_Kind.UPDATE:
-      return hasUrlOf(members, wanted) ? etcdError('peerUrlExists') : undefined;
+      return hasUrlConflict(members, requested) ? etcdError('peerUrlExists') : undefined;
     case MemberChange_Kind.PROMOTE:
-      return known.isLearner ? undefined : etcdError('memberNotLearner');
+      return existing.isLearner ? undefined : etcdError('memberNotLearner');
     default:
       return unreachable(kind);
   }
 }
 
 /** Whether another member has one of this member's URLs. */
-function hasUrlOf(members: readonly Member[], { id, peerUrls }: Member): boolean {
+function hasUrlConflict(members: readonly Member[], { id, peerUrls }: Member): boolean {
   return members.some((other) => other.id !== id && other.peerUrls.some((url) => peerUrls.includes(url)));
 }

@@ -1,6 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import { StoredMember } from '../../proto/generated/store.js';
-import type { RowAccess } from '../mvcc/index.js';
+import type { RowAccess, Store } from '../mvcc/index.js';
 import { formatId } from './identity.js';
 import type { InitialMember } from './initial-cluster.js';
 
@@ -17,7 +17,7 @@ function rowKey(id: bigint): ByteString {
   return key.toString('latin1');
 }
 
-/** A member publishes its name when it starts. */
+/** Whether the member has ever started: it publishes its name when it does. */
 export function isStarted({ name }: Pick<Member, 'name'>): boolean {
   return name !== '';
 }
@@ -32,22 +32,22 @@ export function getMember(rows: Pick<RowAccess, 'get'>, id: bigint): Member | un
 }
 
 /**
- * A member's name for the log and for messages. Until it has started for the first time, that is its name in `initial`,
- * the first members of the cluster, or its ID.
+ * A member's name for logs and messages. A member that has never started has none, so this falls back to its name in
+ * `initial` (--initial-cluster), and then to its ID.
  */
 export function memberName(
   rows: Pick<RowAccess, 'get'>,
   id: bigint,
   initial: readonly InitialMember[] = [],
 ): string {
-  return getMember(rows, id)?.name || initial.find((one) => one.id === id)?.name || formatId(id);
+  return getMember(rows, id)?.name || initial.find((member) => member.id === id)?.name || formatId(id);
 }
 
 export function removeMember(rows: RowAccess, id: bigint): void {
   rows.remove(rowKey(id));
 }
 
-/** All members, by ID. */
+/** All members, sorted by ID. */
 export function listMembers(rows: Pick<RowAccess, 'range'>): Member[] {
   return rows
     .range({ start: '', end: undefined, limit: MAX_MEMBERS })
@@ -66,4 +66,46 @@ export function isRemoved(rows: Pick<RowAccess, 'get'>, id: bigint): boolean {
 /** The number of rows in table `removedMembers`, up to a limit. */
 export function countRemoved(rows: Pick<RowAccess, 'range'>): number {
   return rows.range({ start: '', end: undefined, limit: MAX_MEMBERS, keysOnly: true }).length;
+}
+
+/** The cluster's membership as far as one member has applied the log. Every call reads the current state. */
+export class RaftCluster {
+  readonly #store: Pick<Store, 'table'>;
+  readonly #self: bigint;
+  readonly #initial: readonly InitialMember[];
+
+  /** `self` is the ID of the local member. `initial` names the members that haven't published a name yet. */
+  constructor(store: Pick<Store, 'table'>, self: bigint, initial: readonly InitialMember[]) {
+    this.#store = store;
+    this.#self = self;
+    this.#initial = initial;
+  }
+
+  /** Sorted by ID. Empty on a joining member until it has applied its first entries. */
+  members(): Member[] {
+    return listMembers(this.#store.table('members'));
+  }
+
+  member(id: bigint): Member | undefined {
+    return getMember(this.#store.table('members'), id);
+  }
+
+  /** Whether the local member is the only one. */
+  isSingleMember(): boolean {
+    const [first, second] = this.members();
+    return first?.id === this.#self && second === undefined;
+  }
+
+  isRemoved(id: bigint): boolean {
+    return isRemoved(this.#store.table('removedMembers'), id);
+  }
+
+  /** A name for logs. Never throws: while the member is stopping and its state can't be read, this is the ID. */
+  nameOf(id: bigint): string {
+    try {
+      return memberName(this.#store.table('members'), id, this.#initial);
+    } catch {
+      return formatId(id);
+    }
+  }
 }

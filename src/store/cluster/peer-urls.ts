@@ -1,4 +1,4 @@
-/** etcd's rules, without unix sockets: a scheme, a host, a port, and nothing after it. */
+/** etcd's rules for peer URLs, without Unix sockets: a scheme, a host, a port, and nothing after it. */
 const PEER_URL = /^https?:\/\/[^/?#@\s]+:\d{1,5}$/;
 
 /** Whether the text is a valid peer URL. */
@@ -7,6 +7,6 @@ export function isPeerUrl(text: string): boolean {
 }
 
 /** Whether both lists contain the same URLs, in any order. */
-export function samePeerUrls(some: readonly string[], others: readonly string[]): boolean {
-  return [...some].sort().join() === [...others].sort().join();
+export function samePeerUrls(a: readonly string[], b: readonly string[]): boolean {
+  return [...a].sort().join() === [...b].sort().join();
 }

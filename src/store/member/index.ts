@@ -1,18 +1,40 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * One running member of a cluster, the counterpart of etcd's `etcdserver`: it joins raft, the WAL and the MVCC store
+ * into a replicated state machine. A write is acknowledged only after it is durable on a quorum and applied here, and
+ * reads are linearizable unless the client asks otherwise. After a fatal error the member halts instead of diverging.
+ *
+ * Start with `member-service.ts` (the API), `start.ts` (the wiring) and `consensus/raft-loop.ts`. Each directory
+ * imports only from those above it in this list:
+ *
+ * - `log/`: the encoding of entries, and the log as raft reads it;
+ * - `apply/`: applies committed entries, deterministically;
+ * - `directory/`: the data directory, and the installation of snapshots;
+ * - `peers/`: bootstrapping, the admission of peers, and requests to them;
+ * - `consensus/`: the raft loop, proposals and read indexes;
+ * - `services/`: requests for leases, users, membership, history and the v2 API;
+ * - `tasks/`: background tasks, such as lease expiry, compaction and the corruption check.
+ */
 
 export { alarmName } from './apply/alarms.js';
+export { CLUSTER_VERSION } from './apply/cluster-version.js';
 export { toRpcKeyValue } from './apply/convert.js';
 export { applyMemberChange } from './apply/membership.js';
-export { prepareDirectory, randomId } from './directory/data-directory.js';
+export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.js';
+export {
+  createMember,
+  type NewMemberPorts,
+  prepareDirectory,
+  randomId,
+  stagingDirectory,
+} from './directory/data-directory.js';
 export type { DirectoryIdentity } from './directory/identity.js';
-export { createMember, type NewMemberPorts, stagingDirectory } from './directory/new-member.js';
 export type { StateDirectoryPorts } from './directory/state-directory.js';
 export { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from './directory/unused-member.js';
 export { Member } from './member.js';
-export type { FollowerStatistics, MemberService, MemberStatistics, StoredCluster } from './member-service.js';
-export type { CompactionPolicy, MemberOptions } from './options.js';
+export type { MemberService, StoredCluster } from './member-service.js';
+export type { MemberOptions } from './options.js';
 export { peerListenerRequiredError } from './peers/peer-listener.js';
 export { setRootPassword } from './root-password.js';
 export { parsePeerUrls } from './services/membership.js';
 export { startMember } from './start.js';
-export { CLUSTER_VERSION } from './tasks/attribute-publisher.js';
+export type { CompactionPolicy } from './tasks/auto-compactor.js';

@@ -2,23 +2,15 @@ import type { ByteString, Thenable } from '../../lib/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
 import type { StoredMember } from '../../proto/generated/store.js';
-import type { Authenticator, Author, AuthRules, UserChange } from '../auth/index.js';
+import type { Authenticator, Author, AuthRules } from '../auth/index.js';
 import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../mvcc/index.js';
-import type { Role } from '../raft/index.js';
 import type { V2Keys } from '../v2/index.js';
-import type { DirectoryIdentity } from './directory/identity.js';
-
-/** Who this member is. */
-export interface Identity {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  /** Distinguishes its data directory from all others: members with the same peer URLs have the same ID. */
-  readonly instance: bigint;
-  readonly name: string;
-}
+import type { MemberStatistics } from './consensus/statistics.js';
+import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
+import type { UserService } from './services/users.js';
 
 export interface MemberStatus {
-  /** 0n if none is known. */
+  /** The leader's ID; 0n if none is known. */
   readonly leader: bigint;
   readonly term: number;
   readonly committedIndex: number;
@@ -33,68 +25,24 @@ export interface MemberStatus {
   readonly errors: readonly string[];
 }
 
-/** Messages that replicate the log: counted since the member's start, with the rates of the last full second. */
-export interface Traffic {
-  readonly count: number;
-  readonly perSecond: number;
-  readonly bytesPerSecond: number;
-}
-
-export interface FollowerStatistics {
-  /** The time until a follower has stored what was sent to it. */
-  readonly latencyMs: {
-    readonly current: number;
-    readonly average: number;
-    readonly standardDeviation: number;
-    readonly minimum: number;
-    readonly maximum: number;
-  };
-  readonly failures: number;
-  readonly successes: number;
-}
-
-export interface MemberStatistics extends Identity {
-  /** Times are Unix times in milliseconds. */
-  readonly startedAtMs: number;
-  readonly role: Role;
-  /** 0n if none is known. */
-  readonly leader: bigint;
-  readonly leaderSinceMs: number;
-  /** Elections of which this member has learned the result since its start, including the first. */
-  readonly leaderChanges: number;
-  readonly sent: Traffic;
-  readonly received: Traffic;
-  /** By member ID; empty if this member doesn't lead. */
-  readonly followers: ReadonlyMap<bigint, FollowerStatistics>;
-}
-
-/** Users and roles. Reads are linearizable. */
-export interface UserService {
-  status(): Promise<rpc.AuthStatusResponse>;
-  /** Checks a password, which comes from this address, and returns a token. */
-  authenticate(request: rpc.AuthenticateRequest, address: string): Promise<rpc.AuthenticateResponse>;
-  change(change: UserChange, author?: Author): Promise<{ header: rpc.ResponseHeader | undefined }>;
-  user(name: string): Promise<rpc.AuthUserGetResponse>;
-  users(): Promise<rpc.AuthUserListResponse>;
-  role(name: string): Promise<rpc.AuthRoleGetResponse>;
-  roles(): Promise<rpc.AuthRoleListResponse>;
-}
-
 /**
- * A running member as the APIs see it. Checks that don't need the state have already been made (see api/methods); all
- * others are made here. Failures are ConfetdErrors with etcd's code and message. Methods whose result may be large are
- * asynchronous.
+ * A running member as the APIs see it. Checks that don't need the state have already been done in `server/methods/`;
+ * all others are done here. Failures are ConfetdErrors with etcd's code and message. Methods whose result may be large
+ * are asynchronous.
  */
 export interface MemberService {
-  readonly identity: Identity;
-  /** 0n if none is known. Use this and {@link term} for response headers: `status()` also measures the disk. */
+  readonly identity: MemberIdentity;
+  /**
+   * The leader's ID; 0n if none is known. Use this and {@link term} for response headers: `status()` also measures the
+   * disk.
+   */
   readonly leader: bigint;
   readonly term: number;
   /** Index of the last log entry that was applied. */
   readonly appliedIndex: number;
-  /** A learner has no vote and serves only requests that need no agreement: serializable ranges and its status. */
+  /** A learner has no vote and serves only requests that need no consensus: serializable ranges and its status. */
   readonly isLearner: boolean;
-  /** Who may do what, as far as this member has applied the log. */
+  /** Users, roles and permissions, as far as this member has applied the log. */
   readonly rules: AuthRules;
   readonly authenticator: Authenticator;
   status(): MemberStatus;
@@ -102,10 +50,10 @@ export interface MemberService {
   /** Returns free space of this member's state to the disk. Requests are served meanwhile. */
   defragment(): Promise<void>;
 
-  // If users or roles have changed since the author was permitted to make a request, it is judged again before it reads
-  // or is applied.
+  // If users or roles have changed since the author was permitted to make a request, it is authorized again before it
+  // reads or is applied.
   range(request: rpc.RangeRequest, author?: Author): Promise<rpc.RangeResponse>;
-  /** The same in parts, of which only the last one has a header, `more` and the count. */
+  /** Like {@link range}, in chunks, of which only the last one has a header, `more` and the count. */
   rangeStream(request: rpc.RangeRequest): AsyncIterable<rpc.RangeResponse>;
   put(request: rpc.PutRequest, author?: Author): Thenable<rpc.PutResponse>;
   deleteRange(request: rpc.DeleteRangeRequest, author?: Author): Thenable<rpc.DeleteRangeResponse>;
@@ -137,21 +85,22 @@ export interface MemberService {
   /** The first key from `from` on that is attached to a lease, as far as this member has applied the log. */
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined;
 
-  // Any member accepts these; the leader decides.
+  // Any member accepts these requests, and forwards them to the leader.
   memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse>;
   memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse>;
   memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse>;
   memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse>;
   /**
-   * Resolves once `target` leads. Fails with `failed_precondition` unless this member leads and `target` is another
-   * voter.
+   * Resolves once `target` is the leader.
+   *
+   * @throws `failed_precondition` if this member isn't the leader or `target` isn't a voter.
    */
   moveLeader(target: bigint): Promise<void>;
   /** Checksum of this member's state up to a revision (0: the newest). */
   hashKv(revision: number): Promise<rpc.HashKVResponse>;
   /** Whether a member with this ID was removed from the cluster. */
   isRemoved(id: bigint): boolean;
-  /** Its client URLs if this is the only member of its cluster; otherwise undefined. */
+  /** This member's client URLs if it is the only member of its cluster; otherwise undefined. */
   readonly singleMemberClientUrls: readonly string[] | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;
   alarm(request: rpc.AlarmRequest, author?: Author): Promise<rpc.AlarmResponse>;
@@ -166,7 +115,7 @@ export interface MemberService {
   linearizable(): Promise<void>;
 }
 
-/** What a member's data says about its cluster. */
+/** The cluster according to a member's data directory. */
 export interface StoredCluster {
   readonly identity: Pick<DirectoryIdentity, 'memberId' | 'tokenDigest' | 'joined'>;
   readonly members: readonly StoredMember[];

@@ -1,5 +1,12 @@
-import type { ByteString, Thenable } from '../../lib/index.js';
-import { etcdError, isRestoredTerm, runInSlices, SliceBudget } from '../../lib/index.js';
+import {
+  type ByteString,
+  etcdError,
+  isRestoredTerm,
+  runInSlices,
+  SliceBudget,
+  type Thenable,
+} from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { AlarmRequest_AlarmAction } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
@@ -11,117 +18,139 @@ import {
   type AuthRules,
   recheckPermission,
 } from '../auth/index.js';
-import { countRemoved, memberName } from '../cluster/index.js';
-import type {
-  BackendCopy,
-  KeyRange,
-  RangeQuery,
-  RangeResult,
-  Watcher,
-  WatchSink,
-  WatchSpec,
+import { countRemoved, memberName, type RaftCluster } from '../cluster/index.js';
+import {
+  type BackendCopy,
+  hasVersions,
+  type KeyRange,
+  type RangeQuery,
+  type RangeResult,
+  type Store,
+  type Watcher,
+  type WatchSink,
+  type WatchSpec,
 } from '../mvcc/index.js';
-import { hasVersions } from '../mvcc/index.js';
+import type { RawNode } from '../raft/index.js';
 import type { V2Keys } from '../v2/index.js';
-import { alarmName } from './apply/alarms.js';
+import { type Alarms, alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { downgradeTarget } from './apply/cluster-version.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
-import type { Defragmentation } from './directory/defragmentation.js';
-import type {
-  Identity,
-  MemberService,
-  MemberStatistics,
-  MemberStatus,
-  StoredCluster,
-  UserService,
-} from './member-service.js';
-import { keyHistory } from './services/history.js';
+import type { Leadership } from './consensus/leadership.js';
+import type { PendingProposals } from './consensus/proposals.js';
+import type { Proposer } from './consensus/proposer.js';
+import type { Quota } from './consensus/quota.js';
+import type { RaftLoop } from './consensus/raft-loop.js';
+import type { ResponseHeaders } from './consensus/response-headers.js';
+import type { MemberStatistics, Statistics } from './consensus/statistics.js';
+import type { Defragmenter } from './directory/defragmenter.js';
+import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
+import type { LocalState } from './directory/local-state.js';
+import type { MemberService, MemberStatus, StoredCluster } from './member-service.js';
+import type { MemberOptions } from './options.js';
+import { readKeyHistory } from './services/history.js';
 import type { Leases } from './services/leases.js';
 import { type Membership, toRpcMember } from './services/membership.js';
-import { readInParts } from './services/range-stream.js';
-import type { Serving } from './serving.js';
+import { streamRange } from './services/range-stream.js';
+import type { UserService } from './services/users.js';
 import { hashKv } from './tasks/corruption-checker.js';
 
-/** Rows converted into a response in one turn. */
+/** Rows converted into a response in one iteration of the event loop. */
 const RESPONSE_SLICE_ROWS = 500;
 
-export interface MemberParts extends Serving {
-  readonly leases: Leases;
+export interface MemberDeps {
+  readonly identity: MemberIdentity;
+  readonly directoryIdentity: DirectoryIdentity;
+  readonly options: Pick<MemberOptions, 'clientUrls'>;
+  readonly clock: Pick<Clock, 'yield'>;
+  readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
+  readonly localState: Pick<LocalState, 'caughtUp'>;
+  readonly store: Store;
+  readonly alarms: Pick<Alarms, 'matching' | 'raised' | 'rejectIfCorrupt'>;
+  readonly auth: AuthRules;
+  readonly raft: Pick<RawNode, 'isLearner' | 'status' | 'term'>;
+  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'readIndex'>;
+  readonly proposals: Pick<PendingProposals, 'failures' | 'size'>;
+  readonly proposer: Pick<Proposer, 'propose' | 'stop'>;
+  readonly quota: Pick<Quota, 'limitBytes'>;
+  readonly leadership: Pick<Leadership, 'stepDown' | 'transferTo'>;
+  readonly statistics: Pick<Statistics, 'read'>;
+  readonly headers: Pick<ResponseHeaders, 'complete'>;
   readonly authenticator: Authenticator;
+  readonly leases: Leases;
   readonly users: UserService;
   readonly v2: V2Keys;
   readonly membership: Membership;
-  readonly defragmentation: Defragmentation;
-  /** Releases what the member holds, in order. If `cleanly`, pending changes are first written to the state. */
+  readonly defragmenter: Pick<Defragmenter, 'run'>;
+  /** Releases the member's resources, in order. If `cleanly`, pending changes are first written to the state. */
   close(cleanly: boolean): Promise<void>;
 }
 
-/** A running member, with the operations that clients can request. */
+/** A running member: the facade through which the APIs reach its components, like etcd's EtcdServer. */
 export class Member implements MemberService {
-  readonly identity: Identity;
+  readonly identity: MemberIdentity;
   readonly rules: AuthRules;
   readonly authenticator: Authenticator;
   readonly users: UserService;
   readonly v2: V2Keys;
-  readonly #parts: MemberParts;
+  readonly #deps: MemberDeps;
   readonly #accesses = new Accesses((lease, from) => this.nextLeaseKey(lease, from));
   #stopped = false;
 
-  constructor(parts: MemberParts) {
-    this.identity = parts.identity;
-    this.rules = parts.auth;
-    this.authenticator = parts.authenticator;
-    this.users = parts.users;
-    this.v2 = parts.v2;
-    this.#parts = parts;
+  constructor(deps: MemberDeps) {
+    this.identity = deps.identity;
+    this.rules = deps.auth;
+    this.authenticator = deps.authenticator;
+    this.users = deps.users;
+    this.v2 = deps.v2;
+    this.#deps = deps;
   }
 
   get revision(): number {
-    return this.#parts.store.revision;
+    return this.#deps.store.revision;
   }
 
   get compactRevision(): number {
-    return this.#parts.store.compactedRevision;
+    return this.#deps.store.compactedRevision;
   }
 
   get leader(): bigint {
-    return this.#parts.raft.status.leader;
+    return this.#deps.raft.status.leader;
   }
 
   get term(): number {
-    return this.#parts.raft.term;
+    return this.#deps.raft.term;
   }
 
   get appliedIndex(): number {
-    return this.#parts.loop.appliedIndex;
+    return this.#deps.loop.appliedIndex;
   }
 
   get isLearner(): boolean {
-    return this.#parts.raft.isLearner;
+    return this.#deps.raft.isLearner;
   }
 
   /**
    * Whether this data directory's member has caught up with its cluster at least once. If so, its state is worth
-   * rendering even when no leader can be asked.
+   * rendering even when no leader is reachable.
    */
   get caughtUp(): boolean {
-    return this.#parts.local.caughtUp;
+    return this.#deps.localState.caughtUp;
   }
 
-  /** Number of this member's requests that are in the log but not yet applied, or on the way there. */
+  /** Number of this member's proposals that aren't applied yet. */
   get pendingProposals(): number {
-    return this.#parts.proposals.size;
+    return this.#deps.proposals.size;
   }
 
-  /** Number of this member's requests that the log didn't take. */
+  /** Number of this member's proposals that were rejected, lost or timed out. */
   get failedProposals(): number {
-    return this.#parts.proposals.failures;
+    return this.#deps.proposals.failures;
   }
 
   status(): MemberStatus {
-    const { raft, loop, store, alarms, quota } = this.#parts;
+    const { raft, loop, store, alarms, quota } = this.#deps;
     const { leader, term, commit, confState, id } = raft.status;
     const size = store.size();
     return {
@@ -139,15 +168,15 @@ export class Member implements MemberService {
   }
 
   statistics(): MemberStatistics {
-    const { statistics, members } = this.#parts;
-    return statistics.read(new Set(members().map(({ id }) => id)));
+    const { statistics, cluster } = this.#deps;
+    return statistics.read(new Set(cluster.members().map(({ id }) => id)));
   }
 
   range(request: rpc.RangeRequest, author = ANONYMOUS): Promise<rpc.RangeResponse> {
     const read = async () => {
       recheckPermission(this.rules, author, this.#accesses.range, request);
-      this.#parts.alarms.refuseIfCorrupt();
-      const { store, clock, headers } = this.#parts;
+      this.#deps.alarms.rejectIfCorrupt();
+      const { store, clock, headers } = this.#deps;
       const result = await store.range(toRangeQuery(request));
       if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
       const pace = new SliceBudget(RESPONSE_SLICE_ROWS);
@@ -158,199 +187,199 @@ export class Member implements MemberService {
 
   async *rangeStream(request: rpc.RangeRequest): AsyncGenerator<rpc.RangeResponse, void> {
     if (!request.serializable) await this.linearizable();
-    const { store, headers } = this.#parts;
+    const { store, headers } = this.#deps;
     const read = (query: RangeQuery) => {
-      this.#parts.alarms.refuseIfCorrupt();
+      this.#deps.alarms.rejectIfCorrupt();
       return store.range(query);
     };
-    for await (const part of readInParts(request, read)) yield headers.complete(part);
+    for await (const chunk of streamRange(request, read)) yield headers.complete(chunk);
   }
 
   /**
-   * Reads this member's applied state, without asking the leader. Throws or rejects with `out_of_range`, like the
+   * Reads this member's applied state, without contacting the leader. Throws or rejects with `out_of_range`, like the
    * store.
    */
   readApplied(query: RangeQuery): RangeResult | Promise<RangeResult> {
-    return this.#parts.store.range(query);
+    return this.#deps.store.range(query);
   }
 
   put(request: rpc.PutRequest, author = ANONYMOUS): Thenable<rpc.PutResponse> {
-    return this.#parts.proposer.propose({ $case: 'put', value: request }, author);
+    return this.#deps.proposer.propose({ $case: 'put', value: request }, author);
   }
 
   deleteRange(request: rpc.DeleteRangeRequest, author = ANONYMOUS): Thenable<rpc.DeleteRangeResponse> {
-    return this.#parts.proposer.propose({ $case: 'deleteRange', value: request }, author);
+    return this.#deps.proposer.propose({ $case: 'deleteRange', value: request }, author);
   }
 
   txn(request: rpc.TxnRequest, author = ANONYMOUS): Thenable<rpc.TxnResponse> {
     return isReadOnly(request)
       ? this.#readTxn(request, author)
-      : this.#parts.proposer.propose({ $case: 'txn', value: request }, author);
+      : this.#deps.proposer.propose({ $case: 'txn', value: request }, author);
   }
 
   async #readTxn(request: rpc.TxnRequest, author: Author): Promise<rpc.TxnResponse> {
     if (!isSerializable(request)) await this.linearizable();
     recheckPermission(this.rules, author, this.#accesses.txn, request);
-    this.#parts.alarms.refuseIfCorrupt();
-    return this.#parts.headers.complete(
-      await this.#parts.store.withReadView((txn) => readTxn({ txn }, request)),
+    this.#deps.alarms.rejectIfCorrupt();
+    return this.#deps.headers.complete(
+      await this.#deps.store.withReadView((txn) => readTxn({ txn }, request)),
     );
   }
 
   async compact(request: rpc.CompactionRequest, author = ANONYMOUS): Promise<rpc.CompactionResponse> {
-    const { response, physical } = await this.#parts.proposer.propose<AppliedCompaction>(
+    const { response, physical } = await this.#deps.proposer.propose<AppliedCompaction>(
       { $case: 'compaction', value: request },
       author,
     );
     if (request.physical) await physical;
-    return this.#parts.headers.complete(response);
+    return this.#deps.headers.complete(response);
   }
 
   async changes(request: ChangesRequest, author = ANONYMOUS): Promise<ChangesResponse> {
     if (!request.serializable) await this.linearizable();
     recheckPermission(this.rules, author, this.#accesses.range, request);
-    this.#parts.alarms.refuseIfCorrupt();
-    return this.#parts.headers.complete(await keyHistory(this.#parts.store, request));
+    this.#deps.alarms.rejectIfCorrupt();
+    return this.#deps.headers.complete(await readKeyHistory(this.#deps.store, request));
   }
 
   hasVersions(range: KeyRange): boolean {
-    return hasVersions(this.#parts.store.tables, range);
+    return hasVersions(this.#deps.store.tables, range);
   }
 
   watch(spec: WatchSpec, sink: WatchSink): Watcher {
-    return this.#parts.store.watch(spec, sink);
+    return this.#deps.store.watch(spec, sink);
   }
 
   leaseGrant(request: rpc.LeaseGrantRequest, author = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
-    return this.#parts.leases.grant(request, author);
+    return this.#deps.leases.grant(request, author);
   }
 
   leaseRevoke(request: rpc.LeaseRevokeRequest, author = ANONYMOUS): Promise<rpc.LeaseRevokeResponse> {
-    return this.#parts.leases.revoke(request, author);
+    return this.#deps.leases.revoke(request, author);
   }
 
   leaseKeepAlive(id: bigint): Promise<number> {
-    return this.#parts.leases.keepAlive(id);
+    return this.#deps.leases.keepAlive(id);
   }
 
   leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse> {
-    return this.#parts.leases.timeToLive(request);
+    return this.#deps.leases.timeToLive(request);
   }
 
   leaseLeases(): Promise<rpc.LeaseLeasesResponse> {
-    return this.#parts.leases.list();
+    return this.#deps.leases.list();
   }
 
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined {
-    return this.#parts.store.nextLeaseKey(lease, from);
+    return this.#deps.store.nextLeaseKey(lease, from);
   }
 
   memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse> {
-    return this.#parts.membership.add(request, author);
+    return this.#deps.membership.add(request, author);
   }
 
   memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse> {
-    return this.#parts.membership.remove(request, author);
+    return this.#deps.membership.remove(request, author);
   }
 
   memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse> {
-    return this.#parts.membership.update(request, author);
+    return this.#deps.membership.update(request, author);
   }
 
   memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse> {
-    return this.#parts.membership.promote(request, author);
+    return this.#deps.membership.promote(request, author);
   }
 
   moveLeader(target: bigint): Promise<void> {
-    return this.#parts.leadership.moveTo(target);
+    return this.#deps.leadership.transferTo(target);
   }
 
   async hashKv(revision: number): Promise<rpc.HashKVResponse> {
-    return this.#parts.headers.complete(await hashKv(this.#parts.store, revision));
+    return this.#deps.headers.complete(await hashKv(this.#deps.store, revision));
   }
 
   isRemoved(id: bigint): boolean {
-    return this.#parts.isRemoved(id);
+    return this.#deps.cluster.isRemoved(id);
   }
 
-  /** The member's ID if there is no such member, or if it has never been started. */
+  /** Returns a member's name, or its ID if there is no such member or it has never started. */
   nameOf(id: bigint): string {
-    return memberName(this.#parts.store.table('members'), id);
+    return memberName(this.#deps.store.table('members'), id);
   }
 
   /** The membership as far as this member has applied the log. */
   storedCluster(): StoredCluster {
-    const { directoryIdentity, members, store } = this.#parts;
+    const { directoryIdentity, cluster, store } = this.#deps;
     return {
       identity: directoryIdentity,
-      members: members(),
+      members: cluster.members(),
       removed: countRemoved(store.table('removedMembers')),
       isRestored: isRestoredTerm(this.term),
     };
   }
 
   get singleMemberClientUrls(): readonly string[] | undefined {
-    return this.#parts.isAlone() ? this.#parts.options.clientUrls : undefined;
+    return this.#deps.cluster.isSingleMember() ? this.#deps.options.clientUrls : undefined;
   }
 
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     if (request.linearizable) await this.linearizable();
-    const members = this.#parts.members().map(toRpcMember);
-    return this.#parts.headers.complete({ header: revisionHeader(0), members });
+    const members = this.#deps.cluster.members().map(toRpcMember);
+    return this.#deps.headers.complete({ header: revisionHeader(0), members });
   }
 
   async alarm(request: rpc.AlarmRequest, author = ANONYMOUS): Promise<rpc.AlarmResponse> {
     if (request.action !== AlarmRequest_AlarmAction.Get)
-      return await this.#parts.proposer.propose({ $case: 'alarm', value: request }, author);
-    const { alarms, store } = this.#parts;
-    const wanted = alarms.matching(request.alarm);
-    return this.#parts.headers.complete({ header: revisionHeader(store.revision), alarms: wanted });
+      return await this.#deps.proposer.propose({ $case: 'alarm', value: request }, author);
+    const { alarms, store } = this.#deps;
+    const matching = alarms.matching(request.alarm);
+    return this.#deps.headers.complete({ header: revisionHeader(store.revision), alarms: matching });
   }
 
   get downgradeTarget(): string {
-    return downgradeTarget(this.#parts.store);
+    return downgradeTarget(this.#deps.store);
   }
 
   async downgrade(request: rpc.DowngradeRequest, author = ANONYMOUS): Promise<void> {
-    const { proposer } = this.#parts;
+    const { proposer } = this.#deps;
     await proposer.propose({ $case: 'downgrade', value: request }, author);
   }
 
-  /** Makes a copy of the state applied here. The caller must close it. */
+  /** Copies the state that this member has applied. The caller must close the copy. */
   copyState(): Promise<BackendCopy> {
-    return this.#parts.store.copy();
+    return this.#deps.store.copy();
   }
 
   defragment(): Promise<void> {
-    return this.#stopped ? Promise.reject(etcdError('stopped')) : this.#parts.defragmentation.run();
+    return this.#stopped ? Promise.reject(etcdError('stopped')) : this.#deps.defragmenter.run();
   }
 
   linearizable(): Promise<void> {
-    return this.#parts.loop.readIndex();
+    return this.#deps.loop.readIndex();
   }
 
   /**
-   * If this member leads, transfers leadership to another one, so that the cluster keeps a leader when this member
-   * stops.
+   * If this member is the leader, transfers leadership to another one, so that the cluster keeps a leader when this
+   * member stops.
    */
   stepDown(): Promise<void> {
-    return this.#stopped ? Promise.resolve() : this.#parts.leadership.stepDown();
+    return this.#stopped ? Promise.resolve() : this.#deps.leadership.stepDown();
   }
 
   /** Stops serving, and writes pending changes to the state. */
   stop(): Promise<void> {
-    return this.#end(true);
+    return this.#close(true);
   }
 
   /** Stops serving, and writes nothing more: the log has everything that was acknowledged. */
   halt(): Promise<void> {
-    return this.#end(false);
+    return this.#close(false);
   }
 
-  async #end(cleanly: boolean): Promise<void> {
+  async #close(cleanly: boolean): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#parts.proposer.stop();
-    await this.#parts.close(cleanly);
+    this.#deps.proposer.stop();
+    await this.#deps.close(cleanly);
   }
 }

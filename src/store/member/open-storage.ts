@@ -2,40 +2,47 @@ import type { Log } from '../../lib/io/index.js';
 import { isRemoved } from '../cluster/index.js';
 import { Store } from '../mvcc/index.js';
 import type { Wal, WalContents, WalOptions } from '../wal/index.js';
-import { type DataDirectory, openDataDirectory } from './directory/data-directory.js';
-import { FullDisk } from './directory/disk-monitor.js';
+import {
+  type DataDirectory,
+  type OpenedLog,
+  openDataDirectory,
+  openLog,
+} from './directory/data-directory.js';
+import { DiskMonitor } from './directory/disk-monitor.js';
 import { removedError } from './directory/errors.js';
 import { forceNewCluster } from './directory/force-new-cluster.js';
-import { type OpenLog, openLog } from './directory/open-log.js';
 import { Halt } from './halt.js';
 import type { MemberOptions, MemberPorts } from './options.js';
-import { requireLoneMember } from './peers/peer-listener.js';
+import { bootstrap } from './peers/bootstrap.js';
+import { requireSingleMember } from './peers/peer-listener.js';
 
-/** What was found on the disk, and the parts that watch over it. */
-export interface Opened {
-  readonly options: MemberOptions;
-  readonly ports: MemberPorts;
+/** A member's open storage, and the objects to which it reports failures. */
+export interface MemberStorage {
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly contents: WalContents;
   readonly store: Store;
-  readonly fullDisk: FullDisk;
+  readonly diskMonitor: DiskMonitor;
   readonly halt: Halt;
 }
 
 /**
- * Opens the data directory, the log and the state, and checks that this member may start. Fails as `startMember` does.
+ * Opens the data directory, the log and the state, and checks that this member may start. Rejects like `startMember`.
  */
-export async function openState(options: MemberOptions, ports: MemberPorts): Promise<Opened> {
+export async function openStorage(options: MemberOptions, ports: MemberPorts): Promise<MemberStorage> {
   const { clock, log, disk } = ports;
-  const fullDisk = new FullDisk(options.directory, log);
+  const diskMonitor = new DiskMonitor(options.directory, log);
   const walOptions: WalOptions = {
     clock,
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),
     ...(ports.walSynced === undefined ? {} : { onSync: ports.walSynced }),
-    onDiskFull: (full, walDirectory) => fullDisk.log(full, walDirectory),
+    onDiskFull: (full, walDirectory) => diskMonitor.onWalFull(full, walDirectory),
   };
-  const directory = await openDataDirectory(options, { ...ports, walOptions });
+  const directory = await openDataDirectory(options, {
+    ...ports,
+    walOptions,
+    bootstrap: (instance) => bootstrap(options, ports, instance),
+  });
   const opened = await openLog(directory, disk, walOptions);
   if (opened.contents.tornBytes > 0) {
     log.warn(
@@ -48,9 +55,9 @@ export async function openState(options: MemberOptions, ports: MemberPorts): Pro
     backend: opened.backend,
     clock,
     ...(options.applySliceRows === undefined ? {} : { sliceRows: options.applySliceRows }),
-    onFailure: (error) => halt.because(error),
-    onDiskFull: (full) => fullDisk.state(full),
-    onStalled: (seconds) => fullDisk.stalled(seconds),
+    onFailure: (error) => halt.trigger(error),
+    onDiskFull: (full) => diskMonitor.onStateFull(full),
+    onStalled: (seconds) => diskMonitor.onStalled(seconds),
     ...(ports.stateWritten === undefined ? {} : { onWritten: ports.stateWritten }),
   });
   const contents = await checkMembership(log, options, directory, opened, store).catch(async (error) => {
@@ -58,7 +65,7 @@ export async function openState(options: MemberOptions, ports: MemberPorts): Pro
     await store.close();
     throw error;
   });
-  return { options, ports, directory, wal: opened.wal, contents, store, fullDisk, halt };
+  return { directory, wal: opened.wal, contents, store, diskMonitor, halt };
 }
 
 /**
@@ -69,9 +76,9 @@ async function checkMembership(
   log: Log,
   options: MemberOptions,
   { identity }: DataDirectory,
-  { wal, contents }: OpenLog,
+  { wal, contents }: OpenedLog,
   store: Store,
-): Promise<OpenLog['contents']> {
+): Promise<OpenedLog['contents']> {
   if (options.forceNewCluster) {
     log.warn(
       {},
@@ -81,6 +88,6 @@ async function checkMembership(
     return await forceNewCluster({ identity, wal, contents, store, peerUrls });
   }
   if (isRemoved(store.table('removedMembers'), identity.memberId)) throw removedError(identity.memberId);
-  if (options.peerListener === 'none') requireLoneMember(identity.memberId, store, contents);
+  if (options.peerListener === 'none') requireSingleMember(identity.memberId, store, contents);
   return contents;
 }

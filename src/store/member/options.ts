@@ -4,43 +4,31 @@ import type { Logins } from '../auth/index.js';
 import type { InitialCluster } from '../cluster/index.js';
 import type { PeerNetwork } from '../transport/index.js';
 import type { StateDirectoryPorts } from './directory/state-directory.js';
-
-/** What the leader compacts automatically. */
-export type CompactionPolicy =
-  | { readonly mode: 'off' }
-  /** Keeps only the newest revisions. */
-  | { readonly mode: 'revision'; readonly revisions: number }
-  /**
-   * Removes history older than `retentionMs`, and the older half of the history while it takes more than `maxBytes`.
-   */
-  | { readonly mode: 'periodic'; readonly retentionMs: number; readonly maxBytes?: number };
+import type { PeerListener } from './peers/peer-listener.js';
+import type { CompactionPolicy } from './tasks/auto-compactor.js';
 
 export interface MemberOptions {
   readonly directory: string;
-  /** Where to keep the WAL; undefined: where it is, at first in `member/wal`. An absolute path. */
+  /** The absolute path of the WAL's directory. If undefined, the WAL stays where it is: initially in `member/wal`. */
   readonly walDirectory?: string | undefined;
-  /** The cluster according to the flags; used only if the directory holds no member yet. */
+  /** The cluster according to the flags; used only if the directory contains no member yet. */
   readonly cluster: InitialCluster;
   /** `existing`: the member joins a running cluster, to which `member add` has added it. */
   readonly clusterState: 'new' | 'existing';
   readonly clusterToken: string;
   /** URLs at which the other members reach this one. */
   readonly peerUrls: readonly string[];
-  /**
-   * Who can connect to the peer port. `none`: there is no such port, so this member must be alone and stay so.
-   * `authenticated`: only those with a member's certificate.
-   */
-  readonly peerListener: 'none' | 'open' | 'authenticated';
-  /** Whether the URLs were set explicitly: a default doesn't replace what the cluster knows. */
+  readonly peerListener: PeerListener;
+  /** Whether {@link peerUrls} were set explicitly: a default doesn't replace the URLs that the cluster has stored. */
   readonly peerUrlsGiven: boolean;
   /**
    * Continue as the only member with the data of this directory, at {@link peerUrls} if given. All other members are
    * removed.
    */
   readonly forceNewCluster: boolean;
-  /** Refuse membership changes that would leave no quorum of started members (etcd's strict-reconfig-check). */
+  /** Reject membership changes that would leave no quorum of started members (etcd's strict-reconfig-check). */
   readonly strictReconfigCheck: boolean;
-  /** The client URLs that this member announces. */
+  /** The client URLs that this member advertises. */
   readonly clientUrls: readonly string[];
   /** The version of etcd that this member reports to clients, such as 3.6.17. */
   readonly reportedVersion: string;
@@ -50,7 +38,6 @@ export interface MemberOptions {
   readonly maxRequestBytes: number;
   /** Maximum size of the state on disk, in bytes; beyond it the NOSPACE alarm is raised. */
   readonly quotaBytes: number;
-  /** What the leader compacts automatically. */
   readonly autoCompaction: CompactionPolicy;
   /** Entries kept in the log after they are applied, for followers that lag. */
   readonly catchUpEntries: number;
@@ -58,7 +45,10 @@ export interface MemberOptions {
   readonly hashCheckMs: number;
   /** Size of a WAL segment, in bytes; etcd's 64,000,000 by default. */
   readonly walSegmentBytes?: number;
-  /** Rows of a long entry that are applied in one turn; by default as many as take about a millisecond. */
+  /**
+   * Rows of a long entry that are applied in one iteration of the event loop; by default as many as take about a
+   * millisecond.
+   */
   readonly applySliceRows?: number;
 }
 
@@ -68,7 +58,9 @@ export interface MemberPorts extends StateDirectoryPorts {
   readonly logins: Logins;
   /** Connects to the other members. */
   readonly network: PeerNetwork;
-  /** The member can't go on. It has left the cluster and answers no more requests. Called once. */
+  /**
+   * Called once if the member halts after a fatal error. It no longer participates in the cluster or serves requests.
+   */
   halted(reason: ConfetdError): void;
   /** For metrics: called with the duration of each fdatasync of the log. */
   readonly walSynced?: (durationMs: number) => void;

@@ -1,4 +1,5 @@
 import { ConfetdError, codeOf, etcdError, messageOf, unreachable } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
 import {
   type Description,
   type Hello,
@@ -7,45 +8,65 @@ import {
   Refusal,
 } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
-import { isStarted, samePeerUrls } from '../cluster/index.js';
+import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.js';
+import type { Store } from '../mvcc/index.js';
 import type { OutgoingSnapshot, PeerHost } from '../transport/index.js';
-import { expulsion } from './directory/errors.js';
-import type { KnownPeers } from './peers/admission.js';
+import type { Leadership } from './consensus/leadership.js';
+import type { RaftLoop } from './consensus/raft-loop.js';
+import { removedError, replacementAdvice, staleDirectoryError } from './directory/errors.js';
+import type { LocalState } from './directory/local-state.js';
+import type { SnapshotInstaller } from './directory/snapshot-installer.js';
+import type { Halt } from './halt.js';
+import type { LogRetention } from './log/log-retention.js';
+import type { MemberOptions } from './options.js';
+import type { PeerAdmission } from './peers/admission.js';
 import type { Leases } from './services/leases.js';
 import type { Membership } from './services/membership.js';
-import type { Serving } from './serving.js';
 import { hashKv } from './tasks/corruption-checker.js';
 
-export interface PeersParts extends Serving {
-  readonly knownPeers: KnownPeers;
-  readonly membership: Membership;
-  readonly leases: Leases;
-  /** Digest of the cluster's token, which a joining member takes over. */
+export interface PeerHandlerDeps {
+  readonly hello: Hello;
+  /** Digest of the cluster's token, which a joining member stores. */
   readonly tokenDigest: Buffer;
+  readonly options: Pick<MemberOptions, 'reportedVersion'>;
+  readonly log: Log;
+  readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members' | 'nameOf'>;
+  readonly localState: Pick<LocalState, 'knownPeer'>;
+  readonly store: Pick<Store, 'applied' | 'copy' | 'hash'>;
+  readonly loop: Pick<RaftLoop, 'receive' | 'withRaft'>;
+  readonly retention: Pick<LogRetention, 'snapshotFinished'>;
+  readonly installer: Pick<SnapshotInstaller, 'stage'>;
+  readonly leadership: Pick<Leadership, 'isLeader'>;
+  readonly admission: Pick<PeerAdmission, 'admit' | 'hello'>;
+  readonly membership: Pick<Membership, 'change'>;
+  readonly leases: Pick<Leases, 'keepAlive' | 'timeToLive'>;
+  readonly halt: Pick<Halt, 'isHalted' | 'trigger'>;
 }
 
-/** Handles what the other members ask of this one. */
-export class Peers implements PeerHost {
-  readonly memberName: (id: bigint) => string;
-  readonly #parts: PeersParts;
+/** Handles the connections, raft messages, snapshots and requests that arrive from peers. */
+export class PeerHandler implements PeerHost {
+  readonly #deps: PeerHandlerDeps;
 
-  constructor(parts: PeersParts) {
-    this.memberName = parts.nameOf;
-    this.#parts = parts;
+  constructor(deps: PeerHandlerDeps) {
+    this.#deps = deps;
+  }
+
+  memberName(id: bigint): string {
+    return this.#deps.cluster.nameOf(id);
   }
 
   get hello(): Hello {
-    return this.#parts.knownPeers.hello;
+    return this.#deps.admission.hello;
   }
 
   async admit(hello: Hello): Promise<Refusal> {
     try {
-      return await this.#parts.knownPeers.admit(hello);
+      return await this.#deps.admission.admit(hello);
     } catch (error) {
-      // The meeting can't be recorded, so for now this member talks to no new peers.
+      // The peer can't be recorded, so it isn't admitted for now.
       const isStopping = codeOf(error) === 'unavailable';
-      if (!isStopping && !this.#parts.halt.isDecided)
-        this.#parts.log.error(
+      if (!isStopping && !this.#deps.halt.isHalted)
+        this.#deps.log.error(
           { peer: this.memberName(hello.memberId) },
           `could not record a peer: ${messageOf(error)}`,
         );
@@ -54,76 +75,77 @@ export class Peers implements PeerHost {
   }
 
   onRejected(by: bigint, refusal: Refusal): void {
-    const { hello, log } = this.#parts;
-    const reason = expulsion(refusal, hello.memberId, by);
-    if (reason !== undefined) this.#parts.halt.because(reason);
+    const { hello, log } = this.#deps;
+    const reason = fatalRejectionError(refusal, hello.memberId, by);
+    if (reason !== undefined) this.#deps.halt.trigger(reason);
     else if (refusal !== Refusal.STARTING) {
       log.warn(
         { peer: this.memberName(by), reason: Refusal[refusal] },
-        WHY_REFUSED[refusal] ?? 'a peer refuses us',
+        REJECTION_MESSAGES[refusal] ?? 'a peer rejects this member',
       );
     }
   }
 
   receive(messages: readonly Message[]): void {
-    this.#parts.loop.receive(messages);
+    this.#deps.loop.receive(messages);
   }
 
   unreachable(id: bigint): void {
-    this.#parts.loop.tell((raft) => raft.reportUnreachable(id));
+    this.#deps.loop.withRaft((raft) => raft.reportUnreachable(id));
   }
 
   snapshotSent(to: bigint, succeeded: boolean): void {
-    const { loop, retention, log } = this.#parts;
+    const { loop, retention, log } = this.#deps;
     log.info({ peer: this.memberName(to), succeeded }, 'sending the state to a member has ended');
-    retention.sent(to, succeeded);
-    loop.tell((raft) => raft.reportSnapshot(to, succeeded));
+    retention.snapshotFinished(to, succeeded);
+    loop.withRaft((raft) => raft.reportSnapshot(to, succeeded));
   }
 
   async openSnapshot(): Promise<OutgoingSnapshot> {
-    return await this.#parts.store.copy();
+    return await this.#deps.store.copy();
   }
 
   async receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
-    const { install, loop, log } = this.#parts;
+    const { installer, loop, log } = this.#deps;
     log.info({ peer: this.memberName(message.from) }, 'receiving the state from the leader');
-    await install.stage(chunks, (metadata) => {
+    await installer.stage(chunks, (metadata) => {
       loop.receive([{ ...message, snapshot: { data: Buffer.alloc(0), metadata } }]);
     });
   }
 
   async handleCall(request: PeerRequest): Promise<PeerResponse> {
     try {
-      // All other requests come from admitted peers, which a lone member doesn't have.
-      if (request.kind?.$case === 'describe' && this.#parts.isAlone()) return ALONE;
-      return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#answer(request) };
+      // All other requests come from admitted peers, which a single-member cluster doesn't have.
+      if (request.kind?.$case === 'describe' && this.#deps.cluster.isSingleMember())
+        return SINGLE_MEMBER_RESPONSE;
+      return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#dispatch(request) };
     } catch (error) {
       const failure = { code: codeOf(error) ?? 'internal', message: messageOf(error) };
       return { refusal: Refusal.ADMITTED, error: failure, kind: undefined };
     }
   }
 
-  async #answer({ hello, kind }: PeerRequest): Promise<PeerResponse['kind']> {
-    const { membership, members } = this.#parts;
+  async #dispatch({ hello, kind }: PeerRequest): Promise<PeerResponse['kind']> {
+    const { membership, cluster } = this.#deps;
     switch (kind?.$case) {
       case 'describe':
         return { $case: 'description', value: this.#describe(kind.value.about, hello) };
       case 'renewLease': {
-        this.#refuseUnlessLeading();
-        const TTL = await this.#parts.leases.keepAlive(kind.value.ID);
+        this.#requireLeader();
+        const TTL = await this.#deps.leases.keepAlive(kind.value.ID);
         return { $case: 'renewedLease', value: { header: undefined, ID: kind.value.ID, TTL } };
       }
       case 'leaseTimeToLive':
-        this.#refuseUnlessLeading();
-        return { $case: 'leaseTimeToLive', value: await this.#parts.leases.timeToLive(kind.value) };
+        this.#requireLeader();
+        return { $case: 'leaseTimeToLive', value: await this.#deps.leases.timeToLive(kind.value) };
       case 'changeMembers':
-        this.#refuseUnlessLeading();
-        if (!members().some(({ id }) => id === hello?.memberId)) throw etcdError('memberNotFound');
+        this.#requireLeader();
+        if (!cluster.members().some(({ id }) => id === hello?.memberId)) throw etcdError('memberNotFound');
         return { $case: 'membersChanged', value: await membership.change(kind.value) };
       case 'hashKv':
-        return { $case: 'hashKv', value: await hashKv(this.#parts.store, kind.value.revision) };
+        return { $case: 'hashKv', value: await hashKv(this.#deps.store, kind.value.revision) };
       case 'duplicate':
-        this.#parts.log.error({ theirUrls: kind.value.peerUrls.join() }, DUPLICATE);
+        this.#deps.log.error({ theirUrls: kind.value.peerUrls.join() }, DUPLICATE_MESSAGE);
         return undefined;
       case undefined:
         throw new ConfetdError('unimplemented', 'this member does not know the request: upgrade it');
@@ -133,24 +155,27 @@ export class Peers implements PeerHost {
   }
 
   /** Only the leader handles these requests, so that members don't forward them in circles. */
-  #refuseUnlessLeading(): void {
-    if (!this.#parts.leadership.isOurs) throw etcdError('noLeader');
+  #requireLeader(): void {
+    if (!this.#deps.leadership.isLeader) throw etcdError('noLeader');
   }
 
-  /** The caller may be anyone, so this contains no instance, and the IDs that are still free only for a joining member. */
+  /**
+   * The caller is unauthenticated, so the description contains no instance, and only a joining member learns the IDs of
+   * unstarted members.
+   */
   #describe(about: bigint, caller: Hello | undefined): Description {
-    const { hello, tokenDigest, options, store, local, isRemoved } = this.#parts;
-    const members = this.#parts.members();
+    const { hello, tokenDigest, options, store, localState, cluster } = this.#deps;
+    const members = cluster.members();
     const isJoining = members.some(
       (member) => !isStarted(member) && samePeerUrls(member.peerUrls, caller?.peerUrls ?? []),
     );
-    const met = local.meetingWith(about);
+    const known = localState.knownPeer(about);
     return {
       clusterId: hello.clusterId,
       memberId: hello.memberId,
       members: members.map((member) => (isJoining || isStarted(member) ? member : { ...member, id: 0n })),
-      otherInstance: met !== undefined && met.instance !== caller?.instance,
-      removed: isRemoved(about),
+      otherInstance: known !== undefined && known.instance !== caller?.instance,
+      removed: cluster.isRemoved(about),
       version: options.reportedVersion,
       tokenDigest: isJoining ? tokenDigest : Buffer.alloc(0),
       applied: store.applied.index,
@@ -158,24 +183,45 @@ export class Peers implements PeerHost {
   }
 }
 
-/** See `askAll` for the code. */
-const ALONE: PeerResponse = {
+/** A bootstrapping peer recognizes a single-member cluster by this error code. */
+const SINGLE_MEMBER_RESPONSE: PeerResponse = {
   refusal: Refusal.ALONE,
   error: { code: 'failed_precondition', message: 'this member has no peers' },
   kind: undefined,
 };
 
-const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
+const REJECTION_MESSAGES: Readonly<Partial<Record<Refusal, string>>> = {
   [Refusal.ALONE]: 'a peer is a cluster of its own: compare `confetctl member list` here and there',
   [Refusal.UNKNOWN_MEMBER]:
     'a peer does not know this member yet. If it stays so, that peer is too far behind: remove it and add it again',
   [Refusal.OTHER_CLUSTER]:
     'a peer belongs to another cluster: compare --initial-cluster and --initial-cluster-token of both',
-  [Refusal.OTHER_MEMBER]: 'somebody else listens on a peer URL: compare the peer URLs in `member list`',
+  [Refusal.OTHER_MEMBER]: 'another member listens on a peer URL: compare the peer URLs in `member list`',
   [Refusal.OTHER_PROTOCOL]: 'a peer runs an older confetd that does not understand this one: upgrade it',
   [Refusal.OLDER_VERSION]:
     'a peer runs a newer confetd, whose log this version cannot apply: upgrade this member',
 };
 
-const DUPLICATE =
-  'another daemon has called with the identity of this member and was refused: its data directory is a copy of the one here, as on a cloned host; stop it there, and give it an empty --data-dir';
+const DUPLICATE_MESSAGE =
+  'another daemon has called with the identity of this member and was rejected: its data directory is a copy of the one here, as on a cloned host; stop it there, and give it an empty --data-dir';
+
+/** Returns the error with which member `id` must halt because member `by` rejects it, or undefined if it may retry. */
+function fatalRejectionError(refusal: Refusal, id: bigint, by: bigint): ConfetdError | undefined {
+  const [self, peer] = [formatId(id), formatId(by)];
+  if (refusal === Refusal.REMOVED) return removedError(id);
+  if (refusal === Refusal.OLDER_COPY)
+    return staleDirectoryError(id, `member ${peer} has seen a later start of it`);
+  if (refusal === Refusal.OTHER_INSTANCE) {
+    return new ConfetdError(
+      'data_dir',
+      `member ${peer} knows this member (${self}) with another data directory: what it has voted for and acknowledged there is missing here, and continuing could lose data. Restore the previous data directory; or ${replacementAdvice(id)}`,
+    );
+  }
+  if (refusal === Refusal.DUPLICATE) {
+    return new ConfetdError(
+      'data_dir',
+      `another daemon has this identity (member ${self}) and is connected to member ${peer}: the data directory here is a copy of that one's, as on a cloned host. Start here with an empty --data-dir; to make this host a further member, \`confetctl member add\` it first and add --initial-cluster-state existing`,
+    );
+  }
+  return undefined;
+}

@@ -1,21 +1,20 @@
 import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { BY_MEMBER, NO_CREDENTIALS, ROOT } from '../auth/index.js';
 import type { MemberService } from './member-service.js';
 
 const RETRY_MS = 5_000;
-/** Until then the cluster should have a leader. */
+/** Five minutes in total, by when the cluster should have a leader. */
 const MAX_ATTEMPTS = 60;
 
-type Member = Pick<MemberService, 'users' | 'authenticator' | 'linearizable'>;
+type RootPasswordTarget = Pick<MemberService, 'users' | 'authenticator' | 'linearizable'>;
 
 /**
- * Gives the user root a new password and the role root, for operators who have lost the old one. Resolves when this is
- * done, or after {@link MAX_ATTEMPTS}.
+ * Gives the user root a new password and the role root, for operators who have lost the old one. Never rejects: it
+ * gives up after {@link MAX_ATTEMPTS} attempts.
  */
 export async function setRootPassword(
-  member: Member,
+  member: RootPasswordTarget,
   password: string,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): Promise<void> {
@@ -36,8 +35,11 @@ export async function setRootPassword(
   }
 }
 
-/** Setting the same password again would end all tokens of root. Without authentication there are none. */
-async function hasPassword(member: Member, password: string): Promise<boolean> {
+/**
+ * Whether root already has this password. Setting it again would invalidate all of root's tokens. While authentication
+ * is disabled there are none, and this returns false.
+ */
+async function hasPassword(member: RootPasswordTarget, password: string): Promise<boolean> {
   await member.linearizable();
   try {
     const login = { user: ROOT, password, address: '' };

@@ -1,140 +1,322 @@
-import { etcdError, messageOf } from '../../lib/index.js';
-import { rateLimitedLog } from '../../lib/io/index.js';
-import { MemberAuthenticator } from '../auth/index.js';
-import { getMember } from '../cluster/index.js';
-import type { Duty, News } from './consensus/events.js';
-import { createCore } from './core.js';
-import { Defragmentation } from './directory/defragmentation.js';
-import { failureOf } from './halt.js';
+import { etcdError, messageOf, Prng } from '../../lib/index.js';
+import { type Log, rateLimitedLog } from '../../lib/io/index.js';
+import type { Hello } from '../../proto/generated/peer.js';
+import { ConfState } from '../../proto/generated/raft.js';
+import { AuthState, MemberAuthenticator } from '../auth/index.js';
+import { RaftCluster } from '../cluster/index.js';
+import { LeaseClock, Lessor } from '../lease/index.js';
+import { CONF_STATE_ROW, type Store } from '../mvcc/index.js';
+import { RawNode } from '../raft/index.js';
+import { V2Stats } from '../v2/index.js';
+import { Alarms } from './apply/alarms.js';
+import { EntryApplier } from './apply/entry-applier.js';
+import { ApplyAuthorizer } from './apply/permissions.js';
+import type { BackgroundTask, MemberEvent } from './consensus/events.js';
+import { Leadership } from './consensus/leadership.js';
+import { PendingProposals } from './consensus/proposals.js';
+import { Proposer } from './consensus/proposer.js';
+import { Quota } from './consensus/quota.js';
+import { RaftLoop } from './consensus/raft-loop.js';
+import { ResponseHeaders } from './consensus/response-headers.js';
+import { Statistics } from './consensus/statistics.js';
+import { type DataDirectory, randomId } from './directory/data-directory.js';
+import { Defragmenter } from './directory/defragmenter.js';
+import type { MemberIdentity } from './directory/identity.js';
+import { SnapshotInstaller } from './directory/snapshot-installer.js';
+import { toFatalError } from './halt.js';
+import { LogRetention } from './log/log-retention.js';
+import { RaftLogStorage } from './log/log-storage.js';
 import { Member } from './member.js';
-import { type Opened, openState } from './open-storage.js';
+import { type MemberStorage, openStorage } from './open-storage.js';
 import type { MemberOptions, MemberPorts } from './options.js';
-import { Peers } from './peer-handler.js';
-import { KnownPeers } from './peers/admission.js';
+import { PeerHandler } from './peer-handler.js';
+import { LOG_VERSION, PEER_PROTOCOL, PeerAdmission } from './peers/admission.js';
+import { PeerClient } from './peers/peer-client.js';
 import { Leases } from './services/leases.js';
 import { Membership } from './services/membership.js';
 import { tokenLog, Users } from './services/users.js';
 import { MemberV2Keys } from './services/v2-keys.js';
-import { createServing } from './serving.js';
-import { Introduction } from './tasks/attribute-publisher.js';
+import { AttributePublisher } from './tasks/attribute-publisher.js';
+import { AutoCompactor } from './tasks/auto-compactor.js';
 import { catchUp } from './tasks/catch-up.js';
-import { Connections } from './tasks/connections.js';
-import { HashCheck } from './tasks/corruption-checker.js';
-import { Downgrade } from './tasks/downgrade-monitor.js';
-import { Elections } from './tasks/election-monitor.js';
+import { CorruptionChecker } from './tasks/corruption-checker.js';
+import { DowngradeMonitor } from './tasks/downgrade-monitor.js';
+import { ElectionMonitor } from './tasks/election-monitor.js';
 import { LeaseExpiry } from './tasks/lease-expiry.js';
-import { MembershipLog } from './tasks/membership-changes.js';
-import { Removal } from './tasks/removal.js';
-import { Space } from './tasks/storage-monitor.js';
+import { MembershipLogger, PeerUpdater, RemovalMonitor } from './tasks/membership-changes.js';
+import { StorageMonitor } from './tasks/storage-monitor.js';
+
+const KiB = 1024;
+const MiB = 1024 * KiB;
+/** Maximum size of the log in memory; older entries are read back from the WAL. */
+const MAX_LOG_BYTES = 16 * MiB;
+/** Bytes of entries in one append message, which sender and receiver each handle in one iteration of the event loop. */
+const MAX_APPEND_BYTES = 128 * KiB;
+/** After this many heartbeat intervals without progress, the leader has stalled. Timers are often late by less. */
+const STALL_HEARTBEATS = 3;
 
 /**
- * Starts a member on its data directory. In a cluster of one, this resolves when the member can serve requests. With
- * other members it may take long until there is a leader, so there it resolves as soon as the member takes part. The
- * caller must hold the directory's lock. Fails with `data_dir`, `wal_corrupt` or `disk`; the message names the file
- * and what to do.
+ * Starts a member on its data directory, whose lock the caller must hold. In a single-member cluster, this resolves
+ * when the member can serve requests. In a larger one it may take long until there is a leader, so there it resolves as
+ * soon as the member participates.
+ *
+ * @throws `data_dir`, `wal_corrupt` or `disk`, whose message names the file and what to do; and the errors of
+ * {@link bootstrap} at the first start.
  */
 export async function startMember(options: MemberOptions, ports: MemberPorts): Promise<Member> {
   try {
-    return await run(await openState(options, ports));
+    return await run(options, ports, await openStorage(options, ports));
   } catch (error) {
-    throw failureOf(error);
+    throw toFatalError(error);
   }
 }
 
 /**
- * Builds the parts of a member, each from parts that exist already. No callback runs before the end, when the network,
- * the log and the loop start to deliver. Resolves when the member takes part, and rejects if it halts before that.
+ * Wires a member together, each component from those that exist already. Every class declares what it uses in its
+ * `Deps` interface, and picks that from the object that it gets here. No callback runs before the end, when the network
+ * and the raft loop start. Rejects if the member halts before it participates.
  */
-async function run(opened: Opened): Promise<Member> {
-  const { ports, directory } = opened;
-  const serving = createServing(createCore(opened));
-  const { hello, clock, log, logins, transport, halt, wal, raft, store, auth, loop, proposals } = serving;
+async function run(options: MemberOptions, ports: MemberPorts, storage: MemberStorage): Promise<Member> {
+  const { directory, halt } = storage;
+  const deps = createConsensus(createState(options, ports, storage));
+  const { clock, log, logins, transport, raft, auth, loop } = deps;
 
-  // What handles requests from clients and peers.
-  const leases = new Leases(serving);
-  const failureLog = rateLimitedLog(log, clock);
-  const authenticator = new MemberAuthenticator({ state: auth, logins, log: tokenLog(serving), failureLog });
-  const membership = new Membership(serving);
-
-  // What the member does on its own.
-  const hashCheck = new HashCheck(serving);
-  const duties: readonly Duty[] = [
-    new Elections(serving),
-    new Connections(serving),
-    new Introduction(serving),
-    new Downgrade(serving),
-    new Space(serving),
-    new LeaseExpiry(serving),
-    new Removal(serving),
-    new MembershipLog(serving),
-    serving.statistics,
-  ];
-
+  const leases = new Leases(deps);
+  const membership = new Membership(deps);
+  const authenticator = new MemberAuthenticator({
+    state: auth,
+    logins,
+    log: tokenLog(deps),
+    failureLog: rateLimitedLog(log, clock),
+  });
+  const corruptionChecker = new CorruptionChecker(deps);
+  const tasks = createTasks(deps);
   const member = new Member({
-    ...serving,
+    ...deps,
     leases,
-    authenticator,
-    users: new Users({ ...serving, authenticator }),
-    v2: new MemberV2Keys(serving),
     membership,
-    defragmentation: new Defragmentation(serving),
-    close: async (cleanly) => {
-      const reason = etcdError('stopped');
-      await loop.stop(reason);
-      proposals.failAll(reason);
-      hashCheck.stop();
-      await transport.close();
-      if (cleanly) {
-        await store.close();
-      } else {
-        await store.halt();
-        await serving.states.backend.close();
-      }
-      await wal.close();
-    },
+    authenticator,
+    users: new Users({ ...deps, authenticator }),
+    v2: new MemberV2Keys(deps),
+    defragmenter: new Defragmenter(deps),
+    close: (cleanly) => close(deps, corruptionChecker, cleanly),
   });
   const peerLog = rateLimitedLog(log, clock);
-  const knownPeers = new KnownPeers({
-    ...serving,
+  const peerHandler = new PeerHandler({
+    ...deps,
     log: peerLog,
-    standing: {
-      isRemoved: serving.isRemoved,
-      isMember: (id) =>
-        getMember(store.table('members'), id) !== undefined || directory.peers.some((peer) => peer.id === id),
-    },
-    isAlone: serving.isAlone,
-    knowsNoMembers: () =>
-      directory.identity.joined && directory.peers.length === 0 && serving.members().length === 0,
-    isConnected: (id) => transport.isResponsive(id),
-    duplicate: ({ memberId, peerUrls }) => {
-      const kind = { $case: 'duplicate' as const, value: { peerUrls } };
-      transport.call(memberId, { hello, to: memberId, kind }, serving.requestTimeoutMs).catch((error) => {
-        log.warn({}, `could not tell a member that another daemon has its identity: ${messageOf(error)}`);
-      });
-    },
+    halt,
+    leases,
+    membership,
+    admission: createAdmission(deps, directory, peerLog),
+    tokenDigest: directory.identity.tokenDigest,
   });
-  const { tokenDigest } = directory.identity;
-  const peers = new Peers({ ...serving, log: peerLog, knownPeers, membership, leases, tokenDigest });
 
-  await new Promise<void>((takesPart, failed) => {
-    halt.hear((reason) => {
+  await new Promise<void>((resolve, reject) => {
+    halt.onHalt((reason) => {
       log.error({ code: reason.code }, `the member halts: ${reason.message}`);
-      failed(reason);
+      reject(reason);
       ports.halted(reason);
       void member.halt();
     });
-    const hear = (news: News): void => {
-      for (const duty of duties) duty.hear(news);
-      if (news.is === 'members' && raft.status.confState.voters.length > 1) takesPart();
+    const emit = (event: MemberEvent): void => {
+      for (const task of tasks) task.onEvent(event);
+      if (event.type === 'members' && raft.status.confState.voters.length > 1) resolve();
     };
-    ports.network.connect(peers);
+    ports.network.connect(peerHandler);
     transport.setPeers(directory.peers);
-    loop.start(hear);
-    hashCheck.start();
-    hear({ is: 'members' });
+    loop.start(emit);
+    corruptionChecker.start();
+    emit({ type: 'members' });
     // A joining member can't reach anyone until the leader contacts it.
-    if (directory.identity.joined) takesPart();
-    void catchUp(serving).then(takesPart);
+    if (directory.identity.joined) resolve();
+    void catchUp(deps).then(resolve);
   });
   return member;
+}
+
+type State = ReturnType<typeof createState>;
+type Components = ReturnType<typeof createConsensus>;
+
+/** Loads the member's identity, its raft node and its state machine from the storage. */
+function createState(options: MemberOptions, ports: MemberPorts, storage: MemberStorage) {
+  const { clock, log, logins, network, random } = ports;
+  const { directory, wal, contents, store, diskMonitor } = storage;
+  const { identity: directoryIdentity, localState, stateDirectory, boot } = directory;
+  const { memberId: self, clusterId, instance } = directoryIdentity;
+  const identity: MemberIdentity = { memberId: self, clusterId, instance, name: options.cluster.self.name };
+  const hello: Hello = {
+    clusterId,
+    memberId: self,
+    instance,
+    peerUrls: [...options.peerUrls],
+    protocol: PEER_PROTOCOL,
+    logVersion: LOG_VERSION,
+    boot,
+    bootId: randomId(random),
+    references: [],
+  };
+  const halt = (error: unknown): void => storage.halt.trigger(error);
+  const logStorage = new RaftLogStorage({
+    wal,
+    base: store.applied,
+    entries: contents.entries,
+    maxBytes: MAX_LOG_BYTES,
+    snapshot: () => {
+      const { index, term } = store.applied;
+      return { data: Buffer.alloc(0), metadata: { index, term, confState: readConfState(store) } };
+    },
+    onReadError: halt,
+  });
+  const raft = createRaftNode(options, storage, logStorage, new Prng(random.uint32()));
+  const leaseClock = new LeaseClock(clock, STALL_HEARTBEATS * options.heartbeatMs);
+  const lessor = new Lessor({
+    clock: leaseClock,
+    minTtlSeconds: Math.ceil((1.5 * options.electionMs) / 1000),
+  });
+  lessor.load(store);
+  return {
+    self,
+    boot,
+    identity,
+    directoryIdentity,
+    hello,
+    options,
+    requestTimeoutMs: 5_000 + 2 * options.electionMs,
+    clock,
+    log,
+    logins,
+    transport: network.transport,
+    halt,
+    diskMonitor,
+    stateDirectory,
+    localState,
+    wal,
+    logStorage,
+    raft,
+    store,
+    cluster: new RaftCluster(store, self, options.cluster.members),
+    leaseClock,
+    lessor,
+    alarms: new Alarms(store.table('alarms')),
+    auth: new AuthState(store, logins),
+    v2Stats: new V2Stats(),
+  };
+}
+
+function createRaftNode(
+  options: MemberOptions,
+  { directory, contents, store }: MemberStorage,
+  logStorage: RaftLogStorage,
+  prng: Prng,
+): RawNode {
+  const { hardState = { term: 0, vote: 0n, commit: 0 } } = contents;
+  return new RawNode({
+    id: directory.identity.memberId,
+    electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
+    heartbeatTicks: 1,
+    storage: logStorage,
+    // Whatever the state has applied was committed, even if the WAL's last hard state is older.
+    hardState: { ...hardState, commit: Math.max(hardState.commit, store.applied.index) },
+    confState: readConfState(store),
+    applied: store.applied.index,
+    maxMessageBytes: MAX_APPEND_BYTES,
+    maxInflightMessages: 512,
+    maxInflightBytes: 64 * MiB,
+    maxUncommittedBytes: 256 * MiB,
+    maxCommittedBytes: 4 * MiB,
+    random: () => prng.uint32(),
+  });
+}
+
+/** Reads raft's configuration at the applied index. */
+function readConfState(store: Store): ConfState {
+  const row = store.table('meta').get(CONF_STATE_ROW);
+  return row === undefined ? { voters: [], learners: [] } : ConfState.decode(row);
+}
+
+/** Adds the raft loop, and the components through which the member reads, writes and calls its peers. */
+function createConsensus(state: State) {
+  const { self, boot, identity, options, requestTimeoutMs, clock, log, raft, store, auth } = state;
+  const proposals = new PendingProposals({ member: self, boot }, requestTimeoutMs);
+  const headers = new ResponseHeaders(identity, raft);
+  const statistics = new Statistics(identity, clock);
+  const retention = new LogRetention(state);
+  const authorizer = new ApplyAuthorizer(auth, (lease, from) => store.nextLeaseKey(lease, from));
+  const applier = new EntryApplier({ ...state, authorizer });
+  const installer = new SnapshotInstaller(state);
+  const loop = new RaftLoop({ ...state, proposals, headers, statistics, retention, applier, installer });
+  const quota = new Quota({ limitBytes: options.quotaBytes, clock, log, store });
+  return {
+    ...state,
+    proposals,
+    headers,
+    statistics,
+    retention,
+    installer,
+    loop,
+    quota,
+    proposer: new Proposer({ ...state, proposals, loop, quota }),
+    leadership: new Leadership({ ...state, loop }),
+    peerClient: new PeerClient(state),
+  };
+}
+
+/** The tasks receive each event in this order. */
+function createTasks(deps: Components): readonly BackgroundTask[] {
+  return [
+    new ElectionMonitor(deps),
+    new PeerUpdater(deps),
+    new AttributePublisher(deps),
+    new DowngradeMonitor(deps),
+    new StorageMonitor({ ...deps, autoCompactor: new AutoCompactor(deps) }),
+    new LeaseExpiry(deps),
+    new RemovalMonitor(deps),
+    new MembershipLogger(deps),
+    deps.statistics,
+  ];
+}
+
+function createAdmission(state: State, { identity, peers }: DataDirectory, peerLog: Log): PeerAdmission {
+  const { hello, requestTimeoutMs, log, localState, cluster, transport } = state;
+  return new PeerAdmission({
+    hello,
+    log: peerLog,
+    localState,
+    cluster: {
+      isMember: (id) => cluster.member(id) !== undefined || peers.some((peer) => peer.id === id),
+      isRemoved: (id) => cluster.isRemoved(id),
+      isSingleMember: () => cluster.isSingleMember(),
+      nameOf: (id) => cluster.nameOf(id),
+    },
+    knowsNoMembers: () => identity.joined && peers.length === 0 && cluster.members().length === 0,
+    isConnected: (id) => transport.isResponsive(id),
+    onDuplicate: ({ memberId, peerUrls }) => {
+      const kind = { $case: 'duplicate' as const, value: { peerUrls } };
+      transport.call(memberId, { hello, to: memberId, kind }, requestTimeoutMs).catch((error) => {
+        log.warn({}, `could not notify a member that another daemon has its identity: ${messageOf(error)}`);
+      });
+    },
+  });
+}
+
+/** Stops the components, and then closes the storage that they use. */
+async function close(
+  deps: Components,
+  corruptionChecker: CorruptionChecker,
+  cleanly: boolean,
+): Promise<void> {
+  const { loop, proposals, transport, store, stateDirectory, wal } = deps;
+  const reason = etcdError('stopped');
+  await loop.stop(reason);
+  proposals.failAll(reason);
+  corruptionChecker.stop();
+  await transport.close();
+  if (cleanly) {
+    await store.close();
+  } else {
+    await store.halt();
+    await stateDirectory.backend.close();
+  }
+  await wal.close();
 }

@@ -35,7 +35,7 @@ export const SCHEDULED_COMPACTION = 'scheduledCompactRev';
 
 /** Length of a revision: 8 bytes, `_`, 8 bytes. A delete has a `t` appended. */
 const REVISION_BYTES = 17;
-const DELETE_MARK = 't';
+const TOMBSTONE_MARK = 't';
 
 export interface EtcdRevision {
   readonly revision: number;
@@ -45,14 +45,14 @@ export interface EtcdRevision {
 }
 
 export function writeRevision({ revision, sub, isDelete }: EtcdRevision): Buffer {
-  return toBytes(`${revisionBytes(revision)}_${revisionBytes(sub)}${isDelete ? DELETE_MARK : ''}`);
+  return toBytes(`${revisionBytes(revision)}_${revisionBytes(sub)}${isDelete ? TOMBSTONE_MARK : ''}`);
 }
 
 /** Returns undefined if the key isn't a revision. */
 export function readRevision(key: Buffer): EtcdRevision | undefined {
   const text: ByteString = key.toString('latin1');
   const mark = text.slice(REVISION_BYTES);
-  if (text.length < REVISION_BYTES || text[8] !== '_' || (mark !== '' && mark !== DELETE_MARK))
+  if (text.length < REVISION_BYTES || text[8] !== '_' || (mark !== '' && mark !== TOMBSTONE_MARK))
     return undefined;
   const revision = revisionAt(text, 0);
   const sub = revisionAt(text, 9);

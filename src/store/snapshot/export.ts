@@ -3,20 +3,22 @@ import type { DiskFile } from '../../lib/io/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { StoredEvent, StoredEvent_Kind } from '../../proto/generated/store.js';
 import { formatId, listMembers } from '../cluster/index.js';
-import type { Backend, Row, TableName } from '../mvcc/index.js';
 import {
+  type Backend,
   decodeEvent,
   decodeRecord,
   endRevisionOf,
   eventKey,
   keyOfPast,
   modRevisionOf,
+  type Row,
   readApplied,
   readCompacted,
   recordAt,
   revisionBytes,
   revisionOfEvent,
   subOfEvent,
+  type TableName,
 } from '../mvcc/index.js';
 import { BoltWriter } from './bbolt/writer.js';
 import {
@@ -31,13 +33,13 @@ import {
 } from './etcd-schema.js';
 import { type KeyAtRevision, RevisionSort } from './revision-sort.js';
 
-/** Rows read at once; fewer if they are large. */
-const FIRST_ROWS = 8;
-const MOST_ROWS = 500;
-const READ_BYTES = 512 * 1024;
+/** Tables are read in batches, whose number of rows adapts to the size of the rows. */
+const INITIAL_BATCH_ROWS = 8;
+const MAX_BATCH_ROWS = 500;
+const BATCH_BYTES = 512 * 1024;
 
 /** Tables whose rows are written as they are. StoredLease has the same field numbers as leasepb.Lease. */
-const TABLE_OF: Readonly<Record<string, TableName>> = {
+const TABLE_BY_BUCKET: Readonly<Record<string, TableName>> = {
   ...AUTH_BUCKETS,
   lease: 'leases',
   [AUTHORS]: 'authors',
@@ -61,7 +63,7 @@ export interface ExportOptions {
   readonly openScratch: () => Promise<DiskFile>;
   /** etcd refuses to start with a database whose cluster version is newer than its own. */
   readonly clusterVersion: string;
-  /** Called regularly; throws to cancel the export. */
+  /** Called regularly; it can throw to cancel the export. */
   readonly check: () => void;
 }
 
@@ -71,13 +73,16 @@ export interface ExportOptions {
  */
 export async function exportState(options: ExportOptions): Promise<number> {
   const writer = new BoltWriter(options.file);
-  const has = (table: TableName): boolean =>
+  const hasRows = (table: TableName): boolean =>
     options.state.range(table, { start: '', end: undefined, limit: 1 }).length > 0;
-  const own = [...(has('authors') ? [AUTHORS, ORIGINS] : []), ...(has('directories') ? [DIRECTORIES] : [])];
-  for (const bucket of [...BUCKETS, ...own].sort()) {
+  const ownBuckets = [
+    ...(hasRows('authors') ? [AUTHORS, ORIGINS] : []),
+    ...(hasRows('directories') ? [DIRECTORIES] : []),
+  ];
+  for (const bucket of [...BUCKETS, ...ownBuckets].sort()) {
     await writer.bucket(bucket);
     if (bucket === 'key') await writeKeys(options, writer);
-    const table = TABLE_OF[bucket];
+    const table = TABLE_BY_BUCKET[bucket];
     if (table !== undefined) await writeTable(options, writer, table);
     if (bucket === ORIGINS) await writeOrigins(options, writer);
     for (const [key, value] of SMALL_BUCKETS[bucket]?.(options) ?? []) {
@@ -91,14 +96,14 @@ export async function exportState(options: ExportOptions): Promise<number> {
 async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<void> {
   const { state } = options;
   const compacted = readCompacted(state);
-  if (compacted > 0) await writeSurvivors(options, writer, compacted);
-  for await (const rows of rowsOf(options, 'events', eventKey(compacted, 0))) {
-    for (const { key: place, value } of rows) {
+  if (compacted > 0) await writeRetainedVersions(options, writer, compacted);
+  for await (const rows of scanTable(options, 'events', eventKey(compacted, 0))) {
+    for (const { key: rowKey, value } of rows) {
       const { type, key } = decodeEvent(value);
-      const revision = revisionOfEvent(place);
+      const revision = revisionOfEvent(rowKey);
       const isDelete = type === 'delete';
       const row = isDelete ? encodeDeleted(key) : encodeVersion(state, key, revision);
-      await writer.put(writeRevision({ revision, sub: subOfEvent(place), isDelete }), row);
+      await writer.put(writeRevision({ revision, sub: subOfEvent(rowKey), isDelete }), row);
     }
   }
 }
@@ -107,26 +112,30 @@ async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<vo
  * Writes the versions that were created before the compacted revision and are still visible at it. Their original
  * positions within their revisions are unknown and no longer matter, so they are renumbered.
  */
-async function writeSurvivors(options: ExportOptions, writer: BoltWriter, compacted: number): Promise<void> {
+async function writeRetainedVersions(
+  options: ExportOptions,
+  writer: BoltWriter,
+  compacted: number,
+): Promise<void> {
   const { state, openScratch } = options;
   const sort = new RevisionSort(openScratch);
   const add = (key: ByteString, record: Buffer): Promise<void> | undefined => {
     const until = endRevisionOf(record);
     const revision = modRevisionOf(record);
-    const survives = revision < compacted && (until === 0 || until > compacted);
-    return survives ? sort.add({ revision, key }) : undefined;
+    const isRetained = revision < compacted && (until === 0 || until > compacted);
+    return isRetained ? sort.add({ revision, key }) : undefined;
   };
   try {
-    for await (const rows of rowsOf(options, 'latest')) {
+    for await (const rows of scanTable(options, 'latest')) {
       for (const { key, value } of rows) await add(key, value);
     }
-    for await (const rows of rowsOf(options, 'past')) {
+    for await (const rows of scanTable(options, 'past')) {
       for (const { key, value } of rows) await add(keyOfPast(key), value);
     }
     let last: KeyAtRevision | undefined;
     let sub = 0;
-    for await (const part of sort.sorted()) {
-      for (const entry of part) {
+    for await (const batch of sort.sorted()) {
+      for (const entry of batch) {
         const { revision, key } = entry;
         sub = revision === last?.revision ? sub + 1 : 0;
         last = entry;
@@ -143,31 +152,31 @@ async function writeSurvivors(options: ExportOptions, writer: BoltWriter, compac
 }
 
 async function writeOrigins(options: ExportOptions, writer: BoltWriter): Promise<void> {
-  for await (const rows of rowsOf(options, 'events')) {
-    for (const { key: place, value } of rows) {
+  for await (const rows of scanTable(options, 'events')) {
+    for (const { key: rowKey, value } of rows) {
       const { timeMs, author, expired } = decodeEvent(value);
       if (timeMs === 0) continue;
       // PUT is 0, which isn't encoded: the type of other events is in etcd's rows.
       const kind = expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.PUT;
       const origin = StoredEvent.encode(StoredEvent.fromPartial({ timeMs, author, kind })).finish();
-      await writer.put(toBytes(revisionBytes(revisionOfEvent(place))), Buffer.from(origin));
+      await writer.put(toBytes(revisionBytes(revisionOfEvent(rowKey))), Buffer.from(origin));
     }
   }
 }
 
 async function writeTable(options: ExportOptions, writer: BoltWriter, table: TableName): Promise<void> {
-  for await (const rows of rowsOf(options, table)) {
+  for await (const rows of scanTable(options, table)) {
     for (const { key, value } of rows) await writer.put(toBytes(key), value);
   }
 }
 
-/** All rows of a table from a key on. */
-async function* rowsOf(
+/** Yields all rows of a table from a key on, in batches. */
+async function* scanTable(
   { state, check }: ExportOptions,
   table: TableName,
   from: ByteString = '',
 ): AsyncGenerator<readonly Row[], void, undefined> {
-  let limit = FIRST_ROWS;
+  let limit = INITIAL_BATCH_ROWS;
   for (let start = from; ; ) {
     check();
     const rows = state.range(table, { start, end: undefined, limit });
@@ -176,7 +185,7 @@ async function* rowsOf(
     yield rows;
     start = `${last.key}\0`;
     const bytes = rows.reduce((sum, { value }) => sum + value.length, 1);
-    limit = Math.min(Math.max(Math.floor((READ_BYTES * rows.length) / bytes), 1), MOST_ROWS);
+    limit = Math.min(Math.max(Math.floor((BATCH_BYTES * rows.length) / bytes), 1), MAX_BATCH_ROWS);
   }
 }
 
@@ -200,9 +209,9 @@ function clusterRows({ clusterVersion }: ExportOptions): readonly SmallRow[] {
 function memberRows({ state }: ExportOptions): readonly SmallRow[] {
   return listMembers({ range: (range) => state.range('members', range) })
     .map(({ id, name, peerUrls, clientUrls }): SmallRow => {
-      const rest = JSON.stringify({ peerURLs: peerUrls, name, clientURLs: clientUrls });
+      const attributes = JSON.stringify({ peerURLs: peerUrls, name, clientURLs: clientUrls });
       // The ID is a 64-bit number, which JSON.stringify can't write.
-      return [formatId(id), Buffer.from(`{"id":${id},${rest.slice(1)}`)];
+      return [formatId(id), Buffer.from(`{"id":${id},${attributes.slice(1)}`)];
     })
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -1,8 +1,6 @@
-import type { LastEntry } from '../../lib/index.js';
-import { byteStringToUtf8, ConfetdError, messageOf, toByteString } from '../../lib/index.js';
+import { byteStringToUtf8, ConfetdError, type LastEntry, messageOf, toByteString } from '../../lib/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { StoredLease } from '../../proto/generated/store.js';
-import type { TableName, Tables } from '../mvcc/index.js';
 import {
   encodeEvent,
   encodeRecord,
@@ -16,6 +14,8 @@ import {
   modRevisionOf,
   pastKey,
   revisionAt,
+  type TableName,
+  type Tables,
 } from '../mvcc/index.js';
 import type { BoltReader, Pair } from './bbolt/reader.js';
 import {
@@ -29,23 +29,24 @@ import {
   SCHEDULED_COMPACTION,
 } from './etcd-schema.js';
 
-/** Summary of an imported snapshot. */
-export interface Imported {
+export interface ImportResult {
   readonly revision: number;
-  /** Reads before this revision are refused; 0 if nothing was compacted. */
+  /** Reads before this revision are rejected; 0 if nothing was compacted. */
   readonly compacted: number;
 }
 
 /**
  * Writes the keys, leases and, unless `dropAuth`, users and roles of an etcd database into the tables of an empty
- * store, as if all changes since the last compaction had been made there. Fails with `data_loss` if the file isn't an
- * etcd database, and with `invalid_argument` if its format is too new or a key is too long for confetd.
+ * store, as if all changes since the last compaction had been made there.
+ *
+ * @throws `data_loss` if the file isn't an etcd database, and `invalid_argument` if its format is too new or a key is
+ * too long for confetd.
  */
 export async function importState(
   database: BoltReader,
   tables: Tables,
   dropAuth: boolean,
-): Promise<Imported> {
+): Promise<ImportResult> {
   if (!database.buckets.includes('key')) {
     throw new ConfetdError(
       'data_loss',
@@ -53,10 +54,10 @@ export async function importState(
     );
   }
   await checkFormat(database);
-  const compacted = await compactionOf(database);
-  const importRows = async (bucket: string, take: (row: Pair) => void): Promise<void> => {
+  const compacted = await readCompactedRevision(database);
+  const importRows = async (bucket: string, importRow: (row: Pair) => void): Promise<void> => {
     for await (const pairs of database.pairs(bucket)) {
-      for (const pair of pairs) take(pair);
+      for (const pair of pairs) importRow(pair);
       await tables.backpressure();
       if (tables.isStopped) throw new ConfetdError('disk', 'the state can no longer be written');
     }
@@ -70,7 +71,7 @@ export async function importState(
     if (change === undefined)
       throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
     revision = Math.max(revision, change.revision);
-    const kv = decode(value);
+    const kv = decodeKeyValue(value);
     // `etcdutl snapshot restore --bump-revision` writes a change without a key, and so do we for a revision that
     // changed only directories.
     if (kv.key.length > 0) importChange(tables, compacted, change, kv);
@@ -88,9 +89,9 @@ export async function importState(
   return { revision, compacted };
 }
 
-/** A newer format may contain what would be lost without notice. etcd records its format since version 3.6. */
+/** A newer format may contain data that the import would silently lose. etcd records its format since version 3.6. */
 async function checkFormat(database: BoltReader): Promise<void> {
-  const version = (await metaRow(database, 'storageVersion'))?.toString() ?? '';
+  const version = (await readMetaRow(database, 'storageVersion'))?.toString() ?? '';
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major < 3 || (major === 3 && minor <= 6)) return;
   throw new ConfetdError(
@@ -101,10 +102,10 @@ async function checkFormat(database: BoltReader): Promise<void> {
 
 /** Adds the time and the author to the first event of a revision. */
 function importOrigin(tables: Tables, { key, value }: Pair): void {
-  const place = eventKey(revisionAt(toByteString(key), 0), 0);
-  const event = tables.get('events', place);
+  const firstEventKey = eventKey(revisionAt(toByteString(key), 0), 0);
+  const event = tables.get('events', firstEventKey);
   // Encoded messages can be joined: the fields of the second one are added to the first.
-  if (event !== undefined) tables.put('events', place, Buffer.concat([event, value]));
+  if (event !== undefined) tables.put('events', firstEventKey, Buffer.concat([event, value]));
 }
 
 function importChange(tables: Tables, compacted: number, change: EtcdRevision, kv: KeyValue): void {
@@ -136,7 +137,7 @@ function importChange(tables: Tables, compacted: number, change: EtcdRevision, k
   }
 }
 
-function decode(value: Buffer): KeyValue {
+function decodeKeyValue(value: Buffer): KeyValue {
   try {
     return KeyValue.decode(value);
   } catch (error) {
@@ -145,23 +146,23 @@ function decode(value: Buffer): KeyValue {
 }
 
 /** A scheduled compaction counts as done: etcd finishes it at startup. */
-async function compactionOf(database: BoltReader): Promise<number> {
+async function readCompactedRevision(database: BoltReader): Promise<number> {
   let compacted = 0;
   for (const name of [FINISHED_COMPACTION, SCHEDULED_COMPACTION]) {
-    const row = await metaRow(database, name);
+    const row = await readMetaRow(database, name);
     compacted = Math.max(compacted, (row && readRevision(row)?.revision) ?? 0);
   }
   return compacted;
 }
 
-/** The last log entry that a snapshot contains. Zeros if an old etcd hasn't recorded it. */
-export async function lastEntryOf(database: BoltReader): Promise<LastEntry> {
+/** Returns the last log entry that a snapshot includes, or zeros if an old etcd hasn't recorded it. */
+export async function readLastEntry(database: BoltReader): Promise<LastEntry> {
   const number = async (name: string): Promise<bigint> =>
-    (await metaRow(database, name))?.readBigUInt64BE() ?? 0n;
+    (await readMetaRow(database, name))?.readBigUInt64BE() ?? 0n;
   return { index: await number('consistent_index'), term: await number('term') };
 }
 
-async function metaRow(database: BoltReader, name: string): Promise<Buffer | undefined> {
+async function readMetaRow(database: BoltReader, name: string): Promise<Buffer | undefined> {
   for await (const pairs of database.pairs('meta')) {
     const found = pairs.find(({ key }: Pair) => key.toString() === name);
     if (found !== undefined) return Buffer.from(found.value);

@@ -1,4 +1,14 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Backups in etcd's snapshot format: a bbolt database followed by its SHA-256. etcd's tools can read and restore what
+ * confetd saves, and confetd restores snapshots of etcd up to 3.6. (The raft snapshots that a leader sends to a slow
+ * follower are something else; see `store/member/`.)
+ *
+ * Export and import stream the data, so the state doesn't have to fit into memory. A saved file gets its final name
+ * only when it is complete and durable, and a failed restore leaves no member behind.
+ *
+ * Start with `snapshots.ts` (save) and `restore.ts`. `etcd-schema.ts` describes etcd's buckets, `export.ts` and
+ * `import.ts` convert between them and our tables, and `bbolt/` reads and writes the file format.
+ */
 
 export { exportState } from './export.js';
 export { restoreMember } from './restore.js';

@@ -10,10 +10,9 @@ import {
   randomId,
   stagingDirectory,
 } from '../member/index.js';
-import type { Backend } from '../mvcc/index.js';
-import { CONF_STATE_ROW, encodeCompacted, Tables, tableRows } from '../mvcc/index.js';
+import { type Backend, CONF_STATE_ROW, encodeCompacted, Tables, tableRows } from '../mvcc/index.js';
 import type { BoltReader } from './bbolt/reader.js';
-import { importState, lastEntryOf } from './import.js';
+import { importState, readLastEntry } from './import.js';
 
 export interface RestoreOptions {
   /** Data directory; created if missing. */
@@ -36,8 +35,9 @@ export interface RestorePorts extends Omit<NewMemberPorts, 'walOptions'> {
 
 /**
  * Creates one member of a new cluster that starts with the keys of a snapshot; the other members are created from the
- * same file. Returns the revision. Fails with `data_dir` if the directory already contains a member, and like
- * `importState`. After a failure no member is left behind.
+ * same file. Returns the revision. After a failure no member is left behind.
+ *
+ * @throws `data_dir` if the directory already contains a member, and whatever {@link importState} throws.
  */
 export async function restoreMember(
   database: BoltReader,
@@ -65,21 +65,21 @@ export async function restoreMember(
     joined: false,
     tokenDigest: tokenDigest(clusterToken),
   };
-  // Of the entries that add the first members; their effects are already part of the restored state.
-  const term = firstTermAfter(await lastEntryOf(database));
-  let restored = 0;
-  const fillState = async (backend: Backend): Promise<void> => {
-    let failed: (error: unknown) => void = () => undefined;
+  // The term of the entries that add the initial members. Their effects are already part of the restored state.
+  const term = firstTermAfter(await readLastEntry(database));
+  let restoredRevision = 0;
+  const initState = async (backend: Backend): Promise<void> => {
+    let fail: (error: unknown) => void = () => undefined;
     const failure = new Promise<never>((_resolve, reject) => {
-      failed = reject;
+      fail = reject;
     });
     failure.catch(() => {});
     const tables = new Tables({
       backend,
       clock,
-      onFailure: failed,
+      onFailure: fail,
       onDiskFull: (full, why) => {
-        if (full) failed(new ConfetdError('disk', `can't write ${directory}: ${why}`));
+        if (full) fail(new ConfetdError('disk', `can't write ${directory}: ${why}`));
       },
     });
     try {
@@ -87,14 +87,14 @@ export async function restoreMember(
         importState(database, tables, options.dropAuth),
         failure,
       ]);
-      restored = revision + options.bumpRevision;
-      const compaction = options.bumpRevision > 0 ? restored : compacted;
+      restoredRevision = revision + options.bumpRevision;
+      const compaction = options.bumpRevision > 0 ? restoredRevision : compacted;
       tables.beginEntry();
       if (compaction > 0) tables.put('meta', 'compacted', encodeCompacted(compaction));
       tables.put('meta', CONF_STATE_ROW, ConfState.encode(confState).finish());
       for (const { data } of entries)
         applyMemberChange({ table: (name) => tableRows(tables, name) }, ConfChange.decode(data));
-      tables.endEntry({ index, term, revision: restored });
+      tables.endEntry({ index, term, revision: restoredRevision });
       await Promise.race([tables.flush(), failure]);
     } finally {
       await tables.halt();
@@ -107,8 +107,8 @@ export async function restoreMember(
         identity,
         // As after a snapshot from a leader: members that join later receive the state instead of a log without its
         // beginning.
-        fillLog: (wal) => wal.saveSnapshot({ index, term, confState }, { term, vote: 0n, commit: index }),
-        fillState,
+        initLog: (wal) => wal.saveSnapshot({ index, term, confState }, { term, vote: 0n, commit: index }),
+        initState,
       },
       { ...ports, walOptions: { clock } },
     );
@@ -116,5 +116,5 @@ export async function restoreMember(
     await disk.remove(stagingDirectory(directory));
     throw error;
   }
-  return restored;
+  return restoredRevision;
 }

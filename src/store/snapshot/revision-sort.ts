@@ -7,8 +7,8 @@ const RUN_BYTES = 16 * 1024 * 1024;
 /** Bytes of each run that are held in memory during the merge. */
 const READ_BYTES = 64 * 1024;
 const WRITE_BYTES = 512 * 1024;
-/** Revision (6 bytes) and key length (2). */
-const HEAD_BYTES = 8;
+/** An entry in the file starts with its revision (6 bytes) and the length of its key (2 bytes). */
+const HEADER_BYTES = 8;
 
 export interface KeyAtRevision {
   readonly revision: number;
@@ -16,7 +16,8 @@ export interface KeyAtRevision {
 }
 
 /**
- * Sorts keys by revision, then by key, with bounded memory: sorted runs are written to a file and merged from there.
+ * An external merge sort of keys by revision, then by key. Memory is bounded: sorted runs are written to a file and
+ * merged from there.
  */
 export class RevisionSort {
   readonly #openFile: () => Promise<DiskFile>;
@@ -33,7 +34,7 @@ export class RevisionSort {
     this.#runEntries = runEntries;
   }
 
-  /** Undefined if more can be added immediately; otherwise wait for the promise first. */
+  /** Returns a promise if the caller must wait before it adds more (backpressure). */
   add(entry: KeyAtRevision): Promise<void> | undefined {
     this.#entries.push(entry);
     this.#bytes += entry.key.length;
@@ -42,7 +43,7 @@ export class RevisionSort {
       : undefined;
   }
 
-  /** Everything that was added, in order, in parts. */
+  /** Yields all entries in order, in batches. */
   async *sorted(): AsyncGenerator<readonly KeyAtRevision[], void, undefined> {
     const file = this.#file;
     if (file === undefined) {
@@ -56,15 +57,15 @@ export class RevisionSort {
       if (await run.fill()) runs.push(run);
     }
     while (runs.length > 0) {
-      const part: KeyAtRevision[] = [];
-      let least = runs[0] as RunReader;
-      // Until a run needs more data from the file.
+      const batch: KeyAtRevision[] = [];
+      let smallest = runs[0] as RunReader;
+      // Merge until a run needs more data from the file.
       do {
-        for (const run of runs) if (compare(run.next, least.next) < 0) least = run;
-        part.push(least.next);
-      } while (least.advance());
-      yield part;
-      if (!(await least.fill())) runs.splice(runs.indexOf(least), 1);
+        for (const run of runs) if (compare(run.next, smallest.next) < 0) smallest = run;
+        batch.push(smallest.next);
+      } while (smallest.advance());
+      yield batch;
+      if (!(await smallest.fill())) runs.splice(runs.indexOf(smallest), 1);
     }
   }
 
@@ -81,14 +82,14 @@ export class RevisionSort {
     let chunk = Buffer.allocUnsafe(WRITE_BYTES);
     let used = 0;
     for (const { revision, key } of entries) {
-      if (used + HEAD_BYTES + key.length > chunk.length) {
+      if (used + HEADER_BYTES + key.length > chunk.length) {
         await this.#write(chunk.subarray(0, used));
         chunk = Buffer.allocUnsafe(WRITE_BYTES);
         used = 0;
       }
       chunk.writeUIntBE(revision, used, 6);
       chunk.writeUInt16BE(key.length, used + 6);
-      used += HEAD_BYTES + chunk.write(key, used + HEAD_BYTES, 'latin1');
+      used += HEADER_BYTES + chunk.write(key, used + HEADER_BYTES, 'latin1');
     }
     await this.#write(chunk.subarray(0, used));
     this.#runs.push({ start, end: this.#fileBytes });
@@ -107,7 +108,7 @@ class RunReader {
   #position: number;
   readonly #end: number;
   #bytes: Buffer = Buffer.alloc(0);
-  #at = 0;
+  #offset = 0;
 
   constructor(file: DiskFile, start: number, end: number) {
     this.#file = file;
@@ -117,8 +118,8 @@ class RunReader {
 
   /** Reads more of the run from the file. Returns false at its end. */
   async fill(): Promise<boolean> {
-    this.#position += this.#at;
-    this.#at = 0;
+    this.#position += this.#offset;
+    this.#offset = 0;
     this.#bytes = await this.#file.read(this.#position, Math.min(READ_BYTES, this.#end - this.#position));
     return this.advance();
   }
@@ -126,12 +127,12 @@ class RunReader {
   /** Moves to the next entry in memory. Returns false if there is none. */
   advance(): boolean {
     const bytes = this.#bytes;
-    const at = this.#at;
-    if (at + HEAD_BYTES > bytes.length) return false;
-    const end = at + HEAD_BYTES + bytes.readUInt16BE(at + 6);
+    const at = this.#offset;
+    if (at + HEADER_BYTES > bytes.length) return false;
+    const end = at + HEADER_BYTES + bytes.readUInt16BE(at + 6);
     if (end > bytes.length) return false;
-    this.next = { revision: bytes.readUIntBE(at, 6), key: bytes.toString('latin1', at + HEAD_BYTES, end) };
-    this.#at = end;
+    this.next = { revision: bytes.readUIntBE(at, 6), key: bytes.toString('latin1', at + HEADER_BYTES, end) };
+    this.#offset = end;
     return true;
   }
 }

@@ -1,21 +1,20 @@
 import { messageOf, systemCode } from '../../lib/index.js';
-import type { Disk, Log } from '../../lib/io/index.js';
-import { type Clock, type Timer, withTimeout } from '../../lib/io/index.js';
+import { type Clock, type Disk, type Log, type Timer, withTimeout } from '../../lib/io/index.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
 import { formatId } from '../cluster/index.js';
 import type { MemberService } from '../member/index.js';
 import { saveSnapshot } from './snapshot-file.js';
 import type { Snapshots } from './snapshots.js';
 
-/** The members of a cluster make their first snapshots this long after one another, and keep that distance. */
-const DISTANCE_MS = 60_000;
+/** The members of a cluster stagger their first snapshots by this much, and keep that offset. */
+const STAGGER_MS = 60_000;
 /** After a failure, the next attempt is made after this time, or after the interval if that is shorter. */
 const RETRY_MS = 10 * 60_000;
-/** How long the end of the daemon waits for the directory's disk, which may be a network share that doesn't answer. */
-const CLOSE_MS = 5_000;
+/** How long shutdown waits for the directory's disk, which may be an unresponsive network share. */
+const CLOSE_TIMEOUT_MS = 5_000;
 
 export interface SnapshotSchedule {
-  /** Must exist. */
+  /** The directory must already exist. */
   readonly directory: string;
   readonly everyMs: number;
   /** Number of snapshots to keep. */
@@ -33,7 +32,7 @@ export interface ScheduledSnapshotsPorts {
 /**
  * Saves snapshots regularly, in files named `NAME-INSTANCE-TIME-revREVISION.db`, and then deletes the oldest ones.
  * Several members can share a directory, even if they have the same name. The interval is measured with the monotonic
- * clock; only at the start, the name of the last file shows when the next one is due.
+ * clock; only at startup is the time in the newest file's name used to find out when the next snapshot is due.
  */
 export class ScheduledSnapshots {
   readonly #schedule: SnapshotSchedule;
@@ -49,7 +48,7 @@ export class ScheduledSnapshots {
     this.#running = this.#start();
   }
 
-  /** When the newest snapshot was made: Unix time in milliseconds; 0 if there is none. */
+  /** When the newest snapshot was saved: Unix time in milliseconds; 0 if there is none. */
   get lastSuccessMs(): number {
     return this.#lastSuccessMs;
   }
@@ -60,10 +59,11 @@ export class ScheduledSnapshots {
     const { directory } = this.#schedule;
     this.#closing.abort();
     this.#timer?.cancel();
-    if ((await withTimeout(clock, CLOSE_MS, Promise.allSettled([this.#running]))) !== undefined) return;
+    if ((await withTimeout(clock, CLOSE_TIMEOUT_MS, Promise.allSettled([this.#running]))) !== undefined)
+      return;
     log.warn(
       { directory },
-      'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not answer; stopping without waiting for it',
+      'a snapshot could not be cancelled in time, probably because the disk of --snapshot-dir does not respond; stopping without waiting for it',
     );
   }
 
@@ -77,14 +77,14 @@ export class ScheduledSnapshots {
       0,
       ...files.map(({ timeMs }) => timeMs).filter((timeMs) => timeMs <= nowMs),
     );
-    const leftMs = everyMs - (nowMs - this.#lastSuccessMs);
+    const remainingMs = everyMs - (nowMs - this.#lastSuccessMs);
     const { members } = await member.memberList({ linearizable: false });
-    const place = members.findIndex(({ ID }) => ID === member.identity.memberId) + 1;
-    const soonMs = Math.min(DISTANCE_MS, everyMs / 10) * place;
-    this.#next(Math.max(leftMs, soonMs));
+    const position = members.findIndex(({ ID }) => ID === member.identity.memberId) + 1;
+    const staggerMs = Math.min(STAGGER_MS, everyMs / 10) * position;
+    this.#scheduleNext(Math.max(remainingMs, staggerMs));
   }
 
-  #next(delayMs: number): void {
+  #scheduleNext(delayMs: number): void {
     if (this.#closing.signal.aborted) return;
     this.#timer = this.#ports.clock.schedule(delayMs, () => {
       this.#running = this.#run();
@@ -94,16 +94,16 @@ export class ScheduledSnapshots {
   async #run(): Promise<void> {
     const { clock, log } = this.#ports;
     const { directory, everyMs } = this.#schedule;
-    const beganMs = clock.monotonicMs();
+    const startMs = clock.monotonicMs();
     let delayMs = everyMs;
     try {
       await this.#save();
     } catch (error) {
       if (this.#closing.signal.aborted) return;
       delayMs = Math.min(everyMs, RETRY_MS);
-      log.error({ directory }, `no snapshot was saved: ${reasonOf(error, directory)}`);
+      log.error({ directory }, `no snapshot was saved: ${describeFailure(error, directory)}`);
     }
-    this.#next(Math.max(0, delayMs - (clock.monotonicMs() - beganMs)));
+    this.#scheduleNext(Math.max(0, delayMs - (clock.monotonicMs() - startMs)));
   }
 
   async #save(): Promise<void> {
@@ -114,12 +114,12 @@ export class ScheduledSnapshots {
     const names = await disk.list(directory);
     await this.#remove(
       names.filter(
-        (name) => name.endsWith('.part') && this.#timeOf(name.slice(0, -'.part'.length)) !== undefined,
+        (name) => name.endsWith('.part') && this.#parseTime(name.slice(0, -'.part'.length)) !== undefined,
       ),
     );
     const nowMs = clock.wallMs();
     const snapshot = await snapshots.open(signal);
-    const name = `${this.#prefix}${timeText(nowMs)}-rev${snapshot.revision}.db`;
+    const name = `${this.#prefix}${formatTime(nowMs)}-rev${snapshot.revision}.db`;
     try {
       await saveSnapshot(disk, `${directory}/${name}`, untilAborted(snapshot.chunks(), signal), 'local');
     } finally {
@@ -132,7 +132,7 @@ export class ScheduledSnapshots {
     });
   }
 
-  /** Files with a time in the future were made while the clock was wrong, so they count as the oldest. */
+  /** Files with a time in the future were saved while the clock was wrong, so they count as the oldest. */
   async #removeOldest(newest: string, nowMs: number): Promise<void> {
     const { log, member } = this.#ports;
     const { directory, keep } = this.#schedule;
@@ -151,7 +151,7 @@ export class ScheduledSnapshots {
     await this.#remove(others.slice(0, Math.max(0, others.length + 1 - keep)).map(({ name }) => name));
   }
 
-  /** Goes on after a file that can't be deleted. */
+  /** Deletes the files, and continues after one that can't be deleted. */
   async #remove(names: readonly string[]): Promise<void> {
     const { disk, log } = this.#ports;
     const { directory } = this.#schedule;
@@ -170,13 +170,13 @@ export class ScheduledSnapshots {
   async #files(): Promise<{ readonly name: string; readonly timeMs: number }[]> {
     const names = await this.#ports.disk.list(this.#schedule.directory);
     return names.flatMap((name) => {
-      const timeMs = this.#timeOf(name);
+      const timeMs = this.#parseTime(name);
       return timeMs === undefined ? [] : [{ name, timeMs }];
     });
   }
 
-  /** Undefined if the file isn't a snapshot of this member. */
-  #timeOf(name: string): number | undefined {
+  /** Returns the time in a file's name, or undefined if the file isn't a snapshot of this member. */
+  #parseTime(name: string): number | undefined {
     const prefix = this.#prefix;
     if (!name.startsWith(prefix)) return undefined;
     const [, date, hour, minute, second] =
@@ -187,13 +187,13 @@ export class ScheduledSnapshots {
 
   get #prefix(): string {
     const { name, instance } = this.#ports.member.identity;
-    // A name may contain a slash. Only other members may learn the whole instance.
+    // A name may contain a slash. The instance is truncated, because only other members may learn all of it.
     return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, instance))}-`;
   }
 }
 
-/** Such as `2026-12-23T031207Z`: colons aren't valid in file names everywhere. */
-function timeText(unixMs: number): string {
+/** Formats a time like `2026-12-23T031207Z`, because colons aren't valid in file names everywhere. */
+function formatTime(unixMs: number): string {
   return new Date(unixMs).toISOString().replace(/\.\d+/, '').replaceAll(':', '');
 }
 
@@ -207,7 +207,7 @@ async function* untilAborted(
   }
 }
 
-function reasonOf(error: unknown, directory: string): string {
+function describeFailure(error: unknown, directory: string): string {
   if (systemCode(error) !== 'ENOENT') return messageOf(error);
   return `the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`;
 }

@@ -19,9 +19,10 @@ export interface SnapshotFile {
 }
 
 /**
- * Opens a snapshot, or a database copied from an etcd data directory, which has no digest: that is refused unless
- * `digest` is 'optional'. With 'ignored' a wrong digest is accepted too. Fails with `data_loss` or `not_found`, naming
- * the file.
+ * Opens a snapshot, or a database copied from an etcd data directory. Such a copy has no digest, so it is rejected if
+ * `digest` is 'required'. With 'ignored', even a mismatching digest is accepted.
+ *
+ * @throws `data_loss`, `not_found` or `disk`; the message names the file.
  */
 export async function openSnapshot(
   disk: Disk,
@@ -50,7 +51,7 @@ export async function openSnapshot(
   }
 }
 
-/** The same error with the file's name at the start of the message. */
+/** Prefixes an error's message with the path. An error without a code becomes `disk`. */
 export function fileError(path: string, error: unknown): ConfetdError {
   const code = codeOf(error) ?? 'disk';
   return new ConfetdError(code, `${path}: ${messageOf(error)}`, { cause: error });
@@ -69,21 +70,22 @@ async function checkDigest(file: DiskFile, bytes: number): Promise<void> {
 }
 
 /**
- * Writes a snapshot to a file, which gets its final name only when it is complete and durable. A received one may be
- * damaged or cut off: then this fails with `data_loss`. One from here isn't checked, because its digest has just been
- * computed from the same bytes.
+ * Writes a snapshot to a file, which gets its final name only when it is complete and durable. A `local` snapshot isn't
+ * verified, because its digest has just been computed from the same bytes.
+ *
+ * @throws `data_loss` if a `remote` snapshot is corrupt or truncated, and `disk` if the file can't be written.
  */
 export async function saveSnapshot(
   disk: Disk,
   path: string,
   chunks: AsyncIterable<Buffer>,
-  from: 'local' | 'remote',
+  source: 'local' | 'remote',
 ): Promise<void> {
   const part = `${path}.part`;
   try {
     await disk.remove(part);
     await writeFile(disk, part, chunks);
-    if (from === 'remote') await (await openSnapshot(disk, part, 'required')).close();
+    if (source === 'remote') await (await openSnapshot(disk, part, 'required')).close();
     await disk.rename(part, path);
     await disk.syncDirectory(dirname(path));
   } catch (error) {

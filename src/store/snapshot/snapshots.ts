@@ -1,16 +1,14 @@
 import { createHash } from 'node:crypto';
 import { ConfetdError, messageOf } from '../../lib/index.js';
-import type { Disk, Log } from '../../lib/io/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import type { BackendCopy } from '../mvcc/index.js';
-import { removeDatabase } from '../mvcc/index.js';
+import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.js';
+import { type BackendCopy, removeDatabase } from '../mvcc/index.js';
 
 /** Maximum number of concurrent snapshots: each needs up to twice the size of the state. */
 const MAX_SNAPSHOTS = 2;
 const DIGEST_BYTES = 32;
 const FILE = 'snapshot.db';
 /** Pause between the steps of removing a file, so that the log's syncs on the same disk aren't delayed. */
-const REMOVAL_REST_MS = 40;
+const REMOVAL_PAUSE_MS = 40;
 
 /** The paths of a copy of the state, of the snapshot to create and of temporary files. */
 export interface ExportTask {
@@ -46,30 +44,32 @@ export class Snapshots {
   readonly #closing = new AbortController();
   readonly #removing = new Set<Promise<void>>();
   readonly #exporting = new Set<Promise<unknown>>();
-  #open = 0;
+  #openCount = 0;
 
   constructor(ports: SnapshotsPorts) {
     this.#ports = ports;
   }
 
   /**
-   * Creates a snapshot. Rejects with `resource_exhausted` if too many are in progress, and soon after the signal is
-   * aborted.
+   * Creates a snapshot.
+   *
+   * @throws `resource_exhausted` if too many are in progress, `cancelled` soon after the signal is aborted, and `disk`
+   * if the file can't be written.
    */
   async open(signal: AbortSignal): Promise<StateSnapshot> {
-    if (this.#open >= MAX_SNAPSHOTS) {
+    if (this.#openCount >= MAX_SNAPSHOTS) {
       throw new ConfetdError(
         'resource_exhausted',
         `confetd: ${MAX_SNAPSHOTS} snapshots are already in progress; try again when one of them has finished`,
       );
     }
-    this.#open++;
+    this.#openCount++;
     try {
-      const making = this.#make(AbortSignal.any([signal, this.#closing.signal]));
-      this.#exporting.add(making);
-      return await making.finally(() => this.#exporting.delete(making));
+      const creating = this.#create(AbortSignal.any([signal, this.#closing.signal]));
+      this.#exporting.add(creating);
+      return await creating.finally(() => this.#exporting.delete(creating));
     } catch (error) {
-      this.#open--;
+      this.#openCount--;
       throw error;
     }
   }
@@ -81,7 +81,7 @@ export class Snapshots {
     await Promise.all(this.#removing);
   }
 
-  async #make(signal: AbortSignal): Promise<StateSnapshot> {
+  async #create(signal: AbortSignal): Promise<StateSnapshot> {
     const { disk } = this.#ports;
     const copy = await this.#ports.copyState();
     const { directory } = copy;
@@ -95,7 +95,7 @@ export class Snapshots {
       await disk.makeDirectory(target);
       const revision = await this.#ports.export({ state: directory, directory: target, file }, signal);
       signal.throwIfAborted();
-      const bytes = (await sizeOf(disk, file)) + DIGEST_BYTES;
+      const bytes = (await fileSize(disk, file)) + DIGEST_BYTES;
       let isOpen = true;
       return {
         bytes,
@@ -104,7 +104,7 @@ export class Snapshots {
         close: () => {
           if (!isOpen) return;
           isOpen = false;
-          this.#open--;
+          this.#openCount--;
           this.#remove(target);
         },
       };
@@ -118,15 +118,15 @@ export class Snapshots {
         { cause: error },
       );
     } finally {
-      this.#inBackground(copy.close(this.#rest));
+      this.#inBackground(copy.close(this.#pause));
     }
   }
 
-  readonly #rest = (ms: number): Promise<void> => sleep(this.#ports.clock, ms, this.#closing.signal);
+  readonly #pause = (ms: number): Promise<void> => sleep(this.#ports.clock, ms, this.#closing.signal);
 
   #remove(directory: string): void {
     const { disk } = this.#ports;
-    this.#inBackground(removeDatabase(disk, directory, FILE, () => this.#rest(REMOVAL_REST_MS)));
+    this.#inBackground(removeDatabase(disk, directory, FILE, () => this.#pause(REMOVAL_PAUSE_MS)));
   }
 
   #inBackground(removal: Promise<void>): void {
@@ -142,7 +142,7 @@ export class Snapshots {
   }
 }
 
-async function sizeOf(disk: Disk, path: string): Promise<number> {
+async function fileSize(disk: Disk, path: string): Promise<number> {
   const file = await disk.open(path, 'read');
   try {
     return await file.size();

@@ -16,7 +16,11 @@ export interface SnapshotStatus {
   readonly version: string;
 }
 
-/** Reads the whole database. Fails with `data_loss` if it is damaged. */
+/**
+ * Reads the whole database.
+ *
+ * @throws `data_loss` if it is corrupt.
+ */
 export async function snapshotStatus(database: BoltReader): Promise<SnapshotStatus> {
   let hash = 0;
   let revision = 0;
@@ -33,16 +37,16 @@ export async function snapshotStatus(database: BoltReader): Promise<SnapshotStat
         if (change === undefined)
           throw new ConfetdError('data_loss', 'its bucket "key" has a row without a revision');
         revision = change.revision;
-        const changed = keyOf(value);
-        if (change.isDelete) keys.delete(changed);
-        else keys.add(changed);
+        const changedKey = decodeKey(value);
+        if (change.isDelete) keys.delete(changedKey);
+        else keys.add(changedKey);
       }
     }
   }
   return { hash, revision, totalKey: keys.size, totalSize: database.bytes, version };
 }
 
-function keyOf(value: Buffer): string {
+function decodeKey(value: Buffer): string {
   try {
     return KeyValue.decode(value).key.toString('latin1');
   } catch (error) {

@@ -9,12 +9,9 @@ import {
 } from '../../../src/proto/generated/etcd_rpc.js';
 import { type ChangesRequest, ChangesResponse } from '../../../src/proto/generated/history.js';
 import { ANONYMOUS, type Authenticator, type Author } from '../../../src/store/auth/types.js';
-import type {
-  Identity,
-  MemberService,
-  MemberStatistics,
-  MemberStatus,
-} from '../../../src/store/member/member-service.js';
+import type { MemberStatistics } from '../../../src/store/member/consensus/statistics.js';
+import type { MemberIdentity } from '../../../src/store/member/directory/identity.js';
+import type { MemberService, MemberStatus } from '../../../src/store/member/member-service.js';
 import type { StoreEvent, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
 import type { V2Keys } from '../../../src/store/v2/types.js';
 import { FakeKeys, onWire } from './fake-keys.js';
@@ -32,7 +29,7 @@ interface Lease {
  * rules for what the tests of the API look at, and lets them take the leader away or break a call.
  */
 export class FakeMember implements MemberService {
-  readonly identity: Identity = {
+  readonly identity: MemberIdentity = {
     memberId: 0x8e9e05c52164694dn,
     clusterId: 0xcdf818194e3a8c32n,
     instance: 5n,

@@ -1,4 +1,4 @@
-import type { UserService } from '../../../src/store/member/member-service.js';
+import type { UserService } from '../../../src/store/member/services/users.js';
 
 const notFaked = () => Promise.reject(new Error('not faked'));
 

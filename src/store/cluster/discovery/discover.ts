@@ -1,21 +1,24 @@
-import { ConfetdError } from '../../../lib/index.js';
-import type { Log, SendHttp } from '../../../lib/io/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError } from '../../../lib/index.js';
+import { type Clock, type Log, type SendHttp, sleep } from '../../../lib/io/index.js';
 import { formatId, memberId } from '../identity.js';
-import { formatRegistration, type RegisteredMember, refuseConflict } from './members.js';
-import { DiscoveryToken, type Registrations, TemporaryFailure } from './token.js';
+import {
+  DiscoveryToken,
+  formatRegistration,
+  type RegisteredMember,
+  type Registrations,
+  rejectConflicts,
+  TransientError,
+} from './token.js';
 
 /** As in etcd, the first retry follows after 4 s, and the delay doubles. */
-const FIRST_RETRY_MS = 4_000;
-const MAX_RETRY_MS = 64_000;
-/** Together about 17 minutes. */
+const RETRY_BACKOFF: Backoff = { initialMs: 4_000, maxMs: 64_000 };
+/** The retries take about 17 minutes in total. */
 const MAX_RETRIES = 20;
 
-/** What a discovery service says about the cluster. */
 export type DiscoveryResult =
-  /** The members that begin the cluster, including this one, as in --initial-cluster. */
+  /** The initial members, including this one, in the syntax of --initial-cluster. */
   | { readonly kind: 'cluster'; readonly initialCluster: string }
-  /** Others have registered first, as many as the cluster begins with. */
+  /** The cluster reached its initial size before this member registered. */
   | { readonly kind: 'full'; readonly members: readonly RegisteredMember[] };
 
 export interface DiscoveryOptions {
@@ -29,17 +32,17 @@ export interface DiscoveryPorts {
   readonly send: SendHttp;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when it has to wait until more members register. */
+  /** Called when discovery has to wait for more members to register. */
   readonly waiting?: (registered: number, size: number) => void;
 }
 
 /**
- * Registers this member with a discovery service and waits until all members have registered. Follows the rules of etcd
- * 3.4, so that the members of a cluster find each other whichever program runs the service. A member that is already
- * registered, because it was stopped while it was waiting, goes on waiting.
+ * Registers this member with a discovery service and waits until all members have registered. Follows the protocol of
+ * etcd 3.4, so the members find each other whichever program runs the service. A member that is already registered,
+ * because it was stopped while it was waiting, resumes waiting.
  *
- * Retries while the service can't be reached: fails with `unavailable` after {@link MAX_RETRIES} retries, with `usage`
- * if a retry doesn't help, and with the signal's reason if it aborts.
+ * @throws `unavailable` if the service is still unreachable after {@link MAX_RETRIES} retries, `usage` if a retry can't
+ * help, and the signal's reason if it aborts.
  */
 export async function discover(
   options: DiscoveryOptions,
@@ -48,12 +51,12 @@ export async function discover(
 ): Promise<DiscoveryResult> {
   const token = new DiscoveryToken(options.url, ports.send, signal);
   const registration = new Registration(options, token, ports);
-  return await follow((found) => registration.next(found), token, ports, signal);
+  return await pollRegistrations((registrations) => registration.next(registrations), token, ports, signal);
 }
 
 /**
- * The initial members, for a daemon that isn't one of them. Waits until all have registered; fails
- * like {@link discover}.
+ * Waits until all initial members have registered and returns them, for a daemon that isn't one of them. Rejects like
+ * {@link discover}.
  */
 export async function waitForRegisteredMembers(
   url: string,
@@ -66,15 +69,15 @@ export async function waitForRegisteredMembers(
     ports.waiting?.(members.length, size);
     return 'wait';
   };
-  return await follow(next, token, ports, signal);
+  return await pollRegistrations(next, token, ports, signal);
 }
 
 /**
- * Reads the registrations until `next` has a result: at once after `registered`, and after `wait` when another member may
- * have joined. Retries while the service can't be reached.
+ * Reads the registrations until `next` returns a result. After `registered` it reads again immediately, and after
+ * `wait` when another member may have registered. Retries while the service is unreachable.
  */
-async function follow<Result>(
-  next: (found: Registrations) => Promise<'registered' | 'wait' | Result>,
+async function pollRegistrations<Result>(
+  next: (registrations: Registrations) => Promise<'registered' | 'wait' | Result>,
   token: DiscoveryToken,
   ports: DiscoveryPorts,
   signal: AbortSignal,
@@ -83,39 +86,40 @@ async function follow<Result>(
   for (;;) {
     signal.throwIfAborted();
     try {
-      const found = await token.read();
-      const step = await next(found);
+      const registrations = await token.read();
+      const step = await next(registrations);
       if (step === 'registered') continue;
       if (step !== 'wait') return step;
-      if (!(await token.changed(found.index))) await sleep(ports.clock, FIRST_RETRY_MS, signal);
+      if (!(await token.waitForChange(registrations.index)))
+        await sleep(ports.clock, RETRY_BACKOFF.initialMs, signal);
       failures = 0;
     } catch (error) {
-      if (!(error instanceof TemporaryFailure)) throw error;
+      if (!(error instanceof TransientError)) throw error;
       if (failures === MAX_RETRIES) {
         throw new ConfetdError(
           'unavailable',
-          `discovery: gave up on ${token.shown} after ${MAX_RETRIES} retries: ${error.message}; start the service, or correct --discovery`,
+          `discovery: gave up on ${token.displayUrl} after ${MAX_RETRIES} retries: ${error.message}; start the service, or correct --discovery`,
           { cause: error },
         );
       }
-      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** failures, MAX_RETRY_MS);
+      const delayMs = backoffMs(failures, RETRY_BACKOFF);
       failures++;
       ports.log.warn(
         {},
-        `discovery: error connecting to ${token.shown}, retrying in ${delayMs / 1_000} s: ${error.message}`,
+        `discovery: error connecting to ${token.displayUrl}, retrying in ${delayMs / 1_000} s: ${error.message}`,
       );
       await sleep(ports.clock, delayMs, signal);
     }
   }
 }
 
-/** The registration of one member, in steps that can be repeated. */
+/** The registration of one member, in idempotent steps. */
 class Registration {
   readonly #self: RegisteredMember;
   readonly #token: DiscoveryToken;
   readonly #ports: DiscoveryPorts;
   #hasRegistered = false;
-  #found = 0;
+  #loggedCount = 0;
 
   constructor({ url, name, peerUrls }: DiscoveryOptions, token: DiscoveryToken, ports: DiscoveryPorts) {
     this.#self = { id: formatId(memberId(peerUrls, url)), name, peerUrls };
@@ -140,17 +144,17 @@ class Registration {
       );
       return { kind: 'cluster', initialCluster: members.map(formatRegistration).join() };
     }
-    this.#tell(registrations);
+    this.#logProgress(registrations);
     return 'wait';
   }
 
   async #register(members: readonly RegisteredMember[]): Promise<void> {
-    // A service that accepts the entry but doesn't list it must not be asked without a pause.
+    // A service that accepts the entry but doesn't list it must not be polled in a tight loop.
     if (this.#hasRegistered) {
       this.#hasRegistered = false;
-      throw new TemporaryFailure(`it doesn't list the entry ${this.#self.id} of this member`);
+      throw new TransientError(`it doesn't list the entry ${this.#self.id} of this member`);
     }
-    refuseConflict([...members, this.#self], this.#token.shown);
+    rejectConflicts([...members, this.#self], this.#token.displayUrl);
     await this.#token.register(this.#self.id, formatRegistration(this.#self));
     this.#hasRegistered = true;
   }
@@ -163,7 +167,7 @@ class Registration {
         `discovery: ${formatRegistration(own)} is already registered, but this member is ${entry}: give it its own --initial-advertise-peer-urls, or the previous --name`,
       );
     }
-    refuseConflict(members, this.#token.shown);
+    rejectConflicts(members, this.#token.displayUrl);
     if (!this.#hasRegistered) {
       this.#ports.log.warn(
         {},
@@ -173,9 +177,9 @@ class Registration {
     this.#hasRegistered = true;
   }
 
-  #tell({ size, members }: Registrations): void {
-    if (members.length === this.#found) return;
-    this.#found = members.length;
+  #logProgress({ size, members }: Registrations): void {
+    if (members.length === this.#loggedCount) return;
+    this.#loggedCount = members.length;
     this.#ports.log.info(
       { members: members.map(formatRegistration).join(' ') },
       `discovery: found ${members.length} of ${size} members, waiting for the others`,

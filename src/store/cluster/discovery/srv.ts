@@ -10,28 +10,29 @@ export interface SrvDiscoveryOptions {
 }
 
 export interface SrvCluster {
-  /** As in --initial-cluster. DNS doesn't know the names of the other members: they are called HOST:PORT. */
+  /**
+   * In the syntax of --initial-cluster. DNS doesn't know the names of the other members, so they are named HOST:PORT.
+   */
   readonly initialCluster: string;
   /** This member's URL as DNS has it, from which the IDs are derived. */
   readonly ownUrl: string;
 }
 
 interface Target {
-  /** HOST:PORT */
-  readonly place: string;
+  readonly hostPort: string;
   readonly url: string;
 }
 
 /**
  * Reads the members of a new cluster from the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and
- * `_etcd-server._tcp.DOMAIN` (http). Fails with `usage`, or with `unavailable` if DNS doesn't answer.
+ * `_etcd-server._tcp.DOMAIN` (http). Fails with `usage`, or with `unavailable` if DNS doesn't respond.
  */
 export async function discoverSrv(
   { domain, suffix, name, peerUrls }: SrvDiscoveryOptions,
   dns: Dns,
 ): Promise<SrvCluster> {
   const targets = await listTargets(domain, suffix, dns);
-  const own = await findOwn(targets, peerUrls, dns);
+  const own = await findOwnTarget(targets, peerUrls, dns);
   if (own === undefined) {
     throw new ConfetdError(
       'usage',
@@ -42,11 +43,11 @@ export async function discoverSrv(
   const others = targets
     // Both records may list the same members.
     .filter(
-      ({ url, place }) =>
-        url.startsWith(scheme) || !targets.some((other) => other.place === place && other.url !== url),
+      ({ url, hostPort }) =>
+        url.startsWith(scheme) || !targets.some((other) => other.hostPort === hostPort && other.url !== url),
     )
-    .filter(({ place }) => place !== own.place)
-    .map(({ url, place }) => `${place}=${url}`);
+    .filter(({ hostPort }) => hostPort !== own.hostPort)
+    .map(({ url, hostPort }) => `${hostPort}=${url}`);
   return { initialCluster: [`${name}=${own.url}`, ...others].join(), ownUrl: own.url };
 }
 
@@ -56,16 +57,16 @@ export async function findSrvUrls(domain: string, suffix: string, dns: Dns): Pro
 }
 
 async function listTargets(domain: string, suffix: string, dns: Dns): Promise<readonly Target[]> {
-  const recordOf = (service: string): string =>
+  const recordName = (service: string): string =>
     `_${service}${suffix === '' ? '' : `-${suffix}`}._tcp.${domain.replace(/\.$/, '')}`;
   const services = [
-    { scheme: 'https', record: recordOf('etcd-server-ssl') },
-    { scheme: 'http', record: recordOf('etcd-server') },
+    { scheme: 'https', record: recordName('etcd-server-ssl') },
+    { scheme: 'http', record: recordName('etcd-server') },
   ];
   const targets: Target[] = [];
   for (const { scheme, record } of services) {
-    for (const { host, port } of await lookUp(dns, record)) {
-      targets.push({ place: `${host}:${port}`, url: `${scheme}://${host}:${port}` });
+    for (const { host, port } of await lookupSrv(dns, record)) {
+      targets.push({ hostPort: `${host}:${port}`, url: `${scheme}://${host}:${port}` });
     }
   }
   const records = services.map(({ record }) => record).join(' and ');
@@ -78,7 +79,7 @@ async function listTargets(domain: string, suffix: string, dns: Dns): Promise<re
   return targets;
 }
 
-async function lookUp(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
+async function lookupSrv(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
   try {
     return await dns.srv(record);
   } catch (error) {
@@ -92,23 +93,23 @@ async function lookUp(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
 }
 
 /** The target with one of this member's URLs or, failing that, with the same scheme, port and IP address. */
-async function findOwn(
+async function findOwnTarget(
   targets: readonly Target[],
   peerUrls: readonly string[],
   dns: Dns,
 ): Promise<Target | undefined> {
   const listed = targets.find(({ url }) => peerUrls.includes(url));
   if (listed !== undefined) return listed;
-  const mine = await Promise.all(peerUrls.map((url) => placesOf(url, dns)));
+  const ownUrls = await Promise.all(peerUrls.map((url) => resolveUrl(url, dns)));
   for (const target of targets) {
-    const places = await placesOf(target.url, dns);
-    if (places.some((place) => mine.flat().includes(place))) return target;
+    const urls = await resolveUrl(target.url, dns);
+    if (urls.some((url) => ownUrls.flat().includes(url))) return target;
   }
   return undefined;
 }
 
-/** The URL with each IP address of its host. */
-async function placesOf(text: string, dns: Dns): Promise<readonly string[]> {
+/** Returns one URL for each IP address of the URL's host. */
+async function resolveUrl(text: string, dns: Dns): Promise<readonly string[]> {
   const { protocol, hostname, port } = new URL(text);
   const addresses = await dns.addresses(hostname.replace(/^\[|\]$/g, ''));
   return addresses.map((address) => `${protocol}//${address}:${port}`);

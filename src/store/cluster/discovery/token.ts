@@ -1,57 +1,88 @@
+import * as v from 'valibot';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import type { HttpRequest, HttpResponse, SendHttp } from '../../../lib/io/index.js';
 import { isRecord, parseJson } from '../../../lib/text/index.js';
-import { parseEntry, type RegisteredMember } from './members.js';
+import { isPeerUrl } from '../peer-urls.js';
 
 const REQUEST_TIMEOUT_MS = 5_000;
-/** A connection that was lost without notice is noticed after this time. */
+/** Limits a long poll, so that a silently dropped connection is detected. */
 const WAIT_TIMEOUT_MS = 60_000;
 /** Far more members than a cluster should have. */
 const MAX_SIZE = 1_000;
 
+/** Error codes of etcd's v2 API. */
 const KEY_NOT_FOUND = 100;
 const NODE_EXISTS = 105;
 
-/** The service can't be reached or can't answer at the moment. */
-export class TemporaryFailure extends Error {}
+/** The discovery service is unreachable or temporarily failing, so the request should be retried. */
+export class TransientError extends Error {}
 
-/** What is registered under a token. */
+/** A member as it is registered under a discovery token. */
+export interface RegisteredMember {
+  /** Name of its entry: the member ID in hexadecimal. */
+  readonly id: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** The state of a discovery token. */
 export interface Registrations {
-  /** The number of members that the cluster begins with. */
+  /** The initial size of the cluster. */
   readonly size: number;
   /** In the order of their registration. */
   readonly members: readonly RegisteredMember[];
-  /** The service's index when it answered. */
+  /** The service's index (X-Etcd-Index) at the time of the response. */
   readonly index: number;
 }
 
-/** A node of etcd's v2 API, as far as it matters here. */
-interface Node {
-  readonly key: string;
-  readonly value: string;
-  readonly createdIndex: number;
-  readonly modifiedIndex: number;
-}
+const JsonObject = v.custom<Record<string, unknown>>(isRecord);
 
-interface NodeAnswer {
-  readonly node: Node;
-  readonly children: readonly Node[];
-  /** The service's index when it answered. */
+/** The fields of a v2 node that discovery uses. A missing or malformed field is treated as empty. */
+const NODE_FIELDS = {
+  key: v.fallback(v.string(), ''),
+  value: v.fallback(v.string(), ''),
+  createdIndex: v.fallback(v.number(), 0),
+  modifiedIndex: v.fallback(v.number(), 0),
+};
+const ChildNode = v.pipe(JsonObject, v.object(NODE_FIELDS));
+const NodeBody = v.object({
+  node: v.pipe(
+    JsonObject,
+    v.object({ ...NODE_FIELDS, nodes: v.fallback(v.array(v.fallback(v.nullable(ChildNode), null)), []) }),
+  ),
+});
+const ErrorBody = v.object({
+  errorCode: v.number(),
+  message: v.optional(v.unknown()),
+  cause: v.optional(v.unknown()),
+});
+
+type V2Node = v.InferOutput<typeof ChildNode>;
+
+interface NodeResponse {
+  readonly node: V2Node;
+  readonly children: readonly V2Node[];
+  /** The service's index (X-Etcd-Index) at the time of the response. */
   readonly index: number;
 }
 
-type Answer = NodeAnswer | { readonly errorCode: number; readonly message: string };
+interface ErrorResponse {
+  readonly errorCode: number;
+  readonly message: string;
+}
+
+type V2Response = NodeResponse | ErrorResponse;
 
 /**
- * A directory of etcd's v2 API in which the members of a new cluster register. Requests fail with a {@link
- * TemporaryFailure} or, if repeating them doesn't help, with `usage`.
+ * A directory of etcd's v2 API in which the members of a new cluster register. Requests reject with a
+ * {@link TransientError} or, if a retry can't help, with `usage`.
  */
 export class DiscoveryToken {
   readonly #url: URL;
   readonly #send: SendHttp;
   readonly #signal: AbortSignal;
 
-  /** Fails with `usage` if the URL is invalid. */
+  /** @throws `usage` if the URL is invalid. */
   constructor(url: string, send: SendHttp, signal: AbortSignal) {
     if (!/^https?:\/\/[^/]+\/+[^/]/.test(url) || !URL.canParse(url)) {
       throw new ConfetdError(
@@ -66,137 +97,170 @@ export class DiscoveryToken {
   }
 
   /** The URL for messages, without a password. */
-  get shown(): string {
-    const shown = new URL(this.#url);
-    shown.password = '';
-    return shown.href;
+  get displayUrl(): string {
+    const url = new URL(this.#url);
+    url.password = '';
+    return url.href;
   }
 
   async read(): Promise<Registrations> {
-    const plain = 'quorum=false&recursive=false&sorted=false';
-    const found = await this.#ask(`/_config/size?${plain}`);
-    if ('errorCode' in found) throw this.#withoutSize(found);
-    const size = /^\d+$/.test(found.node.value) ? Number(found.node.value) : 0;
+    const query = 'quorum=false&recursive=false&sorted=false';
+    const config = await this.#request(`/_config/size?${query}`);
+    if ('errorCode' in config) throw this.#missingSizeError(config);
+    const size = /^\d+$/.test(config.node.value) ? Number(config.node.value) : 0;
     if (size < 1 || size > MAX_SIZE) {
       throw new ConfetdError(
         'usage',
-        `discovery: ${this.shown}/_config/size is ${JSON.stringify(found.node.value.slice(0, 100))}: expected the number of members that the cluster begins with`,
+        `discovery: ${this.displayUrl}/_config/size is ${JSON.stringify(config.node.value.slice(0, 100))}: expected the number of members that the cluster begins with`,
       );
     }
-    const listed = await this.#ask(`?${plain}`);
-    if ('errorCode' in listed) throw this.#refused(listed.message);
-    const entries = listed.children
-      .filter(({ key }) => !idOf(key).startsWith('_'))
+    const listing = await this.#request(`?${query}`);
+    if ('errorCode' in listing) throw this.#unexpectedResponseError(listing.message);
+    const entries = listing.children
+      .filter(({ key }) => !baseName(key).startsWith('_'))
       .sort((a, b) => a.createdIndex - b.createdIndex);
-    const members = entries.slice(0, size).map(({ key, value }) => this.#memberOf(idOf(key), value));
+    const members = entries.slice(0, size).map(({ key, value }) => this.#parseMember(baseName(key), value));
     return {
       size,
       members,
-      index: Math.max(listed.index, ...entries.map(({ createdIndex }) => createdIndex)),
+      index: Math.max(listing.index, ...entries.map(({ createdIndex }) => createdIndex)),
     };
   }
 
   /** Registers a member and waits until the service lists it. Does nothing if its entry exists. */
   async register(id: string, value: string): Promise<void> {
-    const answer = await this.#ask(`/${id}?prevExist=false`, { method: 'PUT', form: { value } });
-    if ('errorCode' in answer) {
-      if (answer.errorCode === NODE_EXISTS) return;
-      throw this.#refused(answer.message);
+    const response = await this.#request(`/${id}?prevExist=false`, { method: 'PUT', form: { value } });
+    if ('errorCode' in response) {
+      if (response.errorCode === NODE_EXISTS) return;
+      throw this.#unexpectedResponseError(response.message);
     }
-    // A service with several members may answer reads from one that is behind.
-    await this.#wait(`/${id}?recursive=false&wait=true&waitIndex=${answer.node.createdIndex}`);
+    // A service with several members may serve reads from one that lags behind.
+    await this.#wait(`/${id}?recursive=false&wait=true&waitIndex=${response.node.createdIndex}`);
   }
 
   /** Waits for a registration after the index, or for a limited time. Returns false if the service didn't wait. */
-  async changed(index: number): Promise<boolean> {
-    const answer = await this.#wait(`?recursive=true&wait=true&waitIndex=${index + 1}`);
-    if (answer === undefined) return true;
-    return 'node' in answer && answer.node.modifiedIndex > index;
+  async waitForChange(index: number): Promise<boolean> {
+    const response = await this.#wait(`?recursive=true&wait=true&waitIndex=${index + 1}`);
+    if (response === undefined) return true;
+    return 'node' in response && response.node.modifiedIndex > index;
   }
 
-  /** Not being able to wait is no failure: a proxy may end long requests. The next read tells whether there is one. */
-  async #wait(target: string): Promise<Answer | TemporaryFailure | undefined> {
+  /**
+   * Long-polls. A failure is returned instead of thrown, because a proxy may cut off long requests; the next read shows
+   * whether the service is really down.
+   */
+  async #wait(target: string): Promise<V2Response | TransientError | undefined> {
     try {
-      return await this.#exchange(target, { method: 'GET', timeoutMs: WAIT_TIMEOUT_MS });
+      return await this.#roundTrip(target, { method: 'GET', timeoutMs: WAIT_TIMEOUT_MS });
     } catch (error) {
-      if (error instanceof TemporaryFailure) return error;
+      if (error instanceof TransientError) return error;
       throw error;
     }
   }
 
-  async #ask(
+  async #request(
     target: string,
     request: Pick<HttpRequest, 'method' | 'form'> = { method: 'GET' },
-  ): Promise<Answer> {
-    const answer = await this.#exchange(target, { ...request, timeoutMs: REQUEST_TIMEOUT_MS });
-    if (answer === undefined) throw new TemporaryFailure(`no response in ${REQUEST_TIMEOUT_MS / 1_000} s`);
-    return answer;
+  ): Promise<V2Response> {
+    const response = await this.#roundTrip(target, { ...request, timeoutMs: REQUEST_TIMEOUT_MS });
+    if (response === undefined) throw new TransientError(`no response in ${REQUEST_TIMEOUT_MS / 1_000} s`);
+    return response;
   }
 
-  /** `target` is a path and a query below the token. Resolves with undefined if the time is up. */
-  async #exchange(target: string, request: Omit<HttpRequest, 'url'>): Promise<Answer | undefined> {
+  /** `target` is a path and a query below the token. Resolves with undefined on a timeout. */
+  async #roundTrip(target: string, request: Omit<HttpRequest, 'url'>): Promise<V2Response | undefined> {
     const url = new URL(this.#url);
     const [path = '', query = ''] = target.split('?');
     url.pathname += path;
     url.search = query;
     const response = await this.#send({ ...request, url }, this.#signal).catch((error) => {
       this.#signal.throwIfAborted();
-      throw new TemporaryFailure(messageOf(error), { cause: error });
+      throw new TransientError(messageOf(error), { cause: error });
     });
-    return response && this.#answerOf(response);
+    return response && this.#parseResponse(response);
   }
 
-  #answerOf({ status, headers, text }: HttpResponse): Answer {
-    if (status >= 500 || status === 429) throw new TemporaryFailure(`it answered with status ${status}`);
+  #parseResponse({ status, headers, text }: HttpResponse): V2Response {
+    if (status >= 500 || status === 429) throw new TransientError(`it responded with status ${status}`);
     const body = parseJson(text);
     const index = Number(headers['x-etcd-index'] ?? 0);
-    if (isRecord(body)) {
-      const { node, errorCode, message, cause } = body;
-      if (isRecord(node)) {
-        const children = Array.isArray(node.nodes) ? node.nodes.filter(isRecord).map(nodeOf) : [];
-        return { node: nodeOf(node), children, index: Number.isSafeInteger(index) ? index : 0 };
-      }
-      if (typeof errorCode === 'number')
-        return { errorCode, message: JSON.stringify({ errorCode, message, cause }).slice(0, 200) };
+    const parsed = v.safeParse(NodeBody, body);
+    if (parsed.success) {
+      const { node } = parsed.output;
+      const children = node.nodes.filter((child) => child !== null);
+      return { node, children, index: Number.isSafeInteger(index) ? index : 0 };
     }
-    throw this.#refused(`status ${status}, ${JSON.stringify(text.slice(0, 100))}`);
+    const failure = v.safeParse(ErrorBody, body);
+    if (failure.success) {
+      return { errorCode: failure.output.errorCode, message: JSON.stringify(failure.output).slice(0, 200) };
+    }
+    throw this.#unexpectedResponseError(`status ${status}, ${JSON.stringify(text.slice(0, 100))}`);
   }
 
-  #withoutSize({ errorCode, message }: Exclude<Answer, NodeAnswer>): ConfetdError {
-    if (errorCode !== KEY_NOT_FOUND) return this.#refused(message);
+  #missingSizeError({ errorCode, message }: ErrorResponse): ConfetdError {
+    if (errorCode !== KEY_NOT_FOUND) return this.#unexpectedResponseError(message);
     return new ConfetdError(
       'usage',
-      `discovery: the token ${this.shown} has no size: first set the number of members that the cluster begins with: curl -X PUT ${this.shown}/_config/size -d value=3`,
+      `discovery: the token ${this.displayUrl} has no size: first set the number of members that the cluster begins with: curl -X PUT ${this.displayUrl}/_config/size -d value=3`,
     );
   }
 
-  #refused(answer: string): ConfetdError {
+  #unexpectedResponseError(detail: string): ConfetdError {
     return new ConfetdError(
       'usage',
-      `discovery: ${this.shown} answered ${answer}: expected a directory of etcd's v2 API; compare --discovery with the URL for which you set _config/size, and start an etcd that serves it with --enable-v2`,
+      `discovery: ${this.displayUrl} responded with ${detail}: expected a directory of etcd's v2 API; compare --discovery with the URL for which you set _config/size, and start an etcd that serves it with --enable-v2`,
     );
   }
 
-  #memberOf(id: string, value: string): RegisteredMember {
-    const member = parseEntry(id, value);
+  #parseMember(id: string, value: string): RegisteredMember {
+    const member = parseRegistration(id, value);
     if (member !== undefined) return member;
     throw new ConfetdError(
       'usage',
-      `discovery: ${this.shown}/${id} is ${JSON.stringify(value.slice(0, 100))}: expected NAME=http://HOST:PORT; delete it if it isn't a member: curl -X DELETE ${this.shown}/${id}`,
+      `discovery: ${this.displayUrl}/${id} is ${JSON.stringify(value.slice(0, 100))}: expected NAME=http://HOST:PORT; delete it if it isn't a member: curl -X DELETE ${this.displayUrl}/${id}`,
     );
   }
 }
 
-function idOf(key: string): string {
+function baseName(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1);
 }
 
-function nodeOf(node: Readonly<Record<string, unknown>>): Node {
-  const { key, value, createdIndex, modifiedIndex } = node;
-  return {
-    key: typeof key === 'string' ? key : '',
-    value: typeof value === 'string' ? value : '',
-    createdIndex: typeof createdIndex === 'number' ? createdIndex : 0,
-    modifiedIndex: typeof modifiedIndex === 'number' ? modifiedIndex : 0,
-  };
+/** The value of a member's entry: `NAME=URL`, or `NAME=URL1,NAME=URL2`. */
+export function formatRegistration({ name, peerUrls }: Omit<RegisteredMember, 'id'>): string {
+  return peerUrls
+    .map((url) => `${name}=${url}`)
+    .sort()
+    .join();
+}
+
+/** Parses the value of an entry; undefined if it isn't the entry of one member. */
+export function parseRegistration(id: string, value: string): RegisteredMember | undefined {
+  const pairs = value.split(',').map((pair) => {
+    const at = pair.indexOf('=');
+    return { name: pair.slice(0, Math.max(0, at)).trim(), url: pair.slice(at + 1).trim() };
+  });
+  const [{ name } = { name: '' }] = pairs;
+  if (name === '' || pairs.some((pair) => pair.name !== name || !isPeerUrl(pair.url))) return undefined;
+  return { id, name, peerUrls: pairs.map(({ url }) => url) };
+}
+
+/** @throws `usage` if two members have the same name or URL, because they can't form a cluster. */
+export function rejectConflicts(members: readonly RegisteredMember[], tokenUrl: string): void {
+  for (const [at, member] of members.entries()) {
+    const other = members
+      .slice(0, at)
+      .find(
+        ({ name, peerUrls }) => name === member.name || peerUrls.some((url) => member.peerUrls.includes(url)),
+      );
+    if (other === undefined) continue;
+    const [flag, shared] =
+      other.name === member.name
+        ? ['--name', `the name ${member.name}`]
+        : ['--initial-advertise-peer-urls', `the URL ${member.peerUrls.join(', ')}`];
+    throw new ConfetdError(
+      'usage',
+      `discovery: two members have ${shared}: ${formatRegistration(other)} and ${formatRegistration(member)}; give each its own ${flag}, and delete the entry of a member that was started by mistake: curl -X DELETE ${tokenUrl}/${other.id}`,
+    );
+  }
 }

@@ -1,5 +1,4 @@
-import type { ByteString } from '../../../lib/index.js';
-import { ConfetdError, etcdError } from '../../../lib/index.js';
+import { type ByteString, ConfetdError, etcdError } from '../../../lib/index.js';
 import {
   type AlarmMember,
   type AlarmRequest,
@@ -22,8 +21,8 @@ function rowKey({ memberID, alarm }: AlarmMember): ByteString {
 }
 
 /**
- * Raised alarms. They are replicated because they decide which requests apply refuses; that must never depend on a
- * member's own view of its disk.
+ * Raised alarms. They are replicated because they decide which requests are rejected when they are applied; that must
+ * never depend on a member's own view of its disk.
  */
 export class Alarms {
   #raised: AlarmMember[] = [];
@@ -53,7 +52,7 @@ export class Alarms {
     return this.#raised.filter((raised) => alarm === AlarmType.None || raised.alarm === alarm);
   }
 
-  refuseIfCorrupt(): void {
+  rejectIfCorrupt(): void {
     if (this.isRaised(AlarmType.Corrupt)) throw etcdError('corrupt');
   }
 
@@ -73,29 +72,29 @@ export class Alarms {
     }
   }
 
-  #activate(rows: RowAccess, wanted: AlarmMember): AlarmMember[] {
-    if (wanted.alarm === AlarmType.None) return [];
-    if (rows.get(rowKey(wanted)) === undefined) {
+  #activate(rows: RowAccess, requested: AlarmMember): AlarmMember[] {
+    if (requested.alarm === AlarmType.None) return [];
+    if (rows.get(rowKey(requested)) === undefined) {
       if (this.#raised.length >= MAX_ALARMS)
         throw new ConfetdError(
           'resource_exhausted',
           'confetd: too many alarms: run `confetctl alarm disarm`',
         );
-      rows.put(rowKey(wanted), RAISED);
-      this.#raised = [...this.#raised, wanted];
+      rows.put(rowKey(requested), RAISED);
+      this.#raised = [...this.#raised, requested];
     }
-    return [wanted];
+    return [requested];
   }
 
-  #deactivate(rows: RowAccess, wanted: AlarmMember): AlarmMember[] {
-    const ended = this.#raised.filter((raised) => rowKey(raised) === rowKey(wanted));
-    for (const raised of ended) rows.remove(rowKey(raised));
-    this.#raised = this.#raised.filter((raised) => !ended.includes(raised));
-    return ended;
+  #deactivate(rows: RowAccess, requested: AlarmMember): AlarmMember[] {
+    const disarmed = this.#raised.filter((raised) => rowKey(raised) === rowKey(requested));
+    for (const raised of disarmed) rows.remove(rowKey(raised));
+    this.#raised = this.#raised.filter((raised) => !disarmed.includes(raised));
+    return disarmed;
   }
 }
 
-/** As etcd prints it. Clients can raise alarms of any number. */
+/** Returns an alarm's name as etcd prints it. Clients can raise alarms of any number. */
 export function alarmName(alarm: AlarmType): string {
   return (AlarmType[alarm] ?? String(alarm)).toUpperCase();
 }

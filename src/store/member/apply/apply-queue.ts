@@ -1,62 +1,59 @@
 import { messageOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { Entry } from '../../raft/index.js';
-import type { Applied } from './entry-applier.js';
+import type { ApplyResult } from './entry-applier.js';
 
-/** Milliseconds that applying may take in one turn, so that the event loop is never blocked for long. */
+/** How long applying may take in one iteration of the event loop, so that the loop is never blocked for long. */
 const BUDGET_MS = 4;
 /** Entries applied between two readings of the clock. */
-const CHECK_EVERY = 16;
-/** A member with more entries than this left after a turn is catching up. */
-const LONG = 256;
+const CLOCK_CHECK_ENTRIES = 16;
+/** A member with more entries than this left after a batch is catching up. */
+const CATCH_UP_BACKLOG = 256;
 /**
- * How long a member that is catching up pauses after a turn, as a multiple of the turn's duration. The kernel preempts
- * a thread that never sleeps only every few milliseconds, so other processes on the machine (another member, nginx)
- * would wait that long. On a busy machine a turn takes longer, and so does the pause.
+ * How long a member that is catching up pauses after a batch, as a multiple of the batch's duration. The kernel
+ * preempts a thread that never sleeps only every few milliseconds, so other processes on the machine (another member,
+ * nginx) would wait that long. On a busy machine a batch takes longer, and so does the pause.
  */
-const REST_SHARE = 1.5;
-/** Caps the pause: after a suspend, the measured turn can be hours long. */
-const LONGEST_REST_MS = 20;
+const PAUSE_FACTOR = 1.5;
+/** Caps the pause: after a suspend, a batch can seem to have taken hours. */
+const MAX_PAUSE_MS = 20;
 /** Limits the sum of all pauses until the queue is short again: a member that pauses too much may never catch up. */
-const RESTS_MS = 2_000;
+const PAUSE_BUDGET_MS = 2_000;
 
-export interface ApplyQueuePorts {
+export interface ApplyQueueDeps {
   readonly clock: Clock;
   /** See {@link EntryApplier.apply}. */
-  apply(entry: Entry): Applied | Promise<Applied | undefined>;
-  /**
-   * Undefined if there is room. Otherwise nothing more is applied until it resolves: the store's disk writes lag
-   * behind.
-   */
-  applyRoom(): Promise<void> | undefined;
-  applied(entry: Entry, applied: Applied): void;
-  /** Whether this member leads: then clients of the whole cluster wait for what is applied here. */
-  leads(): boolean;
-  /** Requests a new turn, because there may be entries to apply again. */
+  apply(entry: Entry): ApplyResult | Promise<ApplyResult | undefined>;
+  /** Returns a promise while the store's disk writes lag behind. Nothing more is applied until it resolves. */
+  backpressure(): Promise<void> | undefined;
+  onApplied(entry: Entry, result: ApplyResult): void;
+  /** The leader never pauses, because clients of the whole cluster wait for what it applies. */
+  isLeader(): boolean;
+  /** Schedules another batch, because there may be entries to apply again. */
   wake(): void;
   /** Called when a long entry has been applied, to continue with the next one. */
-  goOn(): void;
-  /** Runs work in a separate turn. An exception halts the member. */
+  resume(): void;
+  /** Runs `work` and halts the member if it throws. */
   guard(work: () => void): void;
-  failed(reason: Error): void;
+  onError(reason: Error): void;
 }
 
-/** The committed entries that aren't applied yet. Applies them in order, a few at a time. */
+/** The committed entries that aren't applied yet. Applies them in order, in batches of limited duration. */
 export class ApplyQueue {
-  readonly #ports: ApplyQueuePorts;
+  readonly #deps: ApplyQueueDeps;
   #entries: Entry[] = [];
-  /** Index of the next entry. */
-  #at = 0;
+  /** Position of the next entry in `#entries`. */
+  #head = 0;
   #appliedIndex: number;
-  /** Set while the store has no room, and during a pause that leaves the processor to others. */
+  /** Set during backpressure from the store, and during a pause that yields the CPU to other processes. */
   #paused = false;
   /** A long entry that is being applied. No other entry is applied until it is done. */
-  #long: Entry | undefined;
+  #longEntry: Entry | undefined;
   /** Pause time left until the queue is short again. */
-  #restsLeftMs = RESTS_MS;
+  #pauseBudgetMs = PAUSE_BUDGET_MS;
 
-  constructor(ports: ApplyQueuePorts, appliedIndex: number) {
-    this.#ports = ports;
+  constructor(deps: ApplyQueueDeps, appliedIndex: number) {
+    this.#deps = deps;
     this.#appliedIndex = appliedIndex;
   }
 
@@ -65,29 +62,30 @@ export class ApplyQueue {
   }
 
   get length(): number {
-    return this.#entries.length - this.#at;
+    return this.#entries.length - this.#head;
   }
 
   add(entries: readonly Entry[]): void {
     if (this.length === 0) {
       this.#entries = [...entries];
-      this.#at = 0;
+      this.#head = 0;
     } else {
       // The queue of a member that is catching up may not run empty for a long time.
-      if (this.#at > this.length) {
-        this.#entries = this.#entries.slice(this.#at);
-        this.#at = 0;
+      if (this.#head > this.length) {
+        this.#entries = this.#entries.slice(this.#head);
+        this.#head = 0;
       }
       for (const entry of entries) this.#entries.push(entry);
     }
   }
 
-  /** Discards the queue, because a snapshot replaces these entries or the member has ended. */
-  drop(): void {
+  /** Discards the queue, because a snapshot replaces these entries or the member has stopped. */
+  clear(): void {
     this.#entries = [];
-    this.#at = 0;
-    // The long entry may still finish before the state is replaced, or it is abandoned then: raft must count neither.
-    this.#long = undefined;
+    this.#head = 0;
+    // A long entry may still finish before the state is replaced, or be abandoned then. Raft must not count it in
+    // either case.
+    this.#longEntry = undefined;
   }
 
   /** Called after a snapshot was installed: its state includes all entries up to `index`. */
@@ -95,44 +93,44 @@ export class ApplyQueue {
     this.#appliedIndex = index;
   }
 
-  /** Applies as much as there is time for in a turn that began at `beganMs`; returns whether any entry was applied. */
-  applySome(beganMs: number): boolean {
+  /** Applies entries until the time budget, counted from `startMs`, is spent. Returns whether any entry was applied. */
+  applyBatch(startMs: number): boolean {
     const before = this.#appliedIndex;
-    for (let count = 0; this.length > 0 && !this.#paused && this.#long === undefined; count++) {
-      if (count % CHECK_EVERY === 0) {
-        const tookMs = this.#ports.clock.monotonicMs() - beganMs;
-        if (tookMs > BUDGET_MS) {
-          this.#goOnLater(tookMs);
+    for (let count = 0; this.length > 0 && !this.#paused && this.#longEntry === undefined; count++) {
+      if (count % CLOCK_CHECK_ENTRIES === 0) {
+        const elapsedMs = this.#deps.clock.monotonicMs() - startMs;
+        if (elapsedMs > BUDGET_MS) {
+          this.#continueLater(elapsedMs);
           break;
         }
       }
-      const room = this.#ports.applyRoom();
-      if (room === undefined) this.#next();
-      else this.#pause(room);
+      const drained = this.#deps.backpressure();
+      if (drained === undefined) this.#applyNext();
+      else this.#pause(drained);
     }
-    if (this.length <= LONG) this.#restsLeftMs = RESTS_MS;
+    if (this.length <= CATCH_UP_BACKLOG) this.#pauseBudgetMs = PAUSE_BUDGET_MS;
     return this.#appliedIndex > before;
   }
 
-  #next(): void {
-    const entry = this.#entries[this.#at++] as Entry;
-    const applied = this.#ports.apply(entry);
-    if (applied instanceof Promise) this.#await(entry, applied);
-    else this.#applied(entry, applied);
+  #applyNext(): void {
+    const entry = this.#entries[this.#head++] as Entry;
+    const result = this.#deps.apply(entry);
+    if (result instanceof Promise) this.#awaitLongEntry(entry, result);
+    else this.#complete(entry, result);
   }
 
-  #applied(entry: Entry, applied: Applied): void {
+  #complete(entry: Entry, result: ApplyResult): void {
     this.#appliedIndex = entry.index;
-    this.#ports.applied(entry, applied);
+    this.#deps.onApplied(entry, result);
   }
 
-  #goOnLater(tookMs: number): void {
-    const restMs = Math.min(REST_SHARE * tookMs, LONGEST_REST_MS, this.#restsLeftMs);
-    if (this.length <= LONG || restMs === 0 || this.#ports.leads()) {
-      this.#ports.wake();
+  #continueLater(elapsedMs: number): void {
+    const pauseMs = Math.min(PAUSE_FACTOR * elapsedMs, MAX_PAUSE_MS, this.#pauseBudgetMs);
+    if (this.length <= CATCH_UP_BACKLOG || pauseMs === 0 || this.#deps.isLeader()) {
+      this.#deps.wake();
     } else {
-      this.#restsLeftMs -= restMs;
-      this.#pause(sleep(this.#ports.clock, restMs));
+      this.#pauseBudgetMs -= pauseMs;
+      this.#pause(sleep(this.#deps.clock, pauseMs));
     }
   }
 
@@ -140,22 +138,22 @@ export class ApplyQueue {
     this.#paused = true;
     void until.then(() => {
       this.#paused = false;
-      this.#ports.wake();
+      this.#deps.wake();
     });
   }
 
-  #await(entry: Entry, applying: Promise<Applied | undefined>): void {
-    this.#long = entry;
+  #awaitLongEntry(entry: Entry, applying: Promise<ApplyResult | undefined>): void {
+    this.#longEntry = entry;
     applying.then(
-      (applied) => {
-        if (applied === undefined || this.#long !== entry) return;
-        this.#long = undefined;
-        this.#ports.guard(() => {
-          this.#applied(entry, applied);
-          this.#ports.goOn();
+      (result) => {
+        if (result === undefined || this.#longEntry !== entry) return;
+        this.#longEntry = undefined;
+        this.#deps.guard(() => {
+          this.#complete(entry, result);
+          this.#deps.resume();
         });
       },
-      (error) => this.#ports.failed(error instanceof Error ? error : new Error(messageOf(error))),
+      (error) => this.#deps.onError(error instanceof Error ? error : new Error(messageOf(error))),
     );
   }
 }

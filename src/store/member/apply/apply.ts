@@ -1,4 +1,5 @@
 import { AssertionError, etcdError, runToCompletion, type Sliced, unreachable } from '../../../lib/index.js';
+import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import {
   AlarmType,
   type CompactionRequest,
@@ -7,46 +8,19 @@ import {
   type ResponseHeader,
   type TxnRequest,
 } from '../../../proto/generated/etcd_rpc.js';
-import {
-  type ClusterVersion,
-  type MemberAttributes,
-  V2Request_Kind,
-} from '../../../proto/generated/member.js';
-import { getMember, putMember } from '../../cluster/index.js';
-import { applyChange } from '../../v2/index.js';
+import { V2Request_Kind } from '../../../proto/generated/member.js';
+import { isTtlLease } from '../../mvcc/index.js';
+import { applyChange, expireNode } from '../../v2/index.js';
 import type { RequestKind } from '../log/entry-codec.js';
-import { applyDowngrade } from './cluster-version.js';
+import { applyClusterVersion, applyDowngrade } from './cluster-version.js';
 import type { ApplyContext } from './context.js';
 import { revisionHeader } from './convert.js';
 import { applyDeleteRange, applyPut, applyRange } from './kv.js';
-import { applyLeaseGrant, applyLeaseRevoke } from './lease.js';
+import { applyMemberAttributes } from './membership.js';
 import { applyTxn, hasRanges } from './txn.js';
 
-/** Row of table `meta`: the version that every member of the cluster understands. */
-export const CLUSTER_VERSION_ROW = 'clusterVersion';
-
-/** Whether the work of a request is limited only by the size of the state, so that it may take many turns. */
-export function mayBeLong(kind: RequestKind): kind is LongKind {
-  if (!isSliced(kind)) return false;
-  if (kind.$case === 'leaseRevoke' || kind.$case === 'v2') return true;
-  // It concerns all users that have the role.
-  if (kind.$case === 'auth') return kind.value.change?.$case === 'roleDelete';
-  return kind.$case === 'txn' ? hasRanges(kind.value) : kind.value.rangeEnd.length > 0;
-}
-
-function isSliced(kind: RequestKind): kind is LongKind {
-  return (
-    kind.$case === 'range' ||
-    kind.$case === 'deleteRange' ||
-    kind.$case === 'txn' ||
-    kind.$case === 'leaseRevoke' ||
-    kind.$case === 'v2' ||
-    kind.$case === 'auth'
-  );
-}
-
-/** Kinds that are applied in slices. */
-export type LongKind = Extract<
+/** The kinds of request that can be applied in slices, between which the event loop runs. */
+export type SlicedKind = Extract<
   RequestKind,
   { $case: 'range' | 'deleteRange' | 'txn' | 'leaseRevoke' | 'v2' | 'auth' }
 >;
@@ -57,9 +31,32 @@ export interface AppliedAuthChange {
   readonly index: number;
 }
 
+/**
+ * Whether the work of a request is limited only by the size of the state, so that it may take many iterations of the
+ * event loop.
+ */
+export function mayBeLong(kind: RequestKind): kind is SlicedKind {
+  if (!isSliced(kind)) return false;
+  if (kind.$case === 'leaseRevoke' || kind.$case === 'v2') return true;
+  // Deleting a role updates every user that has it.
+  if (kind.$case === 'auth') return kind.value.change?.$case === 'roleDelete';
+  return kind.$case === 'txn' ? hasRanges(kind.value) : kind.value.rangeEnd.length > 0;
+}
+
+function isSliced(kind: RequestKind): kind is SlicedKind {
+  return (
+    kind.$case === 'range' ||
+    kind.$case === 'deleteRange' ||
+    kind.$case === 'txn' ||
+    kind.$case === 'leaseRevoke' ||
+    kind.$case === 'v2' ||
+    kind.$case === 'auth'
+  );
+}
+
 /** Like {@link applyRequest}, but in slices. */
-export function* applyInSlices(context: ApplyContext, kind: LongKind): Sliced<unknown> {
-  refuseWhileAlarmed(context, kind);
+export function* applyInSlices(context: ApplyContext, kind: SlicedKind): Sliced<unknown> {
+  rejectIfAlarmed(context, kind);
   switch (kind.$case) {
     case 'range':
       return yield* applyRange(context, kind.value);
@@ -83,12 +80,12 @@ export function* applyInSlices(context: ApplyContext, kind: LongKind): Sliced<un
 }
 
 /**
- * Applies one request completely in this turn and returns its response. Throws a ConfetdError if the state doesn't
- * allow the request; then nothing has changed. After any other exception the state can't be trusted any more.
+ * Applies one request synchronously and returns its response. Throws a ConfetdError if the state doesn't allow the
+ * request; then nothing has changed. After any other exception the state can't be trusted any more.
  */
 export function applyRequest(context: ApplyContext, kind: RequestKind): unknown {
   if (isSliced(kind)) return runToCompletion(applyInSlices(context, kind));
-  refuseWhileAlarmed(context, kind);
+  rejectIfAlarmed(context, kind);
   switch (kind.$case) {
     case 'put':
       return applyPut(context, kind.value);
@@ -108,7 +105,7 @@ export function applyRequest(context: ApplyContext, kind: RequestKind): unknown 
     case 'downgrade':
       return applyDowngrade(context, kind.value);
     default:
-      // Written by a newer member. Skipping it would let this member's state diverge from the others'.
+      // A newer member wrote this request. Skipping it would let this member's state diverge from the others'.
       throw new AssertionError(
         'the log holds a request that this version does not know: upgrade this member',
       );
@@ -127,10 +124,10 @@ function applyCompaction({ txn }: ApplyContext, { revision }: CompactionRequest)
 }
 
 /** NOSPACE blocks everything that may grow the state, CORRUPT everything that reads or writes keys (as in etcd). */
-function refuseWhileAlarmed({ alarms }: ApplyContext, kind: RequestKind): void {
+function rejectIfAlarmed({ alarms }: ApplyContext, kind: RequestKind): void {
   if (alarms.raised.length === 0) return;
-  const kv = ['put', 'range', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke', 'v2'];
-  if (alarms.isRaised(AlarmType.Corrupt) && kv.includes(kind.$case)) throw etcdError('corrupt');
+  const keyRequests = ['put', 'range', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke', 'v2'];
+  if (alarms.isRaised(AlarmType.Corrupt) && keyRequests.includes(kind.$case)) throw etcdError('corrupt');
   if (alarms.isRaised(AlarmType.Nospace) && mayGrow(kind)) throw etcdError('noSpace');
 }
 
@@ -143,24 +140,25 @@ export function mayGrow(kind: RequestKind): boolean {
 
 /** Whether any branch of a transaction puts. */
 function mayPut({ success, failure }: TxnRequest): boolean {
-  return success.some(puts) || failure.some(puts);
+  return success.some(isPut) || failure.some(isPut);
 }
 
-function puts({ request }: RequestOp): boolean {
+function isPut({ request }: RequestOp): boolean {
   return request?.$case === 'requestTxn' ? mayPut(request.value) : request?.$case === 'requestPut';
 }
 
-function applyMemberAttributes(context: ApplyContext, attributes: MemberAttributes): undefined {
-  const rows = context.txn.table('members');
-  const member = getMember(rows, attributes.member);
-  // If the member was removed in the meantime, it stays removed.
-  if (member !== undefined) {
-    putMember(rows, { ...member, name: attributes.name, clientUrls: attributes.clientUrls });
-  }
-  return undefined;
+/** The proposer has already chosen the ID, if the client didn't, and raised the TTL to its minimum. */
+function applyLeaseGrant(context: ApplyContext, request: rpc.LeaseGrantRequest): rpc.LeaseGrantResponse {
+  context.lessor.grant(context.txn, request.ID, request.TTL);
+  return { header: revisionHeader(context.txn.revision), ID: request.ID, TTL: request.TTL, error: '' };
 }
 
-function applyClusterVersion(context: ApplyContext, { version }: ClusterVersion): undefined {
-  context.txn.table('meta').put(CLUSTER_VERSION_ROW, Buffer.from(version));
-  return undefined;
+/** Deletes the lease and its keys, in sorted order and in one revision. */
+function* applyLeaseRevoke(
+  context: ApplyContext,
+  request: rpc.LeaseRevokeRequest,
+): Sliced<rpc.LeaseRevokeResponse> {
+  if (isTtlLease(request.ID)) yield* expireNode(context, request.ID);
+  else yield* context.lessor.revoke(context.txn, request.ID);
+  return { header: revisionHeader(context.txn.revision) };
 }

@@ -3,14 +3,14 @@ import type { Lessor } from '../../lease/index.js';
 import type { ReadView, Store, WriteTxn } from '../../mvcc/index.js';
 import type { Alarms } from './alarms.js';
 
-/** What reads of the state need: an open transaction, or, when nothing will be written, the store at one revision. */
+/** The context of a read: an open transaction or, when nothing will be written, the store at one revision. */
 export interface ReadContext {
   readonly txn: ReadView;
 }
 
 /**
- * What applying an entry may see: the replicated state and nothing else. No clock, no randomness, no local flag, so
- * that the same log leads to the same state and the same errors on every member.
+ * The context in which an entry is applied: the replicated state and nothing else. There is no clock, no randomness and
+ * no local flag, so the same log leads to the same state and the same errors on every member.
  */
 export interface ApplyContext {
   readonly store: Store;

@@ -1,9 +1,13 @@
-import type { SliceBudget, Sliced } from '../../../lib/index.js';
-import { toByteString, toBytes } from '../../../lib/index.js';
+import { type SliceBudget, type Sliced, toByteString, toBytes } from '../../../lib/index.js';
 import type { KeyValue as RpcKeyValue } from '../../../proto/generated/etcd_kv.js';
 import * as rpc from '../../../proto/generated/etcd_rpc.js';
-import type { KeyValue, RangeQuery, RangeResult, SortTarget } from '../../mvcc/index.js';
-import { clientLease } from '../../mvcc/index.js';
+import {
+  clientLease,
+  type KeyValue,
+  type RangeQuery,
+  type RangeResult,
+  type SortTarget,
+} from '../../mvcc/index.js';
 
 /** Cost of converting one key-value pair, in rows. */
 const CONVERTED_ROWS = 0.25;
@@ -35,7 +39,7 @@ const TARGETS: Record<rpc.RangeRequest_SortTarget, SortTarget> = {
 };
 
 /**
- * Converts a client's range request to a store query. The API has already refused enum values that etcd doesn't know.
+ * Converts a client's range request to a store query. The API has already rejected enum values that etcd doesn't know.
  */
 export function toRangeQuery(request: rpc.RangeRequest): RangeQuery {
   return {
@@ -54,7 +58,7 @@ export function toRangeQuery(request: rpc.RangeRequest): RangeQuery {
   };
 }
 
-/** A header with only the revision: the API adds the IDs of the cluster and the member. */
+/** A header with only the revision: `ResponseHeaders` adds the member's own fields. */
 export function revisionHeader(revision: number): rpc.ResponseHeader {
   return { clusterId: 0n, memberId: 0n, revision, raftTerm: 0 };
 }

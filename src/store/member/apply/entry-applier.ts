@@ -1,5 +1,5 @@
-import type { Sliced } from '../../../lib/index.js';
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, type Sliced } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import {
   MemberChange,
   type Request,
@@ -7,66 +7,75 @@ import {
   type RequestId,
 } from '../../../proto/generated/member.js';
 import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/generated/raft.js';
+import type { AuthState } from '../../auth/index.js';
 import { listMembers } from '../../cluster/index.js';
-import type { Origin, WriteTxn } from '../../mvcc/index.js';
-import { CONF_STATE_ROW, isTtlLease } from '../../mvcc/index.js';
-import { requestedAction } from '../../v2/index.js';
-import type { Core } from '../core.js';
+import type { Lessor } from '../../lease/index.js';
+import { CONF_STATE_ROW, isTtlLease, type Origin, type Store, type WriteTxn } from '../../mvcc/index.js';
+import type { RawNode } from '../../raft/index.js';
+import { requestedAction, type V2Stats } from '../../v2/index.js';
 import { decodeRequest, type RequestKind } from '../log/entry-codec.js';
-import { applyInSlices, applyRequest, type LongKind, mayBeLong } from './apply.js';
+import type { Alarms } from './alarms.js';
+import { applyInSlices, applyRequest, mayBeLong, type SlicedKind } from './apply.js';
 import type { ApplyContext } from './context.js';
 import { applyMemberChange } from './membership.js';
-import type { AppliedPermissions } from './permissions.js';
+import type { ApplyAuthorizer } from './permissions.js';
 
-export interface EntryApplierParts extends Core {
-  readonly permissions: AppliedPermissions;
-}
-
-/** The outcome of an entry, for the member that proposed it. */
-export interface Applied {
-  /** ID of the request; undefined if the entry held none. */
+/** The result of an entry, for the member that proposed it. */
+export interface ApplyResult {
+  /** ID of the request; undefined if the entry contains none. */
   readonly id: RequestId | undefined;
-  readonly response?: unknown;
-  readonly refused?: ConfetdError;
+  readonly response?: unknown /** Set instead of `response` if the request was rejected. */;
+  readonly error?: ConfetdError;
   /** The list of members may have changed. */
   readonly membersChanged?: boolean;
-  /** Who asked for that change. */
+  /** Who requested that change. */
   readonly requester?: Requester | undefined;
 }
 
-const NO_REQUEST: Applied = { id: undefined };
+const NO_REQUEST: ApplyResult = { id: undefined };
 
-/** Any other exception is a defect, here or in the log: the entry must not count as applied. */
-function refusalOf(error: unknown): ConfetdError {
+/** Rethrows anything but a ConfetdError: that is a bug, here or in the log, and the entry must not count as applied. */
+function asRequestError(error: unknown): ConfetdError {
   if (!(error instanceof ConfetdError)) throw error;
   return error;
 }
 
-/** Undefined for entries of versions that didn't record it. */
-function originOf({ id, origin }: Request): Origin | undefined {
+/** Returns undefined if the request doesn't record its origin. */
+function toOrigin({ id, origin }: Request): Origin | undefined {
   if (id === undefined || origin === undefined) return undefined;
   const { timeMs, user, certificate, byMember } = origin;
   return { timeMs, user, certificate, member: id.member, byMember };
 }
 
+export interface EntryApplierDeps {
+  readonly clock: Pick<Clock, 'yield'>;
+  readonly raft: Pick<RawNode, 'applyConfChange'>;
+  readonly store: Store;
+  readonly lessor: Lessor;
+  readonly alarms: Alarms;
+  readonly auth: AuthState;
+  readonly authorizer: Pick<ApplyAuthorizer, 'authorize'>;
+  readonly v2Stats: Pick<V2Stats, 'record'>;
+}
+
 /** Applies committed entries to the state, one after another. */
 export class EntryApplier {
-  readonly #parts: EntryApplierParts;
+  readonly #deps: EntryApplierDeps;
 
-  constructor(parts: EntryApplierParts) {
-    this.#parts = parts;
+  constructor(deps: EntryApplierDeps) {
+    this.#deps = deps;
   }
 
   /**
-   * Applies one entry. A long entry continues in further turns, and no other may be applied until the promise resolves;
-   * it resolves to undefined if the entry was abandoned because the state was closed or replaced. If this throws or
-   * rejects, the state can't be trusted and the member must halt. An error that only concerns the request is part of
-   * the result.
+   * Applies one entry. A long entry continues in later iterations of the event loop, and no other may be applied until
+   * the promise resolves; it resolves to undefined if the entry was abandoned because the state was closed or replaced.
+   * If this throws or rejects, the state can't be trusted and the member must halt. An error that only concerns the
+   * request is part of the result.
    */
-  apply(entry: Entry): Applied | Promise<Applied | undefined> {
+  apply(entry: Entry): ApplyResult | Promise<ApplyResult | undefined> {
     if (entry.type === EntryType.CONF_CHANGE) return this.#applyConfChange(entry);
     if (entry.data.length === 0) {
-      this.#parts.store.skip(entry.index, entry.term);
+      this.#deps.store.skip(entry.index, entry.term);
       return NO_REQUEST;
     }
     const request = decodeRequest(entry.data);
@@ -78,91 +87,95 @@ export class EntryApplier {
         `entry ${entry.index} of the log was written by a newer confetd, and this version can't apply it: start a newer one with the same data directory`,
       );
     }
-    const refused = this.#refusal(kind, request.origin);
-    if (refused !== undefined) {
-      this.#parts.store.skip(entry.index, entry.term);
-      return { id: request.id, refused };
+    const error = this.#authorize(kind, request.origin);
+    if (error !== undefined) {
+      this.#deps.store.skip(entry.index, entry.term);
+      return { id: request.id, error };
     }
     return mayBeLong(kind) ? this.#applyLong(entry, request, kind) : this.#applyRequest(entry, request, kind);
   }
 
-  #refusal(kind: RequestKind, origin: Request['origin']): ConfetdError | undefined {
+  #authorize(kind: RequestKind, origin: Request['origin']): ConfetdError | undefined {
     try {
-      this.#parts.permissions.confirm(kind, origin);
+      this.#deps.authorizer.authorize(kind, origin);
       return undefined;
     } catch (error) {
-      return refusalOf(error);
+      return asRequestError(error);
     }
   }
 
-  #applyRequest(entry: Entry, request: Request, kind: RequestKind): Applied {
+  #applyRequest(entry: Entry, request: Request, kind: RequestKind): ApplyResult {
     const { id } = request;
-    const txn = this.#parts.store.begin(originOf(request));
-    let applied: Applied;
+    const txn = this.#deps.store.begin(toOrigin(request));
+    let result: ApplyResult;
     try {
-      applied = { id, response: applyRequest(this.#context(txn, entry), kind) };
+      result = { id, response: applyRequest(this.#context(txn, entry), kind) };
     } catch (error) {
-      applied = { id, refused: refusalOf(error) };
+      result = { id, error: asRequestError(error) };
     }
     txn.end(entry.index, entry.term);
-    if (kind.$case === 'auth') this.#parts.auth.load();
-    return applied;
+    if (kind.$case === 'auth') this.#deps.auth.load();
+    return result;
   }
 
   #context(txn: WriteTxn, { index }: Entry): ApplyContext {
-    const { store, lessor, alarms, auth } = this.#parts;
+    const { store, lessor, alarms, auth } = this.#deps;
     return { store, lessor, alarms, auth, txn, index };
   }
 
-  #applyLong(entry: Entry, request: Request, kind: LongKind): Applied | Promise<Applied | undefined> {
-    const txn = this.#parts.store.beginSliced(originOf(request));
+  #applyLong(
+    entry: Entry,
+    request: Request,
+    kind: SlicedKind,
+  ): ApplyResult | Promise<ApplyResult | undefined> {
+    const txn = this.#deps.store.beginSliced(toOrigin(request));
     const slices = this.#slices(txn, entry, request.id, kind);
     const first = slices.next();
-    return first.done === true ? first.value : this.#goOn(txn, slices);
+    return first.done === true ? first.value : this.#applyRemainingSlices(txn, slices);
   }
 
-  async #goOn(txn: WriteTxn, slices: Sliced<Applied>): Promise<Applied | undefined> {
+  async #applyRemainingSlices(txn: WriteTxn, slices: Sliced<ApplyResult>): Promise<ApplyResult | undefined> {
     for (;;) {
-      await this.#parts.clock.yield();
+      await this.#deps.clock.yield();
       if (txn.isAbandoned) return undefined;
       const next = slices.next();
       if (next.done === true) return next.value;
     }
   }
 
-  *#slices(txn: WriteTxn, entry: Entry, id: RequestId | undefined, kind: LongKind): Sliced<Applied> {
-    let applied: Applied;
+  *#slices(txn: WriteTxn, entry: Entry, id: RequestId | undefined, kind: SlicedKind): Sliced<ApplyResult> {
+    let result: ApplyResult;
     try {
-      applied = { id, response: yield* applyInSlices(this.#context(txn, entry), kind) };
+      result = { id, response: yield* applyInSlices(this.#context(txn, entry), kind) };
     } catch (error) {
-      applied = { id, refused: refusalOf(error) };
+      result = { id, error: asRequestError(error) };
     }
-    this.#countV2(kind, applied.refused === undefined);
+    this.#countV2(kind, result.error === undefined);
     yield* txn.writeEventRows();
     txn.end(entry.index, entry.term);
-    if (kind.$case === 'auth') this.#parts.auth.load();
-    return applied;
+    if (kind.$case === 'auth') this.#deps.auth.load();
+    return result;
   }
 
-  #countV2(kind: LongKind, succeeded: boolean): void {
-    const { v2Counts } = this.#parts;
-    if (kind.$case === 'v2') v2Counts.record(requestedAction(kind.value), succeeded);
-    else if (kind.$case === 'leaseRevoke' && isTtlLease(kind.value.ID)) v2Counts.record('expire', succeeded);
+  #countV2(kind: SlicedKind, succeeded: boolean): void {
+    const { v2Stats } = this.#deps;
+    if (kind.$case === 'v2') v2Stats.record(requestedAction(kind.value), succeeded);
+    else if (kind.$case === 'leaseRevoke' && isTtlLease(kind.value.ID)) v2Stats.record('expire', succeeded);
   }
 
-  #applyConfChange(entry: Entry): Applied {
-    const { store, raft } = this.#parts;
+  #applyConfChange(entry: Entry): ApplyResult {
+    const { store, raft } = this.#deps;
     const change = ConfChange.decode(entry.data);
     const txn = store.begin();
-    const { accepted, member, refused } = applyMemberChange(txn, change);
-    // Raft must see a refused change too, as one that changes nothing.
+    const { accepted, member, error } = applyMemberChange(txn, change);
+    // Raft must see a rejected change too, as a no-op.
     const confState = raft.applyConfChange(accepted);
     txn.table('meta').put(CONF_STATE_ROW, ConfState.encode(confState).finish());
     const members = listMembers(txn.table('members'));
     txn.end(entry.index, entry.term);
     const { id, requester } = MemberChange.decode(change.context);
-    return refused === undefined
+    return error === undefined
       ? { id, response: { member, members }, membersChanged: true, requester }
-      : { id, refused, membersChanged: true };
+      : { id, error, membersChanged: true };
   }
 }

@@ -1,5 +1,4 @@
-import type { Sliced } from '../../../lib/index.js';
-import { etcdError, toByteString } from '../../../lib/index.js';
+import { etcdError, type Sliced, toByteString } from '../../../lib/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { checkKey } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
@@ -13,9 +12,9 @@ import {
 } from './convert.js';
 
 /**
- * Refuses a put in a transaction that the state doesn't allow. All puts are checked before the first one takes effect.
- * If both the key and the lease are missing, this reports the key, and a put outside a transaction the lease; so does
- * etcd.
+ * Throws if the state doesn't allow a put in a transaction. All puts are checked before the first one takes effect. If
+ * both the key and the lease are missing, this reports the key, whereas a put outside a transaction reports the lease;
+ * so does etcd.
  */
 export function checkPut(context: ApplyContext, request: rpc.PutRequest): void {
   checkKey(toByteString(request.key));

@@ -1,6 +1,5 @@
-import type { ConfetdError } from '../../../lib/index.js';
-import { assert } from '../../../lib/index.js';
-import { MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
+import { assert, type ConfetdError } from '../../../lib/index.js';
+import { type MemberAttributes, MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
 import type { ConfChange } from '../../../proto/generated/raft.js';
 import {
   getMember,
@@ -13,21 +12,19 @@ import {
   removeMember,
 } from '../../cluster/index.js';
 import type { ModuleTable, RowAccess } from '../../mvcc/index.js';
+import type { ApplyContext } from './context.js';
 
-/** The outcome of a membership change. */
 export interface AppliedMemberChange {
-  /**
-   * The change that raft must apply: the one requested, or one of member 0, which changes nothing, if it is refused.
-   */
+  /** The change that raft must apply: the requested one or, if that is rejected, a no-op (a change of member 0). */
   readonly accepted: ConfChange;
   /** The member after the change, or as it was when it was removed. */
   readonly member: Member | undefined;
-  readonly refused: ConfetdError | undefined;
+  readonly error: ConfetdError | undefined;
 }
 
 /**
- * Applies a change to the member tables. It repeats the leader's checks, because the leader looked at an older state
- * and another change may have been applied since.
+ * Applies a change to the member tables. It repeats the leader's checks, because the leader checked an older state and
+ * another change may have been applied since.
  */
 export function applyMemberChange(
   txn: { table(name: ModuleTable): RowAccess },
@@ -35,32 +32,43 @@ export function applyMemberChange(
 ): AppliedMemberChange {
   const members = txn.table('members');
   const removed = txn.table('removedMembers');
-  const wanted = MemberChange.decode(change.context);
-  const refused = memberChangeError(
+  const requested = MemberChange.decode(change.context);
+  const error = memberChangeError(
     { members: listMembers(members), isRemoved: (id) => isRemoved(removed, id) },
-    wanted,
+    requested,
   );
-  if (refused !== undefined || wanted.member === undefined) {
-    return { accepted: { ...change, nodeId: 0n }, member: undefined, refused };
+  if (error !== undefined || requested.member === undefined) {
+    return { accepted: { ...change, nodeId: 0n }, member: undefined, error };
   }
-  const { kind, member } = wanted;
+  const { kind, member } = requested;
   assert(
     member.id === change.nodeId,
     'a membership change names different members to raft and to the member table',
   );
   if (kind === MemberChange_Kind.REMOVE) {
-    const gone = getMember(members, member.id);
+    const removedMember = getMember(members, member.id);
     removeMember(members, member.id);
     putRemovedMember(removed, member.id);
-    return { accepted: change, member: gone, refused };
+    return { accepted: change, member: removedMember, error };
   }
-  const now = changed(getMember(members, member.id) ?? member, wanted.kind, member);
-  putMember(members, now);
-  return { accepted: change, member: now, refused };
+  const updated = withChange(getMember(members, member.id) ?? member, requested.kind, member);
+  putMember(members, updated);
+  return { accepted: change, member: updated, error };
 }
 
-function changed(known: Member, kind: MemberChange_Kind, wanted: Member): Member {
-  if (kind === MemberChange_Kind.UPDATE) return { ...known, peerUrls: wanted.peerUrls };
-  if (kind === MemberChange_Kind.PROMOTE) return { ...known, isLearner: false };
-  return wanted;
+function withChange(existing: Member, kind: MemberChange_Kind, requested: Member): Member {
+  if (kind === MemberChange_Kind.UPDATE) return { ...existing, peerUrls: requested.peerUrls };
+  if (kind === MemberChange_Kind.PROMOTE) return { ...existing, isLearner: false };
+  return requested;
+}
+
+/** Records the name and the client URLs that a member publishes when it starts. */
+export function applyMemberAttributes(context: ApplyContext, attributes: MemberAttributes): undefined {
+  const rows = context.txn.table('members');
+  const member = getMember(rows, attributes.member);
+  // If the member was removed in the meantime, it stays removed.
+  if (member !== undefined) {
+    putMember(rows, { ...member, name: attributes.name, clientUrls: attributes.clientUrls });
+  }
+  return undefined;
 }

@@ -16,10 +16,11 @@ type Permissions = {
 };
 
 /**
- * Judges requests again when they are applied: users and roles may have changed since the API admitted them, and so may
- * the keys of their leases. Depends only on the replicated state, so all members agree.
+ * Authorizes requests again when they are applied, like etcd's auth applier: users and roles may have changed since the
+ * API admitted a request, and so may the keys of its leases. Depends only on the replicated state, so all members
+ * agree.
  */
-export class AppliedPermissions {
+export class ApplyAuthorizer {
   readonly #rules: AuthRules;
   readonly #permissions: Permissions;
 
@@ -44,16 +45,16 @@ export class AppliedPermissions {
   }
 
   /** Throws etcd's error if the request isn't permitted any more. */
-  confirm(kind: RequestKind, author: Author = ANONYMOUS): void {
+  authorize(kind: RequestKind, author: Author = ANONYMOUS): void {
     if (!this.#rules.isEnabled || author.byMember) return;
     const permission = this.#permissions[kind.$case] as AccessPolicy<RequestKind['value']>;
-    if (hasLease(kind)) requirePermission(this.#rules, author.user, permission, kind.value);
+    if (dependsOnLeases(kind)) requirePermission(this.#rules, author.user, permission, kind.value);
     else recheckPermission(this.#rules, author, permission, kind.value);
   }
 }
 
 /** Whether the keys that a request touches depend on the state. */
-function hasLease(kind: RequestKind): boolean {
+function dependsOnLeases(kind: RequestKind): boolean {
   if (kind.$case === 'put') return kind.value.lease !== 0n;
   return kind.$case === 'leaseRevoke' || kind.$case === 'txn';
 }

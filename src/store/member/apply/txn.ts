@@ -1,35 +1,35 @@
-import type { Sliced } from '../../../lib/index.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import { comparesHold } from './compare.js';
+import { type Sliced, toByteString } from '../../../lib/index.js';
+import * as rpc from '../../../proto/generated/etcd_rpc.js';
+import { clientLease, type KeyValue, rangeQuery } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
 import { revisionHeader } from './convert.js';
 import { applyDelete, applyDeleteRange, applyGet, applyPut, applyRange, checkPut } from './kv.js';
 
 /** A transaction with its branches chosen, including those of nested transactions. */
-interface Chosen {
+interface TxnPath {
   readonly succeeded: boolean;
   readonly operations: readonly rpc.RequestOp[];
   /** For each operation; undefined unless it is a transaction. */
-  readonly nested: readonly (Chosen | undefined)[];
+  readonly nested: readonly (TxnPath | undefined)[];
 }
 
 /**
  * Applies a transaction: first all comparisons, including nested ones, then all checks, then the operations. So a
- * refused transaction has no effect.
+ * rejected transaction has no effect.
  */
 export function* applyTxn(context: ApplyContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
-  const chosen = yield* choose(context, request);
-  check(context, chosen);
-  const { succeeded, responses } = yield* respond(chosen, context, context);
+  const path = yield* choosePath(context, request);
+  checkPath(context, path);
+  const { succeeded, responses } = yield* execute(path, context, context);
   return { header: revisionHeader(context.txn.revision), succeeded, responses };
 }
 
-function* choose(context: ReadContext, request: rpc.TxnRequest): Sliced<Chosen> {
-  const succeeded = yield* comparesHold(context, request.compare);
+function* choosePath(context: ReadContext, request: rpc.TxnRequest): Sliced<TxnPath> {
+  const succeeded = yield* evaluateCompares(context, request.compare);
   const operations = succeeded ? request.success : request.failure;
-  const nested: (Chosen | undefined)[] = [];
+  const nested: (TxnPath | undefined)[] = [];
   for (const { request } of operations)
-    nested.push(request?.$case === 'requestTxn' ? yield* choose(context, request.value) : undefined);
+    nested.push(request?.$case === 'requestTxn' ? yield* choosePath(context, request.value) : undefined);
   return { succeeded, operations, nested };
 }
 
@@ -37,10 +37,10 @@ function* choose(context: ReadContext, request: rpc.TxnRequest): Sliced<Chosen> 
  * Checks in order, as etcd 3.6 does, so that the client gets the first error. (etcd 3.4 checks all puts before the
  * ranges.)
  */
-function check(context: ApplyContext, { operations, nested }: Chosen): void {
+function checkPath(context: ApplyContext, { operations, nested }: TxnPath): void {
   for (const [position, { request }] of operations.entries()) {
     const inner = nested[position];
-    if (inner !== undefined) check(context, inner);
+    if (inner !== undefined) checkPath(context, inner);
     if (request?.$case === 'requestPut') checkPut(context, request.value);
     // Ranges check their revision when they run, but a put may have taken effect by then.
     if (request?.$case === 'requestRange') context.store.checkRevision(request.value.revision);
@@ -48,50 +48,50 @@ function check(context: ApplyContext, { operations, nested }: Chosen): void {
 }
 
 /** Runs the chosen branches and returns their responses, in order. A read-only transaction has no `writes`. */
-function* respond(chosen: Chosen, reads: ReadContext, writes?: ApplyContext): Sliced<rpc.TxnResponse> {
+function* execute(path: TxnPath, reads: ReadContext, writes?: ApplyContext): Sliced<rpc.TxnResponse> {
   const responses: rpc.ResponseOp[] = [];
-  for (const operation of chosen.operations) {
+  for (const operation of path.operations) {
     const { request } = operation;
-    const nested = chosen.nested[responses.length];
+    const nested = path.nested[responses.length];
     let response: rpc.ResponseOp['response'];
     if (nested !== undefined) {
-      response = { $case: 'responseTxn', value: yield* respond(nested, reads, writes) };
+      response = { $case: 'responseTxn', value: yield* execute(nested, reads, writes) };
     } else if (request?.$case === 'requestRange') {
-      const value = isOfRange(operation)
+      const value = spansRange(operation)
         ? yield* applyRange(reads, request.value)
         : applyGet(reads, request.value);
       response = { $case: 'responseRange', value };
     } else if (request?.$case === 'requestPut' && writes !== undefined) {
       response = { $case: 'responsePut', value: applyPut(writes, request.value) };
     } else if (request?.$case === 'requestDeleteRange' && writes !== undefined) {
-      const value = isOfRange(operation)
+      const value = spansRange(operation)
         ? yield* applyDeleteRange(writes, request.value)
         : applyDelete(writes, request.value);
       response = { $case: 'responseDeleteRange', value };
     }
     responses.push({ response });
   }
-  return { header: revisionHeader(0), succeeded: chosen.succeeded, responses };
+  return { header: revisionHeader(0), succeeded: path.succeeded, responses };
 }
 
 /** Runs a read-only transaction, without an entry in the log. Throws like its ranges. */
 export function* readTxn(context: ReadContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
-  const { succeeded, responses } = yield* respond(yield* choose(context, request), context);
+  const { succeeded, responses } = yield* execute(yield* choosePath(context, request), context);
   return { header: revisionHeader(context.txn.revision), succeeded, responses };
 }
 
 /** Whether any part of a transaction concerns more than single keys, so that it may take long. */
 export function hasRanges({ compare, success, failure }: rpc.TxnRequest): boolean {
   if (compare.some(({ rangeEnd }) => rangeEnd.length > 0)) return true;
-  return success.some(isOfRange) || failure.some(isOfRange);
+  return success.some(spansRange) || failure.some(spansRange);
 }
 
-function isOfRange({ request }: rpc.RequestOp): boolean {
+function spansRange({ request }: rpc.RequestOp): boolean {
   if (request === undefined || request.$case === 'requestPut') return false;
   return request.$case === 'requestTxn' ? hasRanges(request.value) : request.value.rangeEnd.length > 0;
 }
 
-/** Whether a read-only transaction may be answered from local state, without asking the quorum. */
+/** Whether a read-only transaction may be served from the local state, without a read index. */
 export function isSerializable(request: rpc.TxnRequest): boolean {
   return [...request.success, ...request.failure].every(({ request: operation }) => {
     if (operation?.$case === 'requestRange') return operation.value.serializable;
@@ -105,4 +105,70 @@ export function isReadOnly(request: rpc.TxnRequest): boolean {
     if (operation === undefined || operation.$case === 'requestRange') return true;
     return operation.$case === 'requestTxn' && isReadOnly(operation.value);
   });
+}
+
+/** Whether all comparisons of a transaction succeed. A comparison over a range must succeed for every key in it. */
+export function* evaluateCompares(context: ReadContext, compares: readonly rpc.Compare[]): Sliced<boolean> {
+  for (const compare of compares) {
+    const succeeded =
+      compare.rangeEnd.length === 0
+        ? compareKeyValue(compare, context.txn.get(toByteString(compare.key)))
+        : yield* compareRange(context, compare);
+    if (!succeeded) return false;
+  }
+  return true;
+}
+
+function* compareRange(context: ReadContext, compare: rpc.Compare): Sliced<boolean> {
+  const range = { key: toByteString(compare.key), end: toByteString(compare.rangeEnd) };
+  const keysOnly = compare.target !== rpc.Compare_CompareTarget.Value;
+  const { kvs } = yield* context.txn.range(rangeQuery(range, { keysOnly }));
+  // etcd treats an empty range like a missing key.
+  return kvs.length === 0
+    ? compareKeyValue(compare, undefined)
+    : kvs.every((kv) => compareKeyValue(compare, kv));
+}
+
+function compareKeyValue(compare: rpc.Compare, kv: KeyValue | undefined): boolean {
+  const difference = compareTarget(compare, kv);
+  if (difference === undefined) return false;
+  switch (compare.result) {
+    case rpc.Compare_CompareResult.Equal:
+      return difference === 0;
+    case rpc.Compare_CompareResult.NotEqual:
+      return difference !== 0;
+    case rpc.Compare_CompareResult.Greater:
+      return difference > 0;
+    case rpc.Compare_CompareResult.Less:
+      return difference < 0;
+    default:
+      return true;
+  }
+}
+
+/**
+ * Returns the actual value minus the expected one, of which only the sign matters. Returns undefined if every
+ * comparison fails, as for the value of a missing key.
+ */
+function compareTarget(compare: rpc.Compare, kv: KeyValue | undefined): number | undefined {
+  const union = compare.targetUnion;
+  switch (compare.target) {
+    case rpc.Compare_CompareTarget.Value: {
+      if (kv === undefined) return undefined;
+      return kv.value.compare(union?.$case === 'value' ? union.value : Buffer.alloc(0));
+    }
+    case rpc.Compare_CompareTarget.Version:
+      return (kv?.version ?? 0) - (union?.$case === 'version' ? union.value : 0);
+    case rpc.Compare_CompareTarget.Create:
+      return (kv?.createRevision ?? 0) - (union?.$case === 'createRevision' ? union.value : 0);
+    case rpc.Compare_CompareTarget.Mod:
+      return (kv?.modRevision ?? 0) - (union?.$case === 'modRevision' ? union.value : 0);
+    case rpc.Compare_CompareTarget.Lease: {
+      const expected = union?.$case === 'lease' ? union.value : 0n;
+      const actual = clientLease(kv?.lease ?? 0n);
+      return actual < expected ? -1 : actual > expected ? 1 : 0;
+    }
+    default:
+      return 0;
+  }
 }

@@ -1,14 +1,17 @@
 import type { Requester } from '../../../proto/generated/member.js';
 import type { SoftState } from '../../raft/index.js';
 
-/** Events that the parts of a member that act on their own listen to. */
-export type News =
-  | { readonly is: 'leader'; readonly state: SoftState }
+/** An event that the raft loop emits to the member's background tasks. */
+export type MemberEvent =
+  /** The leader, or this member's role, has changed. */
+  | { readonly type: 'leader'; readonly state: SoftState }
   /** The members of the cluster may have changed, or have become known. */
-  | { readonly is: 'members'; readonly requester?: Requester | undefined }
-  | { readonly is: 'tick'; readonly nowMs: number };
+  | { readonly type: 'members'; readonly requester?: Requester | undefined }
+  /** Emitted once per heartbeat interval. `nowMs` is the monotonic time. */
+  | { readonly type: 'tick'; readonly nowMs: number };
 
-/** Something that a member does on its own. */
-export interface Duty {
-  hear(news: News): void;
+/** Work that a member does without a request from a client, driven by the raft loop's events. */
+export interface BackgroundTask {
+  /** Called synchronously by the raft loop. An exception halts the member. */
+  onEvent(event: MemberEvent): void;
 }

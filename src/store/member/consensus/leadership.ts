@@ -1,50 +1,58 @@
 import { etcdError } from '../../../lib/index.js';
-import { sleep } from '../../../lib/io/index.js';
-import type { Core } from '../core.js';
+import { type Clock, sleep } from '../../../lib/io/index.js';
+import type { RawNode } from '../../raft/index.js';
+import type { Transport } from '../../transport/index.js';
 import type { RaftLoop } from './raft-loop.js';
 
 /** How often the state of a transfer is checked. */
-const LOOK_AGAIN_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
-export interface LeadershipParts extends Core {
-  readonly loop: RaftLoop;
+export interface LeadershipDeps {
+  readonly self: bigint;
+  readonly options: { readonly electionMs: number };
+  readonly clock: Clock;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly loop: Pick<RaftLoop, 'isStopped' | 'withRaft'>;
+  readonly transport: Pick<Transport, 'activeSince'>;
 }
 
-/** Knows who leads, and transfers leadership (Raft thesis, section 3.10). */
+/** Reports whether this member is the leader, and transfers leadership (Raft thesis, section 3.10). */
 export class Leadership {
-  readonly #parts: LeadershipParts;
+  readonly #deps: LeadershipDeps;
 
-  constructor(parts: LeadershipParts) {
-    this.#parts = parts;
+  constructor(deps: LeadershipDeps) {
+    this.#deps = deps;
   }
 
-  get isOurs(): boolean {
-    return this.#parts.raft.status.leader === this.#parts.self;
+  get isLeader(): boolean {
+    return this.#deps.raft.status.leader === this.#deps.self;
   }
 
-  /** Throws `unavailable` unless this member leads. */
-  require(): void {
-    if (!this.isOurs) throw etcdError('leaderChanged');
+  /** @throws `unavailable` unless this member is the leader. */
+  requireLeader(): void {
+    if (!this.isLeader) throw etcdError('leaderChanged');
   }
 
   /**
-   * Resolves once `target` leads. Fails with `failed_precondition` if this member doesn't lead or `target` isn't
-   * another voter.
+   * Resolves once `target` is the leader.
+   *
+   * @throws `failed_precondition` if this member isn't the leader or `target` isn't a voter, and etcd's timeout error
+   * if the transfer doesn't complete.
    */
-  async moveTo(target: bigint): Promise<void> {
-    const { raft, loop, clock, options, self } = this.#parts;
-    if (!this.isOurs) throw etcdError('notLeader');
+  async transferTo(target: bigint): Promise<void> {
+    const { raft, loop, clock, options, self } = this.#deps;
+    if (!this.isLeader) throw etcdError('notLeader');
     if (target === self) return;
-    let began = false;
-    loop.tell(() => {
-      began = raft.transferLeadership(target);
+    let started = false;
+    loop.withRaft((node) => {
+      started = node.transferLeadership(target);
     });
-    if (!began) throw etcdError('badLeaderTransferee');
+    if (!started) throw etcdError('badLeaderTransferee');
     // Raft abandons a transfer after an election timeout; the target's election takes another round.
     const deadlineMs = clock.monotonicMs() + 2 * options.electionMs;
     while (raft.status.leader !== target) {
-      if (clock.monotonicMs() >= deadlineMs || loop.ended) throw etcdError('leaderTransferTimedOut');
-      await sleep(clock, LOOK_AGAIN_MS);
+      if (clock.monotonicMs() >= deadlineMs || loop.isStopped) throw etcdError('leaderTransferTimedOut');
+      await sleep(clock, POLL_INTERVAL_MS);
     }
   }
 
@@ -53,26 +61,26 @@ export class Leadership {
    * succeeded or timed out.
    */
   async stepDown(): Promise<void> {
-    const { raft, loop, clock, options, self } = this.#parts;
-    const target = this.#bestOther();
+    const { loop, clock, options, self } = this.#deps;
+    const target = this.#bestTransferee();
     if (target === undefined) return;
-    loop.tell(() => raft.transferLeadership(target));
+    loop.withRaft((node) => node.transferLeadership(target));
     const deadlineMs = clock.monotonicMs() + options.electionMs;
-    while (!loop.ended && this.#leader() === self && clock.monotonicMs() < deadlineMs) {
-      await sleep(clock, LOOK_AGAIN_MS);
+    while (!loop.isStopped && this.#leader() === self && clock.monotonicMs() < deadlineMs) {
+      await sleep(clock, POLL_INTERVAL_MS);
     }
-    // Wait until this member has heard who leads, so that it can tell its clients.
-    while (!loop.ended && this.#leader() === 0n && clock.monotonicMs() < deadlineMs) {
-      await sleep(clock, LOOK_AGAIN_MS);
+    // Wait until this member knows the new leader, so that it can report it to its clients.
+    while (!loop.isStopped && this.#leader() === 0n && clock.monotonicMs() < deadlineMs) {
+      await sleep(clock, POLL_INTERVAL_MS);
     }
   }
 
   #leader(): bigint {
-    return this.#parts.raft.status.leader;
+    return this.#deps.raft.status.leader;
   }
 
-  #bestOther(): bigint | undefined {
-    const { raft, self, transport } = this.#parts;
+  #bestTransferee(): bigint | undefined {
+    const { raft, self, transport } = this.#deps;
     let best: { id: bigint; match: number } | undefined;
     for (const { id, isLearner, match } of raft.status.progress) {
       if (id === self || isLearner || transport.activeSince(id) === undefined) continue;

@@ -1,27 +1,79 @@
-import type { ConfetdError } from '../../../lib/index.js';
-import { etcdError } from '../../../lib/index.js';
+import { assert, type ConfetdError, etcdError, type Thenable, unreachable } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RequestId } from '../../../proto/generated/member.js';
 import type { Author } from '../../auth/index.js';
+import type { ProposalRejection } from '../../raft/index.js';
 import { encodeRequest, type RequestKind } from '../log/entry-codec.js';
-import { Proposal } from './proposal.js';
 
 const NO_DATA = Buffer.alloc(0);
-const FIRST_PLACES = 256;
+const INITIAL_SLOTS = 256;
+
+/** The result of a proposal that isn't being awaited yet. */
+type ProposalResult = { readonly response: unknown } | { readonly error: ConfetdError };
 
 /**
- * Proposals on their way through the log. A proposal's ID contains this member, its boot counter and the sequence, so an
- * entry from an earlier run of this process never answers a request of this one.
+ * A request on its way through the log. It is also the thenable for its own result, so that a put allocates no promise.
+ * The type of the response depends on the request.
+ */
+export class Proposal implements Thenable<unknown> {
+  readonly sequence: number;
+  /** The encoded request. */
+  readonly data: Buffer;
+  /** The request is valid only in this term, because its leader decided on it; 0 if any leader may handle it. */
+  readonly requiredTerm: number;
+  readonly deadlineMs: number;
+  /** Term of the leader that received it; 0 while it waits for one. */
+  term = 0;
+  /** Whether it may be sent to another leader once it is certain that the first one has dropped it. */
+  isRetryable: boolean;
+  #onResolved: ((response: never) => void) | undefined = undefined;
+  #onRejected: ((error: ConfetdError) => void) | undefined = undefined;
+  #result: ProposalResult | undefined = undefined;
+
+  constructor(sequence: number, data: Buffer, requiredTerm: number, deadlineMs: number) {
+    this.sequence = sequence;
+    this.data = data;
+    this.requiredTerm = requiredTerm;
+    this.deadlineMs = deadlineMs;
+    this.isRetryable = requiredTerm === 0;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: proposals can be awaited.
+  then(onResolved: (response: never) => void, onRejected: (error: ConfetdError) => void): void {
+    assert(this.#onResolved === undefined, 'only one caller can wait for a proposal');
+    this.#onResolved = onResolved;
+    this.#onRejected = onRejected;
+    const result = this.#result;
+    if (result === undefined) return;
+    if ('error' in result) onRejected(result.error);
+    else onResolved(result.response as never);
+  }
+
+  /** Called when the proposal's entry has been applied. Either this or {@link reject} is called, once. */
+  resolve(response: unknown): void {
+    if (this.#onResolved === undefined) this.#result = { response };
+    else this.#onResolved(response as never);
+  }
+
+  reject(error: ConfetdError): void {
+    if (this.#onRejected === undefined) this.#result = { error };
+    else this.#onRejected(error);
+  }
+}
+
+/**
+ * This member's proposals that aren't applied yet. A proposal's ID contains this member, its boot counter and the
+ * sequence, so an entry from an earlier run of this process never resolves a request of this one.
  *
  * A proposal is sent to one leader, in one term. Terms never decrease along a log. So once an entry with a newer term
  * is applied here, proposals that were sent to older leaders and haven't been applied never will be. Only then are they
  * sent to the next leader.
  */
-export class Proposals {
+export class PendingProposals {
   readonly #origin: { readonly member: bigint; readonly boot: number };
   readonly #timeoutMs: number;
-  /** A ring: a proposal's place is its sequence modulo the length, which is a power of two. */
-  #waiting = Array.from<Proposal | undefined>({ length: FIRST_PLACES });
+  /** A ring buffer: a proposal's slot is its sequence modulo the length, which is a power of two. */
+  #slots = Array.from<Proposal | undefined>({ length: INITIAL_SLOTS });
   #size = 0;
   #queue: Proposal[] = [];
   #bytes = 0;
@@ -39,36 +91,36 @@ export class Proposals {
     return this.#size;
   }
 
-  /** Total size of the waiting requests, in bytes. */
+  /** Total size of the pending requests, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Number of requests that raft refused, that were lost with a leader, or that took too long. */
+  /** Number of requests that were rejected, were lost in a leader change, or timed out. */
   get failures(): number {
     return this.#failures;
   }
 
   /**
-   * Assigns an ID to a request and encodes it. The proposal has an outcome when its entry has been applied, or when the
-   * request has failed. `boundTo` as in {@link Proposal}.
+   * Assigns an ID to a request and encodes it. The proposal settles when its entry has been applied, or when the
+   * request has failed. See {@link Proposal.requiredTerm}.
    */
   register(
     kind: RequestKind,
     author: Author,
-    boundTo: number,
+    requiredTerm: number,
     clock: Pick<Clock, 'monotonicMs' | 'wallMs'>,
   ): Proposal {
     const sequence = this.#nextSequence();
     const data = encodeRequest(this.#idOf(sequence), kind, author, Math.floor(clock.wallMs()));
-    return this.#wait(new Proposal(sequence, data, boundTo, clock.monotonicMs() + this.#timeoutMs));
+    return this.#add(new Proposal(sequence, data, requiredTerm, clock.monotonicMs() + this.#timeoutMs));
   }
 
-  /** For a request that the caller encodes and passes to raft itself, in this term. It is never repeated. */
+  /** Registers a request that the caller encodes and passes to raft itself, in this term. It is never retried. */
   registerSent(term: number, nowMs: number): Proposal {
     const proposal = new Proposal(this.#nextSequence(), NO_DATA, term, nowMs + this.#timeoutMs);
     proposal.term = term;
-    return this.#wait(proposal);
+    return this.#add(proposal);
   }
 
   idOf({ sequence }: Proposal): RequestId {
@@ -80,50 +132,50 @@ export class Proposals {
     return { member, boot, sequence };
   }
 
-  /** Skips the places of proposals that have been waiting since the previous lap. */
+  /** Skips slots that are still occupied from the previous pass around the ring. */
   #nextSequence(): number {
-    if (this.#size * 2 > this.#waiting.length) this.#grow();
+    if (this.#size * 2 > this.#slots.length) this.#grow();
     do this.#sequence++;
-    while (this.#waiting[this.#place(this.#sequence)] !== undefined);
+    while (this.#slots[this.#slotOf(this.#sequence)] !== undefined);
     return this.#sequence;
   }
 
-  #place(sequence: number): number {
-    return sequence & (this.#waiting.length - 1);
+  #slotOf(sequence: number): number {
+    return sequence & (this.#slots.length - 1);
   }
 
   #grow(): void {
-    const waiting = [...this.#all()];
-    this.#waiting = Array.from({ length: this.#waiting.length * 2 });
-    for (const proposal of waiting) this.#waiting[this.#place(proposal.sequence)] = proposal;
+    const pending = [...this.#all()];
+    this.#slots = Array.from({ length: this.#slots.length * 2 });
+    for (const proposal of pending) this.#slots[this.#slotOf(proposal.sequence)] = proposal;
   }
 
-  #wait(proposal: Proposal): Proposal {
-    this.#waiting[this.#place(proposal.sequence)] = proposal;
+  #add(proposal: Proposal): Proposal {
+    this.#slots[this.#slotOf(proposal.sequence)] = proposal;
     this.#size++;
     this.#bytes += proposal.data.length;
     return proposal;
   }
 
-  /** All that wait now: oldest first, except for those from before the last lap. */
+  /** Yields all pending proposals: oldest first, except for those from an earlier pass around the ring. */
   *#all(): Generator<Proposal, void> {
-    const waiting = this.#waiting;
+    const slots = this.#slots;
     const first = this.#sequence + 1;
-    for (let at = 0; at < waiting.length; at++) {
-      const proposal = waiting[(first + at) & (waiting.length - 1)];
+    for (let at = 0; at < slots.length; at++) {
+      const proposal = slots[(first + at) & (slots.length - 1)];
       if (proposal !== undefined) yield proposal;
     }
   }
 
   /** Queues the proposal until a leader can receive it. */
-  queue(proposal: Proposal): void {
+  enqueue(proposal: Proposal): void {
     this.#queue.push(proposal);
   }
 
   /**
-   * Removes and returns all proposals that wait for a leader. The caller must send them or {@link putBack} the rest.
+   * Removes and returns all proposals that wait for a leader. The caller must send them or {@link requeue} the rest.
    */
-  takeQueued(): readonly Proposal[] {
+  dequeueAll(): readonly Proposal[] {
     if (this.#queue.length === 0) return this.#queue;
     const queued = this.#queue;
     this.#queue = [];
@@ -133,9 +185,9 @@ export class Proposals {
   /**
    * Puts proposals that no leader has received back at the head of the queue, except those that have failed meanwhile.
    */
-  putBack(proposals: readonly Proposal[]): void {
+  requeue(proposals: readonly Proposal[]): void {
     this.#queue = [...proposals, ...this.#queue].filter(
-      (proposal) => this.#waiting[this.#place(proposal.sequence)] === proposal,
+      (proposal) => this.#slots[this.#slotOf(proposal.sequence)] === proposal,
     );
   }
 
@@ -145,11 +197,11 @@ export class Proposals {
     this.#appliedTerm = term;
     for (const proposal of this.#all()) {
       if (proposal.term === 0 || proposal.term >= term) continue;
-      if (proposal.repeatable) {
+      if (proposal.isRetryable) {
         proposal.term = 0;
         this.#queue.push(proposal);
       } else {
-        this.refuse(proposal, etcdError('leaderChanged'));
+        this.fail(proposal, etcdError('leaderChanged'));
       }
     }
   }
@@ -158,32 +210,32 @@ export class Proposals {
    * Called when a snapshot replaces the state. It is unknown whether the snapshot includes the proposals sent up to
    * this term.
    */
-  stateReplaced(term: number): void {
+  snapshotInstalled(term: number): void {
     for (const proposal of this.#all()) {
-      if (proposal.term !== 0 && proposal.term <= term) proposal.repeatable = false;
+      if (proposal.term !== 0 && proposal.term <= term) proposal.isRetryable = false;
     }
   }
 
-  /** Removes and returns the proposal that an applied entry belongs to, if this process made it. */
-  take(id: RequestId | undefined): Proposal | undefined {
+  /** Removes and returns the proposal that an applied entry belongs to, if this process proposed it. */
+  remove(id: RequestId | undefined): Proposal | undefined {
     if (id === undefined || id.boot !== this.#origin.boot || id.member !== this.#origin.member)
       return undefined;
-    const proposal = this.#waiting[this.#place(id.sequence)];
-    return proposal?.sequence === id.sequence && this.#end(proposal) ? proposal : undefined;
+    const proposal = this.#slots[this.#slotOf(id.sequence)];
+    return proposal?.sequence === id.sequence && this.#delete(proposal) ? proposal : undefined;
   }
 
-  /** Called when the proposal was refused and can't be in the log. */
-  refuse(proposal: Proposal, error: ConfetdError): void {
-    if (!this.#end(proposal)) return;
+  /** Removes and rejects a proposal, and counts the failure. */
+  fail(proposal: Proposal, error: ConfetdError): void {
+    if (!this.#delete(proposal)) return;
     this.#failures++;
-    proposal.fail(error);
+    proposal.reject(error);
   }
 
-  /** Returns false if it had ended before. */
-  #end(proposal: Proposal): boolean {
-    const place = this.#place(proposal.sequence);
-    if (this.#waiting[place] !== proposal) return false;
-    this.#waiting[place] = undefined;
+  /** Returns false if the proposal was no longer pending. */
+  #delete(proposal: Proposal): boolean {
+    const slot = this.#slotOf(proposal.sequence);
+    if (this.#slots[slot] !== proposal) return false;
+    this.#slots[slot] = undefined;
     this.#size--;
     this.#bytes -= proposal.data.length;
     return true;
@@ -195,15 +247,30 @@ export class Proposals {
     let expired = false;
     for (const proposal of this.#all()) {
       if (proposal.deadlineMs > nowMs) continue;
-      this.refuse(proposal, etcdError('timedOut'));
+      this.fail(proposal, etcdError('timedOut'));
       expired = true;
     }
-    if (expired) this.putBack([]);
+    if (expired) this.requeue([]);
   }
 
   /** Fails all proposals, because the member stops or halts. */
   failAll(error: ConfetdError): void {
     this.#queue = [];
-    for (const proposal of this.#all()) if (this.#end(proposal)) proposal.fail(error);
+    for (const proposal of this.#all()) if (this.#delete(proposal)) proposal.reject(error);
+  }
+}
+
+/** Converts raft's reason for rejecting a proposal into etcd's error. */
+export function proposalError(reason: ProposalRejection): ConfetdError {
+  switch (reason) {
+    case 'uncommitted log is full':
+      return etcdError('tooManyRequests');
+    case 'leadership is being transferred':
+      return etcdError('leaderChanged');
+    case 'no leader':
+    case 'not a voter':
+      return etcdError('noLeader');
+    default:
+      return unreachable(reason);
   }
 }

@@ -1,45 +1,53 @@
-import type { Thenable } from '../../../lib/index.js';
-import { etcdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, etcdError, messageOf, type Thenable } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import type { MemberChange } from '../../../proto/generated/member.js';
 import type { MembersChanged } from '../../../proto/generated/peer.js';
 import { type Author, BY_MEMBER } from '../../auth/index.js';
-import type { Core } from '../core.js';
-import type { RequestKind } from '../log/entry-codec.js';
-import { confChangeRefusal, toConfChange } from '../log/member-changes.js';
+import type { ConfChangeRejection, RawNode } from '../../raft/index.js';
+import type { Alarms } from '../apply/alarms.js';
+import { type RequestKind, toConfChange } from '../log/entry-codec.js';
+import { type PendingProposals, proposalError } from './proposals.js';
 import type { Quota } from './quota.js';
 import type { RaftLoop } from './raft-loop.js';
 
-/** As in etcd, new requests are refused while more entries than this are committed but not applied. */
+/** As in etcd, new requests are rejected while more entries than this are committed but not applied. */
 const MAX_APPLY_BACKLOG = 5_000;
-/** Maximum number and total size of requests in progress. Clients that send more get the error to slow down. */
+/** Maximum number and total size of requests in progress. Further ones are rejected with etcd's `too many requests`. */
 const MAX_PROPOSALS = 20_000;
 const MAX_PROPOSAL_BYTES = 256 * 1024 * 1024;
 
-export interface ProposerParts extends Core {
-  readonly loop: RaftLoop;
-  readonly quota: Quota;
-}
-
-/** A request that the member makes on its own. */
-export interface OwnRequest {
-  /** For the log message "could not …". */
-  readonly what: string;
+/** A request that a background task proposes. */
+export interface BackgroundRequest {
+  /** Completes the log message "could not …". */
+  readonly action: string;
   readonly kind: RequestKind;
-  /** Whether the request is void once another member leads. */
+  /** Whether the request is valid only in the current term; see {@link Proposer.proposeAsLeader}. */
   readonly asLeader?: boolean;
   /** Called when the request was applied or has failed. */
-  readonly ended: () => void;
+  readonly onSettled: () => void;
 }
 
-/** Proposes requests that are within the limits and the quota. */
-export class Proposer {
-  readonly #parts: ProposerParts;
-  #stopped = false;
-  #raising = false;
+export interface ProposerDeps {
+  readonly self: bigint;
+  readonly options: { readonly maxRequestBytes: number };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly raft: Pick<RawNode, 'term'>;
+  readonly loop: Pick<RaftLoop, 'backlog' | 'proposeConfChange' | 'wake'>;
+  readonly proposals: PendingProposals;
+  readonly quota: Pick<Quota, 'admits'>;
+  readonly alarms: Pick<Alarms, 'raised'>;
+}
 
-  constructor(parts: ProposerParts) {
-    this.#parts = parts;
+/** The entry point for writes: checks a request against the limits and the quota, and proposes it to raft. */
+export class Proposer {
+  readonly #deps: ProposerDeps;
+  #stopped = false;
+  #isRaisingAlarm = false;
+
+  constructor(deps: ProposerDeps) {
+    this.#deps = deps;
   }
 
   /** From now on every new request fails. Requests in progress aren't affected. */
@@ -47,39 +55,39 @@ export class Proposer {
     this.#stopped = true;
   }
 
-  /** Proposes a request. The result is what apply returned here, with a complete header. */
+  /** Proposes a request. The result is the response from applying it on this member, with a complete header. */
   propose<T>(kind: RequestKind, author = BY_MEMBER): Thenable<T> {
     return this.#submit(kind, author, 0);
   }
 
   /**
-   * Like {@link propose}, for decisions that this member makes as the leader of its term: they are void once another
-   * leads.
+   * Like {@link propose}, for decisions that this member makes as the leader of its term. The request fails instead of
+   * being passed to another leader.
    */
   proposeAsLeader<T>(kind: RequestKind): Thenable<T> {
-    return this.#submit(kind, BY_MEMBER, this.#parts.raft.term);
+    return this.#submit(kind, BY_MEMBER, this.#deps.raft.term);
   }
 
-  /** Logs a failure. The caller tries again the next time the duty is due. */
-  attempt({ what, kind, asLeader = false, ended }: OwnRequest): void {
+  /** Proposes a request without awaiting it. A failure is only logged: the task retries when it runs next. */
+  proposeInBackground({ action, kind, asLeader = false, onSettled }: BackgroundRequest): void {
     const proposed = asLeader ? this.proposeAsLeader(kind) : this.propose(kind);
-    proposed.then(ended, (error) => {
-      if (!this.#stopped) this.#parts.log.warn({}, `could not ${what}: ${messageOf(error)}`);
-      ended();
+    proposed.then(onSettled, (error) => {
+      if (!this.#stopped) this.#deps.log.warn({}, `could not ${action}: ${messageOf(error)}`);
+      onSettled();
     });
   }
 
   /** Proposes a membership change; only a leader can do that. The result has the members after it. */
   changeMembers(change: MemberChange): Thenable<MembersChanged> {
-    const { proposals, loop, clock, raft } = this.#parts;
+    const { proposals, loop, clock, raft } = this.#deps;
     const proposal = proposals.registerSent(raft.term, clock.monotonicMs());
-    const refused = loop.proposeConfChange(toConfChange({ ...change, id: proposals.idOf(proposal) }));
-    if (refused !== undefined) proposals.refuse(proposal, confChangeRefusal(refused));
+    const rejection = loop.proposeConfChange(toConfChange({ ...change, id: proposals.idOf(proposal) }));
+    if (rejection !== undefined) proposals.fail(proposal, confChangeError(rejection));
     return proposal;
   }
 
-  #submit<T>(kind: RequestKind, author: Author, boundTo: number): Thenable<T> {
-    const { proposals, loop, quota, clock, options } = this.#parts;
+  #submit<T>(kind: RequestKind, author: Author, requiredTerm: number): Thenable<T> {
+    const { proposals, loop, quota, clock, options } = this.#deps;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
     if (
       loop.backlog > MAX_APPLY_BACKLOG ||
@@ -88,15 +96,15 @@ export class Proposer {
     ) {
       return Promise.reject(etcdError('tooManyRequests'));
     }
-    const proposal = proposals.register(kind, author, boundTo, clock);
+    const proposal = proposals.register(kind, author, requiredTerm, clock);
     const { length } = proposal.data;
     if (length > options.maxRequestBytes) {
-      proposals.refuse(proposal, etcdError('requestTooLarge'));
+      proposals.fail(proposal, etcdError('requestTooLarge'));
     } else if (!quota.admits(kind, length)) {
-      proposals.refuse(proposal, etcdError('noSpace'));
+      proposals.fail(proposal, etcdError('noSpace'));
       this.#raiseNoSpace();
     } else {
-      proposals.queue(proposal);
+      proposals.enqueue(proposal);
       loop.wake();
     }
     return proposal;
@@ -104,23 +112,36 @@ export class Proposer {
 
   /** Once raised, the alarm stays until someone has freed space and disarms it. */
   #raiseNoSpace(): void {
-    const { alarms, self, log } = this.#parts;
+    const { alarms, self, log } = this.#deps;
     const alarm = AlarmType.Nospace;
-    if (this.#raising || alarms.raised.some((raised) => raised.alarm === alarm && raised.memberID === self))
+    if (
+      this.#isRaisingAlarm ||
+      alarms.raised.some((raised) => raised.alarm === alarm && raised.memberID === self)
+    )
       return;
-    this.#raising = true;
+    this.#isRaisingAlarm = true;
     log.error(
       {},
-      'the state has reached --quota-backend-bytes: puts are refused on all members until the NOSPACE alarm is disarmed. Delete keys that are not needed and run `confetctl compaction --latest`, or restart all members with a larger --quota-backend-bytes; then run `confetctl alarm disarm`',
+      'the state has reached --quota-backend-bytes: puts are rejected on all members until the NOSPACE alarm is disarmed. Delete keys that are not needed and run `confetctl compaction --latest`, or restart all members with a larger --quota-backend-bytes; then run `confetctl alarm disarm`',
     );
     const value = { action: AlarmRequest_AlarmAction.Activate, alarm, memberID: self };
-    this.attempt({
-      what: 'raise the NOSPACE alarm',
+    this.proposeInBackground({
+      action: 'raise the NOSPACE alarm',
       kind: { $case: 'alarm', value },
       // If this fails, the next request that doesn't fit tries again.
-      ended: () => {
-        this.#raising = false;
+      onSettled: () => {
+        this.#isRaisingAlarm = false;
       },
     });
   }
+}
+
+function confChangeError(reason: ConfChangeRejection): ConfetdError {
+  if (reason === 'a configuration change is pending') {
+    return new ConfetdError('unavailable', 'another membership change is in progress: try again');
+  }
+  if (reason === 'no voter would be left') {
+    return new ConfetdError('failed_precondition', 'etcdserver: the last voting member can not be removed');
+  }
+  return proposalError(reason);
 }

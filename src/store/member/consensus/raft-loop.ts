@@ -1,80 +1,99 @@
 import { assert, etcdError, messageOf } from '../../../lib/index.js';
-import type { Timer } from '../../../lib/io/index.js';
+import type { Clock, Timer } from '../../../lib/io/index.js';
 import { MessageType, type SnapshotMetadata } from '../../../proto/generated/raft.js';
-import type {
-  ConfChange,
-  ConfChangeRejection,
-  Entry,
-  LogAppend,
-  Message,
-  RawNode,
-  SoftState,
+import type { Store } from '../../mvcc/index.js';
+import {
+  type ConfChange,
+  type ConfChangeRejection,
+  type Entry,
+  type LogAppend,
+  LogLostError,
+  type Message,
+  type RawNode,
+  type SoftState,
 } from '../../raft/index.js';
-import { LogLostError } from '../../raft/index.js';
+import type { Transport } from '../../transport/index.js';
+import type { Wal } from '../../wal/index.js';
 import { ApplyQueue } from '../apply/apply-queue.js';
-import type { Applied, EntryApplier } from '../apply/entry-applier.js';
-import type { Core } from '../core.js';
-import { olderCopyError } from '../directory/errors.js';
-import type { SnapshotInstall } from '../directory/snapshot-install.js';
+import type { ApplyResult, EntryApplier } from '../apply/entry-applier.js';
+import { staleDirectoryError } from '../directory/errors.js';
+import type { SnapshotInstaller } from '../directory/snapshot-installer.js';
 import type { LogRetention } from '../log/log-retention.js';
-import type { News } from './events.js';
+import type { RaftLogStorage } from '../log/log-storage.js';
+import type { MemberEvent } from './events.js';
 import { ProposalForwarder } from './proposal-forwarder.js';
-import { Reads } from './read-index-queue.js';
-import type { Headed } from './response-headers.js';
+import type { PendingProposals } from './proposals.js';
+import { ReadIndexQueue } from './read-index-queue.js';
+import type { ResponseHeaders, WithHeader } from './response-headers.js';
+import type { Statistics } from './statistics.js';
 
-export interface LoopParts extends Core {
-  readonly retention: LogRetention;
-  readonly applier: EntryApplier;
-  readonly install: SnapshotInstall;
+export interface RaftLoopDeps {
+  readonly self: bigint;
+  /** This member's boot counter. */
+  readonly boot: number;
+  readonly options: { readonly heartbeatMs: number; readonly electionMs: number };
+  readonly requestTimeoutMs: number;
+  readonly clock: Clock;
+  readonly raft: RawNode;
+  readonly wal: Pick<Wal, 'append' | 'saveSnapshot'>;
+  readonly logStorage: Pick<RaftLogStorage, 'start' | 'append' | 'applySnapshot'>;
+  readonly retention: Pick<LogRetention, 'release' | 'snapshotStarted'>;
+  readonly store: Pick<Store, 'applied' | 'backpressure'>;
+  readonly applier: Pick<EntryApplier, 'apply'>;
+  readonly installer: Pick<SnapshotInstaller, 'install' | 'removePrevious'>;
+  readonly proposals: PendingProposals;
+  readonly transport: Pick<Transport, 'activeSince' | 'flush' | 'send'>;
+  readonly headers: Pick<ResponseHeaders, 'complete'>;
+  readonly statistics: Pick<Statistics, 'received' | 'sent'>;
+  halt(error: unknown): void;
 }
 
 /**
  * Drives raft: writes its entries to the WAL, passes its messages to the transport, and applies committed entries. One
- * batch is written at a time; entries that arrive meanwhile form the next one. All input that arrives in one turn of
- * the event loop is handled together.
+ * batch is written at a time; entries that arrive meanwhile form the next one. All input that arrives in one iteration
+ * of the event loop is handled together.
  */
 export class RaftLoop {
-  readonly #parts: LoopParts;
-  readonly #reads: Reads;
+  readonly #deps: RaftLoopDeps;
+  readonly #reads: ReadIndexQueue;
   readonly #forwarder: ProposalForwarder;
   readonly #applyQueue: ApplyQueue;
   /** Member ID → Clock.monotonicMs() of its last response to this member as its leader. */
   readonly #respondedMs = new Map<bigint, number>();
-  #hear: (news: News) => void = () => undefined;
-  #leads = false;
-  #turnDue = false;
-  #ended = false;
-  #tick: Timer | undefined;
+  #emit: (event: MemberEvent) => void = () => undefined;
+  #isLeader = false;
+  #isScheduled = false;
+  #isStopped = false;
+  #tickTimer: Timer | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(parts: LoopParts) {
-    this.#parts = parts;
-    const { raft, proposals, clock, store, applier, transport } = parts;
-    const { memberId: member, boot } = parts.hello;
+  constructor(deps: RaftLoopDeps) {
+    this.#deps = deps;
+    const { self, boot, raft, proposals, clock, store, applier, transport } = deps;
     this.#applyQueue = new ApplyQueue(
       {
         clock,
         apply: (entry) => applier.apply(entry),
-        applyRoom: () => store.backpressure(),
-        applied: (entry, applied) => this.#applied(entry, applied),
-        leads: () => this.#leads,
+        backpressure: () => store.backpressure(),
+        onApplied: (entry, result) => this.#onApplied(entry, result),
+        isLeader: () => this.#isLeader,
         wake: () => this.wake(),
-        goOn: () => {
+        resume: () => {
           raft.applied(this.#applyQueue.appliedIndex);
-          this.#turn();
+          this.#processReady();
         },
         guard: (work) => this.#guard(work),
-        failed: (reason) => this.#halt(reason),
+        onError: (reason) => this.#halt(reason),
       },
       store.applied.index,
     );
-    this.#forwarder = new ProposalForwarder({ self: member, boot, raft, proposals, transport });
-    this.#reads = new Reads({
-      member,
+    this.#forwarder = new ProposalForwarder({ self, boot, raft, proposals, transport });
+    this.#reads = new ReadIndexQueue({
+      member: self,
       boot,
-      timeoutMs: parts.requestTimeoutMs,
-      askAgainMs: parts.options.electionMs,
-      ask: (context) => raft.readIndex(context),
+      timeoutMs: deps.requestTimeoutMs,
+      retryMs: deps.options.electionMs,
+      requestReadIndex: (context) => raft.readIndex(context),
     });
   }
 
@@ -87,51 +106,51 @@ export class RaftLoop {
     return this.#applyQueue.length;
   }
 
-  /** Starts taking part in the cluster. From now on `hear` receives the news. */
-  start(hear: (news: News) => void): void {
-    this.#hear = hear;
-    this.#parts.storage.start(() => this.tell((raft) => raft.entriesFetched()));
+  /** Starts participating in the cluster. From now on `listener` receives the events. */
+  start(listener: (event: MemberEvent) => void): void {
+    this.#emit = listener;
+    this.#deps.logStorage.start(() => this.withRaft((raft) => raft.entriesFetched()));
     this.#scheduleTick();
     this.wake();
   }
 
-  /** Stops taking part in the cluster. Resolves when the last write has ended. */
+  /** Stops participating in the cluster. Resolves when the last write has completed. */
   async stop(reason: Error): Promise<void> {
-    this.#end(reason);
+    this.#shutDown(reason);
     await this.#writing;
   }
 
-  /** The loop takes no new work; a write may still be in progress. */
-  get ended(): boolean {
-    return this.#ended;
+  /** Whether the loop has stopped accepting work. A write may still be in progress. */
+  get isStopped(): boolean {
+    return this.#isStopped;
   }
 
   /** Proposes a membership change; only a leader can do that. */
   proposeConfChange(change: ConfChange): ConfChangeRejection | undefined {
-    if (this.#ended) return 'no leader';
-    const refused = this.#parts.raft.proposeConfChange(change);
+    if (this.#isStopped) return 'no leader';
+    const rejection = this.#deps.raft.proposeConfChange(change);
     this.wake();
-    return refused;
+    return rejection;
   }
 
   /** Resolves once a local read is linearizable. */
   readIndex(): Promise<void> {
-    if (this.#ended) return Promise.reject(etcdError('stopped'));
-    const read = this.#reads.add(this.#parts.clock.monotonicMs());
+    if (this.#isStopped) return Promise.reject(etcdError('stopped'));
+    const read = this.#reads.add(this.#deps.clock.monotonicMs());
     this.wake();
     return read;
   }
 
   /** Handles messages from another member. */
   receive(messages: readonly Message[]): void {
-    if (this.#ended) return;
-    this.#parts.statistics.received(messages);
+    if (this.#isStopped) return;
+    this.#deps.statistics.received(messages);
     const response = messages.find(isResponseToLeader);
-    if (response !== undefined) this.#respondedMs.set(response.from, this.#parts.clock.monotonicMs());
+    if (response !== undefined) this.#respondedMs.set(response.from, this.#deps.clock.monotonicMs());
     this.#guard(() => {
       for (const message of messages) {
         if (message.type === MessageType.PROP) this.#forwarder.receive(message);
-        else this.#parts.raft.step(message);
+        else this.#deps.raft.step(message);
       }
     });
     this.wake();
@@ -139,46 +158,49 @@ export class RaftLoop {
 
   /** Whether a quorum, this member included, has responded to it as the leader since `sinceMs`. */
   hasQuorumSince(sinceMs: number): boolean {
-    const { raft, self } = this.#parts;
+    const { raft, self } = this.#deps;
     const { voters } = raft.status.confState;
     const responded = voters.filter((id) => id === self || (this.#respondedMs.get(id) ?? -1) >= sinceMs);
     return responded.length > voters.length / 2;
   }
 
-  /** Passes information about another member to raft. */
-  tell(news: (raft: RawNode) => void): void {
-    if (this.#ended) return;
-    this.#guard(() => news(this.#parts.raft));
+  /**
+   * Calls into raft from outside the loop, and then processes whatever raft has ready. Does nothing once the loop has
+   * stopped. An exception halts the member.
+   */
+  withRaft(action: (raft: RawNode) => void): void {
+    if (this.#isStopped) return;
+    this.#guard(() => action(this.#deps.raft));
     this.wake();
   }
 
   /** Called with the current members of the cluster. */
   membersChanged(ids: ReadonlySet<bigint>): void {
-    this.#forwarder.keepOnly(ids);
+    this.#forwarder.retainMembers(ids);
   }
 
-  /** Schedules a turn, because something has changed. */
+  /** Schedules the processing of new input for the end of this iteration of the event loop. */
   wake(): void {
-    if (this.#turnDue || this.#ended) return;
-    this.#turnDue = true;
-    void this.#parts.clock.yield().then(() => {
-      this.#turnDue = false;
-      if (!this.#ended) this.#guard(() => this.#turn());
+    if (this.#isScheduled || this.#isStopped) return;
+    this.#isScheduled = true;
+    void this.#deps.clock.yield().then(() => {
+      this.#isScheduled = false;
+      if (!this.#isStopped) this.#guard(() => this.#processReady());
     });
   }
 
   #scheduleTick(): void {
-    this.#tick = this.#parts.clock.schedule(this.#parts.options.heartbeatMs, () => {
-      if (this.#ended) return;
+    this.#tickTimer = this.#deps.clock.schedule(this.#deps.options.heartbeatMs, () => {
+      if (this.#isStopped) return;
       this.#scheduleTick();
       this.#guard(() => {
-        const { clock, raft, proposals, retention } = this.#parts;
+        const { clock, raft, proposals, retention } = this.#deps;
         const nowMs = clock.monotonicMs();
         raft.tick();
         this.#reads.expire(nowMs);
         proposals.expire(nowMs);
         retention.release();
-        this.#hear({ is: 'tick', nowMs });
+        this.#emit({ type: 'tick', nowMs });
       });
       this.wake();
     });
@@ -193,65 +215,65 @@ export class RaftLoop {
   }
 
   #halt(error: unknown): void {
-    if (this.#ended) return;
+    if (this.#isStopped) return;
     const reason = error instanceof Error ? error : new Error(messageOf(error));
-    this.#end(reason);
-    const { halt, self } = this.#parts;
-    halt.because(reason instanceof LogLostError ? olderCopyError(self, reason.message) : reason);
+    this.#shutDown(reason);
+    const { halt, self } = this.#deps;
+    halt(reason instanceof LogLostError ? staleDirectoryError(self, reason.message) : reason);
   }
 
-  #end(reason: Error): void {
-    this.#ended = true;
-    this.#tick?.cancel();
-    this.#applyQueue.drop();
+  #shutDown(reason: Error): void {
+    this.#isStopped = true;
+    this.#tickTimer?.cancel();
+    this.#applyQueue.clear();
     this.#reads.failAll(reason);
   }
 
-  #turn(): void {
-    const nowMs = this.#parts.clock.monotonicMs();
-    this.#forwarder.run();
-    this.#reads.ask(nowMs);
-    const { raft } = this.#parts;
+  #processReady(): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#forwarder.flush();
+    this.#reads.flush(nowMs);
+    const { raft } = this.#deps;
     while (raft.hasReady()) {
       const ready = raft.ready();
       if (ready.softState !== undefined) this.#softStateChanged(ready.softState);
       if (ready.messages.length > 0) this.#send(ready.messages);
-      for (const { context, index } of ready.readStates) this.#reads.answered(context, index);
+      for (const { context, index } of ready.readStates) this.#reads.confirm(context, index);
       if (ready.append !== undefined) {
-        // A fast disk is written on this thread. Meanwhile, the followers write, too.
-        if (ready.messages.length > 0) this.#parts.transport.flush();
+        // A fast disk is written synchronously on this thread. Flush first, so that the followers write in parallel.
+        if (ready.messages.length > 0) this.#deps.transport.flush();
         this.#write(ready.append);
       }
       if (ready.committed.length > 0) this.#applyQueue.add(ready.committed);
-      this.#applySome(nowMs);
+      this.#applyBatch(nowMs);
     }
-    this.#applySome(nowMs);
+    this.#applyBatch(nowMs);
     this.#reads.release(this.#applyQueue.appliedIndex);
   }
 
   #send(messages: readonly Message[]): void {
-    const { retention, transport, statistics } = this.#parts;
-    for (const { type, to } of messages) if (type === MessageType.SNAP) retention.sending(to);
+    const { retention, transport, statistics } = this.#deps;
+    for (const { type, to } of messages) if (type === MessageType.SNAP) retention.snapshotStarted(to);
     statistics.sent(messages);
     transport.send(messages);
   }
 
   /**
-   * The proposer gets its response only now. If an entry halts the member, all waiting proposers get the error that it
-   * has stopped.
+   * A proposal is resolved only here, after its entry is applied. If an entry halts the member, all pending proposals
+   * are rejected with etcd's `server stopped`.
    */
-  #applied({ term }: Entry, { id, response, refused, membersChanged, requester }: Applied): void {
-    const { proposals, headers } = this.#parts;
-    if (membersChanged === true) this.#hear({ is: 'members', requester });
-    const waiting = proposals.take(id);
-    if (refused !== undefined) waiting?.fail(refused);
-    else waiting?.succeed(headers.complete(response as Headed));
+  #onApplied({ term }: Entry, { id, response, error, membersChanged, requester }: ApplyResult): void {
+    const { proposals, headers } = this.#deps;
+    if (membersChanged === true) this.#emit({ type: 'members', requester });
+    const proposal = proposals.remove(id);
+    if (error !== undefined) proposal?.reject(error);
+    else proposal?.resolve(headers.complete(response as WithHeader));
     proposals.applied(term);
   }
 
   #softStateChanged(state: SoftState): void {
-    this.#leads = state.role === 'leader';
-    this.#hear({ is: 'leader', state });
+    this.#isLeader = state.role === 'leader';
+    this.#emit({ type: 'leader', state });
     // Reads that wait for a leader, or for the previous one, now go to the new one.
     this.#reads.leaderChanged();
     this.wake();
@@ -260,16 +282,16 @@ export class RaftLoop {
   #write(append: LogAppend): void {
     const writing = this.#persist(append);
     if (writing === undefined) {
-      this.#durable(append);
+      this.#onDurable(append);
       return;
     }
     this.#writing = writing.then(
       () => {
-        if (this.#ended) return;
+        if (this.#isStopped) return;
         this.#guard(() => {
-          this.#durable(append);
-          // Start the turn directly: scheduling one would delay every write by a turn.
-          this.#turn();
+          this.#onDurable(append);
+          // Continue synchronously: scheduling would delay every write by an iteration of the event loop.
+          this.#processReady();
         });
       },
       (error) => this.#halt(error),
@@ -280,45 +302,46 @@ export class RaftLoop {
   #persist({ snapshot, entries, hardState }: LogAppend): Promise<void> | undefined {
     if (snapshot === undefined) {
       const isEmpty = entries.length === 0 && hardState === undefined;
-      return isEmpty ? undefined : this.#parts.wal.append(entries, hardState);
+      return isEmpty ? undefined : this.#deps.wal.append(entries, hardState);
     }
     assert(snapshot.metadata !== undefined, 'a snapshot without metadata');
-    this.#applyQueue.drop();
-    return this.#replaceState(snapshot.metadata, entries, hardState);
+    this.#applyQueue.clear();
+    return this.#installSnapshot(snapshot.metadata, entries, hardState);
   }
 
   /**
-   * The record in the WAL decides: once it is durable, the next start completes an install that is interrupted here.
+   * The snapshot record in the WAL is the commit point: once it is durable, the next start completes an interrupted
+   * installation.
    */
-  async #replaceState(
+  async #installSnapshot(
     metadata: SnapshotMetadata,
     entries: LogAppend['entries'],
     hardState: LogAppend['hardState'],
   ): Promise<void> {
-    const { wal, storage, install, proposals } = this.#parts;
+    const { wal, logStorage, installer, proposals } = this.#deps;
     // The entries after the snapshot aren't written yet, so none of them may count as committed.
     await wal.saveSnapshot(metadata, hardState && { ...hardState, commit: metadata.index });
-    await install.install(metadata);
-    proposals.stateReplaced(metadata.term);
-    this.#hear({ is: 'members' });
-    await install.dropPrevious();
-    storage.applySnapshot(metadata);
+    await installer.install(metadata);
+    proposals.snapshotInstalled(metadata.term);
+    this.#emit({ type: 'members' });
+    await installer.removePrevious();
+    logStorage.applySnapshot(metadata);
     this.#applyQueue.skipTo(metadata.index);
     if (entries.length > 0) await wal.append(entries, hardState);
   }
 
-  #durable(append: LogAppend): void {
-    if (append.entries.length > 0) this.#parts.storage.append(append.entries);
-    this.#parts.raft.appended(append);
+  #onDurable(append: LogAppend): void {
+    if (append.entries.length > 0) this.#deps.logStorage.append(append.entries);
+    this.#deps.raft.appended(append);
     if (append.messages.length > 0) this.#send(append.messages);
   }
 
   /**
-   * The time limit applies to the whole turn, not to each of its rounds: with a long queue there is always another
-   * round.
+   * The time budget is shared by all Readys that are processed together, because with a long queue there is always
+   * another one.
    */
-  #applySome(turnBeganMs: number): void {
-    if (this.#applyQueue.applySome(turnBeganMs)) this.#parts.raft.applied(this.#applyQueue.appliedIndex);
+  #applyBatch(startMs: number): void {
+    if (this.#applyQueue.applyBatch(startMs)) this.#deps.raft.applied(this.#applyQueue.appliedIndex);
   }
 }
 

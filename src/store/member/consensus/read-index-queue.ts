@@ -1,49 +1,49 @@
 import { etcdError } from '../../../lib/index.js';
 
-/** Maximum number of waiting reads. Clients that send more get the error to slow down. */
+/** Maximum number of pending reads. Further ones are rejected with etcd's `too many requests`. */
 export const MAX_READS = 20_000;
 
-interface Read {
+interface PendingRead {
   readonly deadlineMs: number;
-  done(): void;
-  failed(error: Error): void;
+  resolve(): void;
+  reject(error: Error): void;
 }
 
 /** Reads that share one round of messages to the quorum. */
 interface Round {
-  readonly askedAtMs: number;
-  readonly reads: readonly Read[];
+  readonly sentAtMs: number;
+  readonly reads: readonly PendingRead[];
 }
 
-export interface ReadsOptions {
-  /** Together with `boot`, the number of its starts, this makes contexts unique across members and restarts. */
+export interface ReadIndexQueueOptions {
+  /** Together with `boot`, the member's boot counter, this makes contexts unique across members and restarts. */
   readonly member: bigint;
   readonly boot: number;
   /** A read that hasn't run after this time fails, whatever it is waiting for. */
   readonly timeoutMs: number;
-  /** After this time an answer counts as lost, and the reads ask again. */
-  readonly askAgainMs: number;
+  /** After this time a response counts as lost, and the reads are retried. */
+  readonly retryMs: number;
   /** Requests a read index from raft; returns false if no leader is known. */
-  readonly ask: (context: Buffer) => boolean;
+  readonly requestReadIndex: (context: Buffer) => boolean;
 }
 
 /**
- * Linearizable reads (Raft thesis, section 6.4). All reads that wait when a turn begins share one context. They may run
- * once the index that raft returns is applied here. Each read is in exactly one of three places: waiting to be sent, in
- * a round, or waiting for an index. Its deadline applies in all of them, and together they hold at most {@link
- * MAX_READS}.
+ * Batches linearizable reads (Raft thesis, section 6.4). All reads that are waiting at a {@link flush} share one
+ * ReadIndex request, and may run once the index that raft returns is applied here. Each read is in exactly one of three
+ * states: waiting to be sent, in a round, or waiting for its index. Its deadline applies in all of them, and together
+ * they contain at most {@link MAX_READS} reads.
  */
-export class Reads {
-  readonly #options: ReadsOptions;
+export class ReadIndexQueue {
+  readonly #options: ReadIndexQueueOptions;
   #size = 0;
-  #waiting: Read[] = [];
+  #waiting: PendingRead[] = [];
   /** Key: the context, as a string of its bytes. */
   readonly #rounds = new Map<string, Round>();
   /** Confirmed reads, by the index that must be applied before they may run. */
-  readonly #confirmed = new Map<number, Read[]>();
+  readonly #confirmed = new Map<number, PendingRead[]>();
   #sequence = 0;
 
-  constructor(options: ReadsOptions) {
+  constructor(options: ReadIndexQueueOptions) {
     this.#options = options;
   }
 
@@ -51,26 +51,26 @@ export class Reads {
   add(nowMs: number): Promise<void> {
     if (this.#size >= MAX_READS) return Promise.reject(etcdError('tooManyRequests'));
     this.#size++;
-    return new Promise((done, failed) => {
-      this.#waiting.push({ deadlineMs: nowMs + this.#options.timeoutMs, done, failed });
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ deadlineMs: nowMs + this.#options.timeoutMs, resolve, reject });
     });
   }
 
   /** Starts a round for all reads that have arrived since the last one. If no leader is known, they keep waiting. */
-  ask(nowMs: number): void {
+  flush(nowMs: number): void {
     if (this.#waiting.length === 0) return;
-    const { member, boot, ask } = this.#options;
+    const { member, boot, requestReadIndex } = this.#options;
     const context = Buffer.alloc(20);
     context.writeBigUInt64BE(member, 0);
     context.writeUInt32BE(boot, 8);
     context.writeBigUInt64BE(BigInt(++this.#sequence), 12);
-    if (!ask(context)) return;
-    this.#rounds.set(context.toString('latin1'), { askedAtMs: nowMs, reads: this.#waiting });
+    if (!requestReadIndex(context)) return;
+    this.#rounds.set(context.toString('latin1'), { sentAtMs: nowMs, reads: this.#waiting });
     this.#waiting = [];
   }
 
-  /** Handles raft's answer for a context. */
-  answered(context: Buffer, index: number): void {
+  /** Handles raft's response (a ReadState) to the request with this context. */
+  confirm(context: Buffer, index: number): void {
     const key = context.toString('latin1');
     const round = this.#rounds.get(key);
     if (round === undefined) return;
@@ -86,47 +86,47 @@ export class Reads {
       if (index > appliedIndex) continue;
       this.#confirmed.delete(index);
       this.#size -= reads.length;
-      for (const read of reads) read.done();
+      for (const read of reads) read.resolve();
     }
   }
 
-  /** The leader has changed or is gone: the reads sent to the previous one ask again. */
+  /** The leader has changed or is gone: the reads that were sent to the previous one are retried. */
   leaderChanged(): void {
-    this.#askAgain(Number.POSITIVE_INFINITY);
+    this.#retry(Number.POSITIVE_INFINITY);
   }
 
-  #askAgain(askedBeforeMs: number): void {
-    const lost: Read[] = [];
-    for (const [key, { askedAtMs, reads }] of this.#rounds) {
-      if (askedAtMs > askedBeforeMs) continue;
+  #retry(sentBeforeMs: number): void {
+    const lost: PendingRead[] = [];
+    for (const [key, { sentAtMs, reads }] of this.#rounds) {
+      if (sentAtMs > sentBeforeMs) continue;
       this.#rounds.delete(key);
       for (const read of reads) lost.push(read);
     }
     if (lost.length > 0) this.#waiting = [...lost, ...this.#waiting];
   }
 
-  /** Asks again for lost reads, and fails those that have waited too long. */
+  /** Retries reads whose response is lost, and fails those that have timed out. */
   expire(nowMs: number): void {
-    this.#askAgain(nowMs - this.#options.askAgainMs);
-    const due: Read[] = [];
-    const left = (reads: readonly Read[]): Read[] =>
+    this.#retry(nowMs - this.#options.retryMs);
+    const expired: PendingRead[] = [];
+    const unexpired = (reads: readonly PendingRead[]): PendingRead[] =>
       reads.filter((read) => {
-        const isDue = read.deadlineMs <= nowMs;
-        if (isDue) due.push(read);
-        return !isDue;
+        const isExpired = read.deadlineMs <= nowMs;
+        if (isExpired) expired.push(read);
+        return !isExpired;
       });
-    this.#waiting = left(this.#waiting);
+    this.#waiting = unexpired(this.#waiting);
     for (const [key, round] of this.#rounds) {
-      const reads = left(round.reads);
+      const reads = unexpired(round.reads);
       if (reads.length === 0) this.#rounds.delete(key);
       else this.#rounds.set(key, { ...round, reads });
     }
     for (const [index, confirmed] of this.#confirmed) {
-      const reads = left(confirmed);
+      const reads = unexpired(confirmed);
       if (reads.length === 0) this.#confirmed.delete(index);
       else this.#confirmed.set(index, reads);
     }
-    if (due.length > 0) this.#fail(due, etcdError('timedOut'));
+    if (expired.length > 0) this.#fail(expired, etcdError('timedOut'));
   }
 
   failAll(error: Error): void {
@@ -141,8 +141,8 @@ export class Reads {
     this.#fail(reads, error);
   }
 
-  #fail(reads: readonly Read[], error: Error): void {
+  #fail(reads: readonly PendingRead[], error: Error): void {
     this.#size -= reads.length;
-    for (const read of reads) read.failed(error);
+    for (const read of reads) read.reject(error);
   }
 }

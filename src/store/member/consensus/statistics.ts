@@ -1,27 +1,62 @@
 import type { Clock } from '../../../lib/io/index.js';
 import { type Message, MessageType } from '../../../proto/generated/raft.js';
 import type { Role } from '../../raft/index.js';
-import type { FollowerStatistics, Identity, MemberStatistics, Traffic } from '../member-service.js';
-import type { Duty, News } from './events.js';
+import type { MemberIdentity } from '../directory/identity.js';
+import type { BackgroundTask, MemberEvent } from './events.js';
 
 /** An append without a response after this time has failed. */
-const LOST_MS = 5_000;
+const APPEND_TIMEOUT_MS = 5_000;
+
+/** Append messages: their count since the member's start, and the rates of the last full second. */
+export interface Traffic {
+  readonly count: number;
+  readonly perSecond: number;
+  readonly bytesPerSecond: number;
+}
+
+export interface FollowerStatistics {
+  /** The time until a follower has stored what was sent to it. */
+  readonly latencyMs: {
+    readonly current: number;
+    readonly average: number;
+    readonly standardDeviation: number;
+    readonly minimum: number;
+    readonly maximum: number;
+  };
+  readonly failures: number;
+  readonly successes: number;
+}
+
+export interface MemberStatistics extends MemberIdentity {
+  /** Like `leaderSinceMs`, a Unix time in milliseconds. */
+  readonly startedAtMs: number;
+  readonly role: Role;
+  /** 0n if no leader is known. */
+  readonly leader: bigint;
+  readonly leaderSinceMs: number;
+  /** Elections of which this member has learned the result since its start, including the first. */
+  readonly leaderChanges: number;
+  readonly sent: Traffic;
+  readonly received: Traffic;
+  /** By member ID; empty if this member isn't the leader. */
+  readonly followers: ReadonlyMap<bigint, FollowerStatistics>;
+}
 
 /** Measures the replication of the log, for `/v2/stats`. */
-export class Statistics implements Duty {
-  readonly #identity: Identity;
+export class Statistics implements BackgroundTask {
+  readonly #identity: MemberIdentity;
   readonly #clock: Clock;
   readonly #startedAtMs: number;
   readonly #sent: TrafficMeter;
   readonly #received: TrafficMeter;
-  /** Filled only while this member leads. */
+  /** Filled only while this member is the leader. */
   readonly #followers = new Map<bigint, FollowerMeter>();
   #leader = 0n;
   #leaderSinceMs = 0;
   #leaderChanges = 0;
   #role: Role = 'follower';
 
-  constructor(identity: Identity, clock: Clock) {
+  constructor(identity: MemberIdentity, clock: Clock) {
     this.#identity = identity;
     this.#clock = clock;
     this.#startedAtMs = clock.wallMs();
@@ -29,9 +64,9 @@ export class Statistics implements Duty {
     this.#received = new TrafficMeter(clock);
   }
 
-  hear(news: News): void {
-    if (news.is !== 'leader') return;
-    const { leader, role } = news.state;
+  onEvent(event: MemberEvent): void {
+    if (event.type !== 'leader') return;
+    const { leader, role } = event.state;
     this.#role = role;
     if (role !== 'leader') this.#followers.clear();
     if (leader === this.#leader) return;
@@ -58,7 +93,7 @@ export class Statistics implements Duty {
     for (const message of messages) {
       if (message.type === MessageType.APP) this.#received.add(message);
       else if (message.type === MessageType.APP_RESP && !message.reject)
-        this.#followers.get(message.from)?.stored(message.index, this.#clock.monotonicMs());
+        this.#followers.get(message.from)?.acknowledged(message.index, this.#clock.monotonicMs());
     }
   }
 
@@ -79,42 +114,42 @@ export class Statistics implements Duty {
   }
 }
 
-const NOTHING = { messages: 0, bytes: 0 };
+const NO_TRAFFIC = { messages: 0, bytes: 0 };
 
 /** Counts all appends, and those of the last full second. */
 class TrafficMeter {
   readonly #clock: Clock;
   #count = 0;
   #second = 0;
-  #current = { ...NOTHING };
-  #previous = NOTHING;
+  #current = { ...NO_TRAFFIC };
+  #previous = NO_TRAFFIC;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   add({ entries }: Message): void {
-    this.#turn();
+    this.#rollOver();
     this.#count++;
     this.#current.messages++;
     for (const { data } of entries) this.#current.bytes += data.length;
   }
 
   read(): Traffic {
-    this.#turn();
+    this.#rollOver();
     return { count: this.#count, perSecond: this.#previous.messages, bytesPerSecond: this.#previous.bytes };
   }
 
-  #turn(): void {
+  #rollOver(): void {
     const second = Math.floor(this.#clock.monotonicMs() / 1_000);
     if (second === this.#second) return;
-    this.#previous = second === this.#second + 1 ? this.#current : NOTHING;
-    this.#current = { ...NOTHING };
+    this.#previous = second === this.#second + 1 ? this.#current : NO_TRAFFIC;
+    this.#current = { ...NO_TRAFFIC };
     this.#second = second;
   }
 }
 
-/** Times from an append until the follower has stored it. Measures one append at a time. */
+/** Measures the time from an append until the follower has acknowledged it, for one append at a time. */
 class FollowerMeter {
   #pending: { readonly lastIndex: number; readonly sentMs: number } | undefined;
   #failures = 0;
@@ -128,13 +163,13 @@ class FollowerMeter {
 
   sent(lastIndex: number, nowMs: number): void {
     if (this.#pending !== undefined) {
-      if (nowMs - this.#pending.sentMs < LOST_MS) return;
+      if (nowMs - this.#pending.sentMs < APPEND_TIMEOUT_MS) return;
       this.#failures++;
     }
     this.#pending = { lastIndex, sentMs: nowMs };
   }
 
-  stored(index: number, nowMs: number): void {
+  acknowledged(index: number, nowMs: number): void {
     if (this.#pending === undefined || index < this.#pending.lastIndex) return;
     const ms = nowMs - this.#pending.sentMs;
     this.#pending = undefined;

@@ -1,74 +1,203 @@
 import { dirname, resolve } from 'node:path';
-import { systemCode } from '../../../lib/index.js';
+import { ConfetdError, systemCode } from '../../../lib/index.js';
 import type { Disk, Random } from '../../../lib/io/index.js';
-import type { Write } from '../../mvcc/index.js';
+import type { Entry } from '../../../proto/generated/raft.js';
+import { formatId } from '../../cluster/index.js';
+import { type Backend, readApplied, type Write } from '../../mvcc/index.js';
 import type { Peer } from '../../transport/index.js';
-import type { Wal, WalOptions } from '../../wal/index.js';
-import type { MemberOptions } from '../options.js';
-import { bootstrap } from '../peers/bootstrap.js';
-import type { BootstrapPorts } from './descriptions.js';
-import { type DirectoryIdentity, readIdentity } from './identity.js';
+import { Wal, type WalContents, type WalOptions } from '../../wal/index.js';
+import { type DirectoryIdentity, identityRow, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
-import { createMember, stagingDirectory } from './new-member.js';
 import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
-import { walDirectoryOf } from './wal-directory.js';
+import { resolveWalDirectory } from './wal-directory.js';
 
 const BOOT_ROW = 'boot';
 
-export interface DataDirectoryPorts extends StateDirectoryPorts, BootstrapPorts {
+/** The identity, the first log entries and the peers with which a new member starts. */
+export interface BootstrapResult extends Omit<DirectoryIdentity, 'instance'> {
+  /**
+   * The first entries of its log, which are committed. Empty for a joining member, which receives the log from the
+   * leader.
+   */
+  readonly entries: Entry[];
+  /** Peers to contact until the member's own table has the members. */
+  readonly peers: readonly Peer[];
+}
+
+export interface DataDirectoryPorts extends StateDirectoryPorts {
+  /** Determines who the member of a new data directory is. `instance` is the random ID of that directory. */
+  bootstrap(instance: bigint): Promise<BootstrapResult>;
   readonly random: Random;
   readonly walOptions: WalOptions;
 }
 
-/** As etcd lays it out: `member/wal/` and `member/snap/db`. */
+/** An open data directory. Its layout is etcd's: `member/wal/` and `member/snap/db`. */
 export interface DataDirectory {
   readonly walDirectory: string;
-  readonly states: StateDirectory;
+  readonly stateDirectory: StateDirectory;
   readonly identity: DirectoryIdentity;
-  readonly local: LocalState;
-  /** Counts the starts of this member, so that IDs made in one run are never reused in a later one. */
+  readonly localState: LocalState;
+  /**
+   * The boot counter: the number of starts of this member, so that IDs generated in one run are never reused in
+   * another.
+   */
   readonly boot: number;
-  /** Peers to contact until the state says who the members are. */
+  /** Peers to contact until the state contains the member list. */
   readonly peers: readonly Peer[];
 }
 
 /**
- * Opens a member's data directory. Creates it if it doesn't exist, which may involve asking the other members. The
- * identity in the directory takes precedence over the flags. Fails with `data_dir` if a newer version wrote it.
+ * Opens a member's data directory, and bootstraps a member if it contains none. The identity in the directory takes
+ * precedence over the flags.
+ *
+ * @throws `data_dir` if the directory is damaged or has another format.
  */
 export async function openDataDirectory(
-  options: MemberOptions,
+  options: { readonly directory: string; readonly walDirectory?: string | undefined },
   ports: DataDirectoryPorts,
 ): Promise<DataDirectory> {
   const { directory } = options;
   const { disk } = ports;
   await prepareDirectory(disk, directory);
-  // Left by a first start that was interrupted: nothing in it was ever acknowledged.
+  // An interrupted first start may have left this behind. Nothing in it was ever acknowledged.
   await disk.remove(stagingDirectory(directory));
   const isNew = !(await disk.exists(`${directory}/member`));
   // A start that was killed may have renamed the member's directory into place without syncing the name. Sync it before
-  // any other member meets this one.
+  // any peer records this member's instance.
   await disk.syncDirectory(directory);
-  const peers = isNew ? await create(options, ports) : [];
-  const states = await StateDirectory.open(`${directory}/member/snap`, ports);
-  const { backend } = states;
+  const peers = isNew ? await bootstrapMember(directory, ports) : [];
+  const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, ports);
+  const { backend } = stateDirectory;
   try {
     const identity = readIdentity(directory, backend);
     const boot = Number(backend.get('meta', BOOT_ROW)?.toString() ?? 0) + 1;
     const bootRow: Write = { table: 'meta', key: BOOT_ROW, value: Buffer.from(String(boot)) };
     await backend.write([bootRow]);
-    const local = await LocalState.open(disk, `${directory}/member`);
-    const walDirectory = await walDirectoryOf(directory, options.walDirectory, ports);
-    return { walDirectory, states, identity, local, boot, peers };
+    const localState = await LocalState.open(disk, `${directory}/member`);
+    const walDirectory = await resolveWalDirectory(directory, options.walDirectory, ports);
+    return { walDirectory, stateDirectory, identity, localState, boot, peers };
   } catch (error) {
     await backend.close();
     throw error;
   }
 }
 
-/** A random ID that distinguishes directories, or starts, from one another. Never 0, which means "not known". */
-export function randomId(random: Random): bigint {
-  return (BigInt(random.uint32()) << 32n) | BigInt(random.uint32()) | 1n;
+async function bootstrapMember(directory: string, ports: DataDirectoryPorts): Promise<readonly Peer[]> {
+  const instance = randomId(ports.random);
+  const { entries, peers, ...ids } = await ports.bootstrap(instance);
+  const identity = { ...ids, instance };
+  const initLog = async (wal: Wal): Promise<void> => {
+    if (entries.length > 0) await wal.append(entries, { term: 1, vote: 0n, commit: entries.length });
+  };
+  await createMember(directory, { identity, initLog }, ports);
+  return peers;
+}
+
+/** A log, and the state that it continues. */
+export interface OpenedLog {
+  readonly wal: Wal;
+  /** Only the entries that the state doesn't include yet. */
+  readonly contents: WalContents;
+  readonly backend: Backend;
+}
+
+/**
+ * Opens the WAL, and completes the installation of a snapshot that a crash interrupted. On failure it closes both the
+ * WAL and the state.
+ *
+ * @throws `data_dir` if the WAL can't belong to the state, and `wal_corrupt` if it is damaged.
+ */
+export async function openLog(
+  directory: DataDirectory,
+  disk: Disk,
+  walOptions: WalOptions,
+): Promise<OpenedLog> {
+  const { stateDirectory, walDirectory } = directory;
+  const applied = readApplied(stateDirectory.backend);
+  const opened = await Wal.open(disk, walDirectory, applied.index, walOptions).catch(async (error) => {
+    await stateDirectory.backend.close();
+    throw error;
+  });
+  const { wal, contents } = opened;
+  try {
+    checkOwner(directory, contents);
+    const backend = await stateDirectory.recover(contents.snapshot?.index);
+    const { index } = readApplied(backend);
+    if (wal.lastIndex < index) {
+      throw new ConfetdError(
+        'data_dir',
+        `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing; restore the whole data directory from one backup, or give --data-dir another directory`,
+      );
+    }
+    const entries = contents.entries.filter((entry) => entry.index > index);
+    return { wal, contents: { ...contents, entries }, backend };
+  } catch (error) {
+    await wal.close();
+    await stateDirectory.backend.close();
+    throw error;
+  }
+}
+
+/** The WAL and the state must belong to the same member: with another member's WAL, this one could vote twice. */
+function checkOwner({ identity, walDirectory }: DataDirectory, { metadata }: WalContents): void {
+  const { nodeId, clusterId } = metadata;
+  if (nodeId === identity.memberId && clusterId === identity.clusterId) return;
+  throw new ConfetdError(
+    'data_dir',
+    `${walDirectory} belongs to member ${formatId(nodeId)} of cluster ${formatId(clusterId)}, but the state beside it to member ${formatId(identity.memberId)} of cluster ${formatId(identity.clusterId)}: restore the whole data directory from one backup, or give --data-dir another directory`,
+  );
+}
+
+export interface NewMemberPorts extends Pick<StateDirectoryPorts, 'disk' | 'openBackend'> {
+  readonly walOptions: WalOptions;
+}
+
+export interface NewMember {
+  readonly identity: DirectoryIdentity;
+  /** Writes the first entries of the log. */
+  initLog(wal: Wal): Promise<void>;
+  /** Writes the initial state, except for the identity. */
+  initState?(backend: Backend): Promise<void>;
+}
+
+/**
+ * Where a new member is prepared before it is renamed into place. Anything that a crash leaves there was never
+ * acknowledged.
+ */
+export function stagingDirectory(directory: string): string {
+  return `${directory}/member.tmp`;
+}
+
+/**
+ * Creates a member in a data directory that has none. It is renamed into place, so a crash leaves a complete one or
+ * none.
+ */
+export async function createMember(
+  directory: string,
+  member: NewMember,
+  ports: NewMemberPorts,
+): Promise<void> {
+  const { disk, walOptions } = ports;
+  const { memberId: nodeId, clusterId } = member.identity;
+  const staging = stagingDirectory(directory);
+  await disk.makeDirectory(`${staging}/snap`);
+  const wal = await Wal.create(disk, `${staging}/wal`, { nodeId, clusterId }, walOptions);
+  try {
+    await member.initLog(wal);
+  } finally {
+    await wal.close();
+  }
+  const backend = await ports.openBackend(`${staging}/snap/db`);
+  try {
+    await backend.write([identityRow(member.identity)]);
+    await member.initState?.(backend);
+  } finally {
+    await backend.close();
+  }
+  await disk.syncDirectory(`${staging}/snap`);
+  await disk.syncDirectory(staging);
+  await disk.rename(staging, `${directory}/member`);
+  await disk.syncDirectory(directory);
 }
 
 /**
@@ -88,14 +217,7 @@ export async function prepareDirectory(disk: Disk, directory: string): Promise<v
   }
 }
 
-async function create(options: MemberOptions, ports: DataDirectoryPorts): Promise<readonly Peer[]> {
-  const { directory } = options;
-  const instance = randomId(ports.random);
-  const { entries, peers, ...found } = await bootstrap(options, ports, instance);
-  const identity = { ...found, instance };
-  const fillLog = async (wal: Wal): Promise<void> => {
-    if (entries.length > 0) await wal.append(entries, { term: 1, vote: 0n, commit: entries.length });
-  };
-  await createMember(directory, { identity, fillLog }, ports);
-  return peers;
+/** A random ID that distinguishes directories, or starts, from one another. Never 0, which means "not known". */
+export function randomId(random: Random): bigint {
+  return (BigInt(random.uint32()) << 32n) | BigInt(random.uint32()) | 1n;
 }

@@ -2,15 +2,14 @@ import { ConfetdError } from '../../../lib/index.js';
 import { MemberChange_Kind } from '../../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
 import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
-import type { ModuleTable, Store } from '../../mvcc/index.js';
-import { TxnBuffer, tableRows } from '../../mvcc/index.js';
+import { type ModuleTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.js';
 import type { Wal, WalContents } from '../../wal/index.js';
 import { applyMemberChange } from '../apply/membership.js';
-import { toConfChange } from '../log/member-changes.js';
+import { toConfChange } from '../log/entry-codec.js';
 import { removedError } from './errors.js';
 import type { DirectoryIdentity } from './identity.js';
 
-export interface ForceNewClusterParts {
+export interface ForceNewClusterOptions {
   readonly identity: Pick<DirectoryIdentity, 'memberId'>;
   readonly wal: Pick<Wal, 'append'>;
   /** The entries that the state doesn't include yet. */
@@ -24,12 +23,14 @@ export interface ForceNewClusterParts {
  * Makes this member the only one, after the others were lost for good. Entries appended to the log, which count as
  * committed, promote it if it is a learner, set its new peer URLs and remove all other members. The whole log counts as
  * committed: any entry may have been acknowledged, and no other member is left to contradict it. Returns the resulting
- * log, which is durable. Fails with `data_dir` if the directory can't be used for this.
+ * log, which is durable.
+ *
+ * @throws `data_dir` if the directory can't be used for this.
  */
-export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalContents> {
-  const { identity, wal, contents, store, peerUrls } = parts;
+export async function forceNewCluster(options: ForceNewClusterOptions): Promise<WalContents> {
+  const { identity, wal, contents, store, peerUrls } = options;
   const { memberId } = identity;
-  // The changes in the log are only tried here: the layer is dropped, so the tables stay as they are.
+  // This is a dry run of the changes in the log: the layer is discarded, so the tables stay as they are.
   const layer = new TxnBuffer(store.tables);
   const txn = { table: (name: ModuleTable) => tableRows(layer, name) };
   for (const { type, data } of contents.entries) {
@@ -41,12 +42,12 @@ export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalC
   if (self === undefined) {
     throw new ConfetdError(
       'data_dir',
-      `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster’s data, so there is nothing to go on with; use the data directory of another member`,
+      `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster’s data, so there is nothing to continue with; use the data directory of another member`,
     );
   }
-  const changes = changesTo(self, members, peerUrls ?? self.peerUrls);
+  const changes = planChanges(self, members, peerUrls ?? self.peerUrls);
   if (changes.length === 0) return contents;
-  const { index, term } = endOf(contents, store.applied);
+  const { index, term } = logEnd(contents, store.applied);
   const entries = changes.map(
     (change, at): Entry => ({
       type: EntryType.CONF_CHANGE,
@@ -63,7 +64,7 @@ export async function forceNewCluster(parts: ForceNewClusterParts): Promise<WalC
 }
 
 /** The promotion comes first: a configuration must never be without a voter. */
-function changesTo(self: Member, members: readonly Member[], peerUrls: readonly string[]): ConfChange[] {
+function planChanges(self: Member, members: readonly Member[], peerUrls: readonly string[]): ConfChange[] {
   const change = (kind: MemberChange_Kind, member: Member) =>
     toConfChange({ id: undefined, requester: undefined, kind, member });
   const others = members.filter(({ id }) => id !== self.id);
@@ -77,8 +78,8 @@ function changesTo(self: Member, members: readonly Member[], peerUrls: readonly 
   ];
 }
 
-/** Index of the last entry, and the highest term that this member has seen. */
-function endOf(
+/** Returns the index of the last entry, and the highest term that this member has seen. */
+function logEnd(
   { entries, snapshot, hardState }: WalContents,
   applied: Store['applied'],
 ): { index: number; term: number } {

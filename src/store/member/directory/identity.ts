@@ -6,6 +6,15 @@ import type { Backend, Write } from '../../mvcc/index.js';
 const FORMAT = 2;
 const IDENTITY_ROW = 'identity';
 
+/** The identity of a running member. */
+export interface MemberIdentity {
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  /** Distinguishes its data directory from all others: members with the same peer URLs have the same ID. */
+  readonly instance: bigint;
+  readonly name: string;
+}
+
 /**
  * The identity of the member that a data directory belongs to. Written when the directory is created, and never
  * changed.
@@ -13,15 +22,15 @@ const IDENTITY_ROW = 'identity';
 export interface DirectoryIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Drawn at random when the directory was created. Distinguishes it from other directories of the same member. */
+  /** Chosen at random when the directory was created. Distinguishes it from other directories of the same member. */
   readonly instance: bigint;
-  /** The member was added to a running cluster and isn't one of its first members. */
+  /** Whether the member was added to a running cluster, rather than being one of its initial members. */
   readonly joined: boolean;
   /** Digest of the cluster's token. */
   readonly tokenDigest: Buffer;
 }
 
-interface Stored {
+interface StoredIdentity {
   readonly format: number;
   readonly memberId: string;
   readonly clusterId: string;
@@ -30,9 +39,9 @@ interface Stored {
   readonly tokenDigest: string;
 }
 
-export function writeIdentity(identity: DirectoryIdentity): Write {
+export function identityRow(identity: DirectoryIdentity): Write {
   const { memberId, clusterId, instance, joined, tokenDigest } = identity;
-  const stored: Stored = {
+  const stored: StoredIdentity = {
     format: FORMAT,
     memberId: formatId(memberId),
     clusterId: formatId(clusterId),
@@ -43,16 +52,20 @@ export function writeIdentity(identity: DirectoryIdentity): Write {
   return { table: 'meta', key: IDENTITY_ROW, value: Buffer.from(JSON.stringify(stored)) };
 }
 
-/** Reads the identity from the state. Fails with `data_dir` if there is none, or if it has another format. */
+/**
+ * Reads the identity from the state.
+ *
+ * @throws `data_dir` if there is none, or if the directory has another format.
+ */
 export function readIdentity(directory: string, backend: Backend): DirectoryIdentity {
   const row = backend.get('meta', IDENTITY_ROW);
   if (row === undefined) {
     throw new ConfetdError(
       'data_dir',
-      `${directory}/member/snap contains no member identity: it is damaged or was not made by confetd; restore it, or give --data-dir another directory`,
+      `${directory}/member/snap contains no member identity: it is damaged or was not created by confetd; restore it, or give --data-dir another directory`,
     );
   }
-  const stored = JSON.parse(row.toString()) as Stored;
+  const stored = JSON.parse(row.toString()) as StoredIdentity;
   if (stored.format !== FORMAT) {
     const writer = stored.format > FORMAT ? 'a newer' : 'an older';
     throw new ConfetdError(

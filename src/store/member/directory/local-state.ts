@@ -1,9 +1,9 @@
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
 import { formatId } from '../../cluster/index.js';
 
-/** Far more than there ever are members. Beyond this limit, peers that aren't members are forgotten. */
-const MAX_MET = 1_000;
+/** Far more than a cluster ever has members. Beyond this limit, peers that aren't members are evicted. */
+const MAX_KNOWN_PEERS = 1_000;
 
 /** The store's newest revision at a given running time of the member. */
 export interface RevisionMark {
@@ -12,27 +12,27 @@ export interface RevisionMark {
   readonly revision: number;
 }
 
-/** The data directory and start with which a member ID was last met. */
-export interface Meeting {
-  /** Drawn when its data directory was made. */
+/** Identifies one run of a peer: its data directory, and which start of that directory it is. */
+export interface Incarnation {
+  /** A random ID, chosen when the data directory was created. */
   readonly instance: bigint;
   /** Number of starts of that directory. */
   readonly boot: number;
-  /** Drawn at that start. */
+  /** A random ID, chosen at that start. */
   readonly bootId: bigint;
 }
 
-interface Stored {
+interface StoredLocalState {
   readonly caughtUp: boolean;
-  /** Member ID → its newest {@link Meeting}. All IDs are in hex. */
+  /** Member ID → its newest {@link Incarnation}. All IDs are in hex. */
   readonly peers: Readonly<
     Record<string, { readonly instance: string; readonly boot: number; readonly bootId: string }>
   >;
   readonly revisionMarks: readonly RevisionMark[];
 }
 
-/** Tells which peers may be forgotten. */
-export interface Standing {
+/** Decides which known peers may be evicted. */
+export interface MembershipLookup {
   isRemoved(id: bigint): boolean;
   isMember(id: bigint): boolean;
 }
@@ -44,20 +44,19 @@ export interface Standing {
 export class LocalState {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #meetings: Map<bigint, Meeting>;
-  /** Member ID → the write, still in progress, that records its last meeting. */
+  readonly #peers: Map<bigint, Incarnation>;
+  /** Member ID → the write, still in progress, that records its newest incarnation. */
   readonly #pending = new Map<bigint, Promise<void>>();
   #caughtUp: boolean;
   #revisionMarks: readonly RevisionMark[];
-  /** Resolves when the newest content is written. */
-  #writing: Promise<void> = Promise.resolve();
+  readonly #saveMutex = new Mutex();
 
-  private constructor(disk: Disk, directory: string, { caughtUp, peers, revisionMarks }: Stored) {
+  private constructor(disk: Disk, directory: string, { caughtUp, peers, revisionMarks }: StoredLocalState) {
     this.#disk = disk;
     this.#directory = directory;
     this.#caughtUp = caughtUp;
     this.#revisionMarks = revisionMarks;
-    this.#meetings = new Map(
+    this.#peers = new Map(
       Object.entries(peers).map(([id, { instance, boot, bootId }]) => [
         parseId(id),
         { instance: parseId(instance), boot, bootId: parseId(bootId) },
@@ -65,7 +64,11 @@ export class LocalState {
     );
   }
 
-  /** Reads the file in `directory`, which may not exist yet. Fails with `data_dir` if it isn't valid JSON. */
+  /**
+   * Reads the file in `directory`, if it exists.
+   *
+   * @throws `data_dir` if the file is corrupt.
+   */
   static async open(disk: Disk, directory: string): Promise<LocalState> {
     const path = `${directory}/local.json`;
     // A process that was killed may have renamed the file into place without syncing the name. From here on it is
@@ -74,17 +77,21 @@ export class LocalState {
     if (!(await disk.exists(path)))
       return new LocalState(disk, directory, { caughtUp: false, peers: {}, revisionMarks: [] });
     try {
-      return new LocalState(disk, directory, JSON.parse((await readFile(disk, path)).toString()) as Stored);
+      return new LocalState(
+        disk,
+        directory,
+        JSON.parse((await readFile(disk, path)).toString()) as StoredLocalState,
+      );
     } catch (error) {
       throw new ConfetdError(
         'data_dir',
-        `${path} is damaged (${messageOf(error)}): restore the whole data directory, or remove this member from the cluster and add it anew with an empty one`,
+        `${path} is damaged (${messageOf(error)}): restore the whole data directory, or remove this member from the cluster and add it again with an empty one`,
         { cause: error },
       );
     }
   }
 
-  /** The member has caught up with its cluster at least once, so its state is worth rendering. */
+  /** Whether the member has caught up with its cluster at least once, so that its state is worth rendering. */
   get caughtUp(): boolean {
     return this.#caughtUp;
   }
@@ -105,32 +112,32 @@ export class LocalState {
     return this.#save();
   }
 
-  meetingWith(id: bigint): Meeting | undefined {
-    return this.#meetings.get(id);
+  knownPeer(id: bigint): Incarnation | undefined {
+    return this.#peers.get(id);
   }
 
-  /** The instances of all peers that were met, the earliest first. */
-  metInstances(): bigint[] {
-    return [...this.#meetings.values()].map(({ instance }) => instance);
+  /** The instances of all known peers, in the order in which they were first seen. */
+  knownInstances(): bigint[] {
+    return [...this.#peers.values()].map(({ instance }) => instance);
   }
 
   /**
-   * Records a meeting; resolves once it is durable. Rejects if the disk fails, and the previous record then stays
-   * valid.
+   * Records a peer's incarnation; resolves once the record is durable. Rejects if the disk fails, and the previous
+   * record then stays valid.
    */
-  async met(id: bigint, meeting: Meeting, standing: Standing): Promise<void> {
-    const before = this.#meetings.get(id);
-    if (before !== undefined && isSame(before, meeting)) return this.#pending.get(id);
-    if (before === undefined && this.#meetings.size >= MAX_MET) this.#makeRoom(standing);
-    this.#meetings.set(id, meeting);
+  async recordPeer(id: bigint, incarnation: Incarnation, membership: MembershipLookup): Promise<void> {
+    const previous = this.#peers.get(id);
+    if (previous !== undefined && isSameIncarnation(previous, incarnation)) return this.#pending.get(id);
+    if (previous === undefined && this.#peers.size >= MAX_KNOWN_PEERS) this.#evict(membership);
+    this.#peers.set(id, incarnation);
     const saved = this.#save();
     this.#pending.set(id, saved);
     try {
       await saved;
     } catch (error) {
-      if (this.#meetings.get(id) === meeting) {
-        if (before === undefined) this.#meetings.delete(id);
-        else this.#meetings.set(id, before);
+      if (this.#peers.get(id) === incarnation) {
+        if (previous === undefined) this.#peers.delete(id);
+        else this.#peers.set(id, previous);
       }
       throw error;
     } finally {
@@ -139,40 +146,38 @@ export class LocalState {
   }
 
   /**
-   * Members are never forgotten, because a second start with an empty directory must be refused. Removed members can be
-   * forgotten, because they are refused anyway. If there are none, the oldest peer that isn't a member is forgotten.
+   * Members are never evicted, because one that restarts with an empty directory must be rejected. Removed members can
+   * be evicted, because they are rejected anyway. If there are none, the oldest peer that isn't a member is evicted.
    */
-  #makeRoom(standing: Standing): void {
-    const known = [...this.#meetings.keys()];
-    const removed = known.filter((id) => standing.isRemoved(id));
-    const forgotten = removed.length > 0 ? removed : known.filter((id) => !standing.isMember(id)).slice(0, 1);
-    for (const id of forgotten) this.#meetings.delete(id);
+  #evict(membership: MembershipLookup): void {
+    const known = [...this.#peers.keys()];
+    const removed = known.filter((id) => membership.isRemoved(id));
+    const evicted = removed.length > 0 ? removed : known.filter((id) => !membership.isMember(id)).slice(0, 1);
+    for (const id of evicted) this.#peers.delete(id);
   }
 
   #save(): Promise<void> {
-    const before = this.#writing.catch(() => undefined);
-    this.#writing = before.then(async () => {
-      const stored: Stored = {
+    return this.#saveMutex.run(async () => {
+      const stored: StoredLocalState = {
         caughtUp: this.#caughtUp,
         peers: Object.fromEntries(
-          [...this.#meetings].map(([id, { instance, boot, bootId }]) => [
+          [...this.#peers].map(([id, { instance, boot, bootId }]) => [
             formatId(id),
             { instance: formatId(instance), boot, bootId: formatId(bootId) },
           ]),
         ),
         revisionMarks: this.#revisionMarks,
       };
-      const fresh = `${this.#directory}/local.json.tmp`;
-      await this.#disk.remove(fresh);
-      await writeFile(this.#disk, fresh, [Buffer.from(`${JSON.stringify(stored)}\n`)]);
-      await this.#disk.rename(fresh, `${this.#directory}/local.json`);
+      const temporary = `${this.#directory}/local.json.tmp`;
+      await this.#disk.remove(temporary);
+      await writeFile(this.#disk, temporary, [Buffer.from(`${JSON.stringify(stored)}\n`)]);
+      await this.#disk.rename(temporary, `${this.#directory}/local.json`);
       await this.#disk.syncDirectory(this.#directory);
     });
-    return this.#writing;
   }
 }
 
-function isSame(a: Meeting, b: Meeting): boolean {
+function isSameIncarnation(a: Incarnation, b: Incarnation): boolean {
   return a.instance === b.instance && a.boot === b.boot && a.bootId === b.bootId;
 }
 

@@ -1,19 +1,17 @@
 import { ConfetdError, messageOf } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
+import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
 import { ConfState } from '../../../proto/generated/raft.js';
-import type { Backend, Write } from '../../mvcc/index.js';
-import { CONF_STATE_ROW, readApplied } from '../../mvcc/index.js';
+import { type Backend, CONF_STATE_ROW, readApplied, type Write } from '../../mvcc/index.js';
 
-/** Rows of table `meta` that belong to this member alone: in a state from another member they are that member's. */
+/** Rows of table `meta` that aren't replicated. In a received snapshot they are the sender's, and must be replaced. */
 export const LOCAL_META_ROWS = ['identity', 'boot', 'instances'] as const;
 
-const FIRST = 'db';
+const INITIAL_NAME = 'db';
 /** Contains the live state's name and a newline. Doesn't exist until the first snapshot is installed. */
 const CURRENT = 'CURRENT';
-const CURRENT_STAGE = 'CURRENT.tmp';
-const STAGE = 'db.tmp';
-const NAME = /^db(-[0-9a-f]{16})?$/;
+const CURRENT_TMP = 'CURRENT.tmp';
+const STAGING_NAME = 'db.tmp';
+const STATE_NAME = /^db(-[0-9a-f]{16})?$/;
 /** Temporary files that this class, or a copy of the backend, may have left behind. */
 const LEFTOVER = /^((db(-[0-9a-f]{16})?|db\.tmp)(\.copy-\d+(\.snapshot)?)?|CURRENT\.tmp)$/;
 
@@ -31,7 +29,7 @@ export interface StateDirectoryPorts {
 /**
  * A state received from another member. It is durable but not in use yet. The fields are read from the state itself.
  */
-export interface Staged {
+export interface StagedSnapshot {
   readonly index: number;
   readonly term: number;
   readonly confState: ConfState;
@@ -39,25 +37,25 @@ export interface Staged {
 }
 
 /**
- * The directory `member/snap`, which holds the live state, and for a while the one that replaces it. Installing a
+ * The directory `member/snap`, which contains the live state and, temporarily, the one that replaces it. Installing a
  * snapshot takes three steps, each durable before the next begins:
  *
- * 1. {@link stage} writes the state under a name of its own, `db-<index>`;
- * 2. the log's snapshot record, the caller's, says that the state must be installed;
- * 3. {@link install} gives it this member's own rows, and names it in `CURRENT`.
+ * 1. {@link stage} writes the received state under its own name, `db-<index>`;
+ * 2. the caller appends a snapshot record to the WAL, which commits the installation;
+ * 3. {@link install} copies this member's local rows into the state, and names it in `CURRENT`.
  *
- * After a crash {@link settle} finishes what the record asks for, or removes what it doesn't.
+ * After a crash, {@link recover} completes a committed installation and removes everything else.
  */
 export class StateDirectory {
   readonly #directory: string;
   readonly #ports: StateDirectoryPorts;
   #live: string;
   #backend: Backend;
-  #staged: Staged | undefined;
-  /** The log may refer to the staged state: nothing else may replace it. */
+  #staged: StagedSnapshot | undefined;
+  /** Whether the WAL may refer to the staged state, in which case nothing else may replace it. */
   #accepted = false;
-  /** The state that an install has replaced; its files stay until its backend is closed. */
-  #former: string | undefined;
+  /** The state that an installation has replaced; its files stay until its backend is closed. */
+  #previous: string | undefined;
   #staging = false;
   /** Set until the previous state's files are removed, because their name is used again. */
   #defragmenting = false;
@@ -70,11 +68,15 @@ export class StateDirectory {
     this.#backend = backend;
   }
 
-  /** Opens the live state. Fails with `data_dir` if there is none. {@link settle} must follow. */
+  /**
+   * Opens the live state. {@link recover} must follow.
+   *
+   * @throws `data_dir` if there is no live state.
+   */
   static async open(directory: string, ports: StateDirectoryPorts): Promise<StateDirectory> {
     // A process that was killed may have renamed `CURRENT` without syncing the name. From here on it is relied on.
     await ports.disk.syncDirectory(directory);
-    const live = await currentName(directory, ports.disk);
+    const live = await readCurrent(directory, ports.disk);
     if (!(await ports.disk.exists(`${directory}/${live}`))) {
       throw new ConfetdError(
         'data_dir',
@@ -84,7 +86,7 @@ export class StateDirectory {
     return new StateDirectory(directory, ports, live, await ports.openBackend(`${directory}/${live}`));
   }
 
-  /** `CURRENT` may name a state other than the live one: the member must halt, and its next start resolves it. */
+  /** Whether `CURRENT` may name a state other than the live one. The member must then halt; its next start recovers. */
   get isUncertain(): boolean {
     return this.#isUncertain;
   }
@@ -95,21 +97,22 @@ export class StateDirectory {
   }
 
   /**
-   * Receives a state and stages it, replacing an earlier staged one. Fails with `unavailable` if that one is already
-   * {@link accept}ed, if the new state isn't newer than the live one, or while another is being received. An incomplete
-   * copy fails with `data_loss`. A failure leaves nothing behind.
+   * Receives a state and stages it, replacing an earlier staged one. A failure leaves nothing behind.
+   *
+   * @throws `unavailable` if the earlier one is already accepted, if the new state isn't newer than the live one, or
+   * while another is being received; `data_loss` if the copy is incomplete.
    */
-  async stage(chunks: AsyncIterable<Buffer>): Promise<Staged> {
-    this.#checkFree();
+  async stage(chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
+    this.#rejectIfInstalling();
     if (this.#staging || this.#defragmenting)
       throw new ConfetdError('unavailable', 'another snapshot is being received, or the state defragmented');
     this.#staging = true;
     const { disk } = this.#ports;
-    const stage = this.#path(STAGE);
+    const stage = this.#path(STAGING_NAME);
     try {
       await this.#ports.removeBackend(stage);
       const staged = await this.#receive(stage, chunks);
-      this.#checkFree();
+      this.#rejectIfInstalling();
       const older = this.#staged;
       this.#staged = undefined;
       if (older !== undefined) await this.#ports.removeBackend(this.#path(older.name));
@@ -118,7 +121,7 @@ export class StateDirectory {
       this.#staged = staged;
       return staged;
     } catch (error) {
-      await this.#discard(STAGE);
+      await this.#discard(STAGING_NAME);
       throw error;
     } finally {
       this.#staging = false;
@@ -128,14 +131,14 @@ export class StateDirectory {
   /**
    * Must be called before the log's snapshot record is written: from then on the staged state can only be installed.
    */
-  accept(staged: Staged): void {
+  accept(staged: StagedSnapshot): void {
     if (this.#staged !== staged)
       throw new ConfetdError('internal', 'the snapshot to install is not the one that was staged');
     this.#accepted = true;
   }
 
   /** Removes a staged state that raft didn't need. */
-  async drop(staged: Staged): Promise<void> {
+  async drop(staged: StagedSnapshot): Promise<void> {
     if (this.#staged !== staged || this.#accepted) return;
     this.#staged = undefined;
     await this.#discard(staged.name);
@@ -143,9 +146,10 @@ export class StateDirectory {
 
   /**
    * Makes the staged state the live one and opens it; the log's snapshot record must be durable. The previous state's
-   * files stay until {@link forget}. If this fails, the member must halt, and its next start completes the install.
+   * files stay until {@link removePrevious}. If this fails, the member must halt, and its next start completes the
+   * installation.
    */
-  async install(staged: Staged): Promise<Backend> {
+  async install(staged: StagedSnapshot): Promise<Backend> {
     this.accept(staged);
     const backend = await this.#replaceLive(staged.name);
     this.#staged = undefined;
@@ -155,11 +159,12 @@ export class StateDirectory {
 
   /**
    * Replaces the live state by a compact copy of itself and opens that. Nothing may be written meanwhile. The previous
-   * state's files stay until {@link forget}, and it remains the live state after a crash until the last step. Fails
-   * with `unavailable` while a snapshot is being received or installed.
+   * state's files stay until {@link removePrevious}, and it remains the live state after a crash until the last step.
+   *
+   * @throws `unavailable` while a snapshot is being received or installed.
    */
   async defragment(): Promise<Backend> {
-    if (this.#staging || this.#accepted || (this.#staged ?? this.#former) !== undefined) {
+    if (this.#staging || this.#accepted || (this.#staged ?? this.#previous) !== undefined) {
       throw new ConfetdError(
         'unavailable',
         'the state is being replaced by a snapshot of another member; try again later',
@@ -167,11 +172,11 @@ export class StateDirectory {
     }
     this.#defragmenting = true;
     const { disk } = this.#ports;
-    const stage = this.#path(STAGE);
+    const stage = this.#path(STAGING_NAME);
     try {
       const { index } = readApplied(this.#backend);
-      // The index may be the same as last time, so two names are used in turn.
-      const name = this.#live === FIRST ? nameOf(index) : FIRST;
+      // The index may be the same as last time, so two names are used alternately.
+      const name = this.#live === INITIAL_NAME ? stateName(index) : INITIAL_NAME;
       await this.#ports.removeBackend(stage);
       await this.#ports.removeBackend(this.#path(name));
       await this.#copyTo(stage, index);
@@ -179,7 +184,7 @@ export class StateDirectory {
       await disk.syncDirectory(this.#directory);
       return await this.#replaceLive(name);
     } catch (error) {
-      await this.#discard(STAGE);
+      await this.#discard(STAGING_NAME);
       this.#defragmenting = false;
       throw error;
     }
@@ -200,34 +205,35 @@ export class StateDirectory {
   }
 
   /** Removes the previous state's files. Its backend must be closed. */
-  async forget(): Promise<void> {
-    const former = this.#former;
-    if (former === undefined) return;
-    await this.#discard(former);
-    if (this.#former === former) this.#former = undefined;
+  async removePrevious(): Promise<void> {
+    const previous = this.#previous;
+    if (previous === undefined) return;
+    await this.#discard(previous);
+    if (this.#previous === previous) this.#previous = undefined;
     this.#defragmenting = false;
   }
 
   /**
    * Brings the directory in line with the log, given the index of the log's newest snapshot record (undefined if there
-   * is none). Must be called before anything uses {@link backend}, which it may replace. Fails with `data_dir` if
-   * the log continues a state that isn't here.
+   * is none). Must be called before anything uses {@link backend}, which it may replace.
+   *
+   * @throws `data_dir` if the log continues from a snapshot that is missing.
    */
-  async settle(snapshotIndex: number | undefined): Promise<Backend> {
+  async recover(snapshotIndex: number | undefined): Promise<Backend> {
     const { disk } = this.#ports;
     const { index } = readApplied(this.#backend);
     if (snapshotIndex !== undefined && snapshotIndex > index) {
-      const name = nameOf(snapshotIndex);
+      const name = stateName(snapshotIndex);
       if (!(await disk.exists(this.#path(name)))) {
         throw new ConfetdError(
           'data_dir',
-          `the log goes on from a snapshot at entry ${snapshotIndex}, but ${this.#path(this.#live)} holds entry ${index} and there is no ${name} beside it: restore the whole data directory from one backup, or give --data-dir another directory`,
+          `the log continues from a snapshot at entry ${snapshotIndex}, but ${this.#path(this.#live)} holds entry ${index} and there is no ${name} beside it: restore the whole data directory from one backup, or give --data-dir another directory`,
         );
       }
-      const former = this.#backend;
+      const previous = this.#backend;
       this.#backend = await this.#switchTo(name);
       this.#live = name;
-      await former.close();
+      await previous.close();
       this.#ports.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
     }
     for (const name of await disk.list(this.#directory)) {
@@ -236,11 +242,11 @@ export class StateDirectory {
     return this.#backend;
   }
 
-  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<Staged> {
+  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
     const backend = await this.#ports.importBackend(stage, chunks);
-    let staged: Staged;
+    let staged: StagedSnapshot;
     try {
-      staged = describe(backend);
+      staged = readMetadata(backend);
     } finally {
       // LMDB's directory must not be renamed while it is open.
       await backend.close();
@@ -258,7 +264,7 @@ export class StateDirectory {
 
   async #replaceLive(name: string): Promise<Backend> {
     this.#backend = await this.#switchTo(name);
-    this.#former = this.#live;
+    this.#previous = this.#live;
     this.#live = name;
     return this.#backend;
   }
@@ -271,7 +277,7 @@ export class StateDirectory {
       await backend.write(
         LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: this.#backend.get('meta', key) })),
       );
-      const stage = this.#path(CURRENT_STAGE);
+      const stage = this.#path(CURRENT_TMP);
       await disk.remove(stage);
       await writeFile(disk, stage, [Buffer.from(`${name}\n`)]);
       this.#isUncertain = true;
@@ -285,7 +291,7 @@ export class StateDirectory {
     }
   }
 
-  #checkFree(): void {
+  #rejectIfInstalling(): void {
     if (this.#accepted) throw new ConfetdError('unavailable', 'a snapshot is being installed');
   }
 
@@ -306,19 +312,19 @@ export class StateDirectory {
   }
 }
 
-function nameOf(index: number): string {
-  return `${FIRST}-${index.toString(16).padStart(16, '0')}`;
+function stateName(index: number): string {
+  return `${INITIAL_NAME}-${index.toString(16).padStart(16, '0')}`;
 }
 
 /** Reads the metadata of a state from its rows. */
-function describe(backend: Backend): Staged {
+function readMetadata(backend: Backend): StagedSnapshot {
   const row = backend.get('meta', CONF_STATE_ROW);
   if (row === undefined) {
     throw new ConfetdError('data_loss', 'the snapshot holds no configuration; send it again');
   }
   try {
     const { index, term } = readApplied(backend);
-    return { name: nameOf(index), index, term, confState: ConfState.decode(row) };
+    return { name: stateName(index), index, term, confState: ConfState.decode(row) };
   } catch (error) {
     if (error instanceof ConfetdError) throw error;
     throw new ConfetdError(
@@ -329,11 +335,11 @@ function describe(backend: Backend): Staged {
   }
 }
 
-async function currentName(directory: string, disk: Disk): Promise<string> {
+async function readCurrent(directory: string, disk: Disk): Promise<string> {
   const path = `${directory}/${CURRENT}`;
-  if (!(await disk.exists(path))) return FIRST;
+  if (!(await disk.exists(path))) return INITIAL_NAME;
   const name = (await readFile(disk, path)).toString('latin1').replace(/\n$/, '');
-  if (NAME.test(name)) return name;
+  if (STATE_NAME.test(name)) return name;
   throw new ConfetdError(
     'data_dir',
     `${path} should name the live state (db, or db- and 16 hexadecimal digits) and doesn't: restore the whole data directory from one backup, or give --data-dir another directory`,

@@ -3,22 +3,22 @@ import type { Clock } from '../../../lib/io/index.js';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
 import { type Entry, EntryType } from '../../../proto/generated/raft.js';
 import { clusterId } from '../../cluster/index.js';
-import type { Backend, TableName } from '../../mvcc/index.js';
-import { readApplied, readCompacted } from '../../mvcc/index.js';
+import { type Backend, readApplied, readCompacted, type TableName } from '../../mvcc/index.js';
 import { Wal } from '../../wal/index.js';
 import { decodeRequest } from '../log/entry-codec.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
 import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
-import { walDirectoryOf } from './wal-directory.js';
+import { resolveWalDirectory } from './wal-directory.js';
 
 export interface UnusedMemberPorts extends StateDirectoryPorts {
   readonly clock: Clock;
 }
 
 /**
- * The identity of the member in a data directory, if it is unused: it has always been alone, and never had users or keys
- * other than confetd's own. Installing the package leaves such a member. Undefined for any other member, for one that
- * can't be read, and if there is none. Never rejects. The caller must hold the directory's lock.
+ * Returns the identity of the member in a data directory if it is unused: it has always been the only member, and never
+ * had users or keys other than confetd's own. Installing the package leaves such a member. Returns undefined for any
+ * other member, for one that can't be read, and if there is none. Never rejects. The caller must hold the directory's
+ * lock.
  */
 export async function findUnusedMember(
   directory: string,
@@ -28,20 +28,20 @@ export async function findUnusedMember(
     const { backend } = await StateDirectory.open(`${directory}/member/snap`, ports);
     try {
       const identity = readIdentity(directory, backend);
-      const beganAlone = !identity.joined && identity.clusterId === clusterId([identity.memberId]);
-      if (!beganAlone || isStateUsed(backend)) return undefined;
+      const startedAsSingleMember = !identity.joined && identity.clusterId === clusterId([identity.memberId]);
+      if (!startedAsSingleMember || isStateUsed(backend)) return undefined;
       // After a crash, the newest changes are only in the log.
       const { index } = readApplied(backend);
-      const walDirectory = await walDirectoryOf(directory, undefined, ports);
+      const walDirectory = await resolveWalDirectory(directory, undefined, ports);
       const { wal, contents } = await Wal.open(ports.disk, walDirectory, index, { clock: ports.clock });
       await wal.close();
       const isComplete = wal.lastIndex >= index && (contents.snapshot?.index ?? 0) <= index;
-      return isComplete && !contents.entries.some(isEntryUse) ? identity : undefined;
+      return isComplete && !contents.entries.some(indicatesUse) ? identity : undefined;
     } finally {
       await backend.close();
     }
   } catch {
-    // A damaged member may hold data. Whoever opens it next reports the damage.
+    // A damaged member may contain data. The next attempt to open it reports the damage.
     return undefined;
   }
 }
@@ -56,7 +56,7 @@ export async function archiveUnusedMember(
 ): Promise<string> {
   const { disk } = ports;
   // The next member needs an empty --wal-dir.
-  await walDirectoryOf(directory, `${directory}/member/wal`, ports);
+  await resolveWalDirectory(directory, `${directory}/member/wal`, ports);
   const target = `${directory}/member.unused`;
   await disk.remove(target);
   await disk.rename(`${directory}/member`, target);
@@ -81,7 +81,7 @@ function isStateUsed(state: Backend): boolean {
   );
 }
 
-function isEntryUse({ type, index, data }: Entry): boolean {
+function indicatesUse({ type, index, data }: Entry): boolean {
   // The first entry adds the member itself.
   if (type === EntryType.CONF_CHANGE) return index > 1;
   if (data.length === 0) return false;

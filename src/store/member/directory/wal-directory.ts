@@ -1,49 +1,50 @@
 import { ConfetdError } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
+import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
 
-/** Exists in a new WAL directory until it is complete. */
+/** A marker file that exists in a new WAL directory until the move is complete. */
 const INCOMPLETE = 'incomplete';
-const IS_SEGMENT = /\.wal$/;
+const SEGMENT_NAME = /\.wal$/;
 
 /**
- * The directory of a member's WAL: `member/wal`, or the one that the file `member/wal-dir` names, so that a start without
- * --wal-dir finds it too. If `wanted` is another directory, the WAL is moved there first; a move that was interrupted
- * starts again. Fails with `data_dir` if `wanted` contains another WAL or if the current directory is missing or empty.
+ * Returns the directory of a member's WAL: `member/wal`, or the one that the file `member/wal-dir` names, so that a
+ * start without --wal-dir finds it too. If `requested` is another directory, the WAL is moved there first; a move that
+ * was interrupted starts again.
+ *
+ * @throws `data_dir` if `requested` contains another WAL or if the current directory is missing or empty.
  */
-export async function walDirectoryOf(
+export async function resolveWalDirectory(
   directory: string,
-  wanted: string | undefined,
+  requested: string | undefined,
   { disk, log }: { readonly disk: Disk; readonly log: Log },
 ): Promise<string> {
-  const record = `${directory}/member/wal-dir`;
-  const current = (await disk.exists(record))
-    ? (await readFile(disk, record)).toString().trimEnd()
+  const pointerFile = `${directory}/member/wal-dir`;
+  const current = (await disk.exists(pointerFile))
+    ? (await readFile(disk, pointerFile)).toString().trimEnd()
     : `${directory}/member/wal`;
-  if (!(await disk.exists(current)) || !(await disk.list(current)).some((name) => IS_SEGMENT.test(name))) {
+  if (!(await disk.exists(current)) || !(await disk.list(current)).some((name) => SEGMENT_NAME.test(name))) {
     throw new ConfetdError(
       'data_dir',
       `the WAL of ${directory} is in ${current}, which doesn't exist or is empty: mount its disk, or restore it from the same backup as the data directory`,
     );
   }
   await completeMove(directory, current, disk);
-  if (wanted === undefined || wanted === current) return current;
-  await copyWal(current, wanted, disk);
-  await disk.remove(`${record}.tmp`);
-  await writeFile(disk, `${record}.tmp`, [Buffer.from(`${wanted}\n`)]);
-  await disk.rename(`${record}.tmp`, record);
-  await completeMove(directory, wanted, disk);
-  log.info({ from: current, to: wanted }, 'moved the WAL');
-  // Only the files: the directory may be a mount point.
+  if (requested === undefined || requested === current) return current;
+  await copyWal(current, requested, disk);
+  await disk.remove(`${pointerFile}.tmp`);
+  await writeFile(disk, `${pointerFile}.tmp`, [Buffer.from(`${requested}\n`)]);
+  await disk.rename(`${pointerFile}.tmp`, pointerFile);
+  await completeMove(directory, requested, disk);
+  log.info({ from: current, to: requested }, 'moved the WAL');
+  // Remove only the files, because the directory may be a mount point.
   for (const name of await disk.list(current))
-    if (IS_SEGMENT.test(name)) await disk.remove(`${current}/${name}`);
-  return wanted;
+    if (SEGMENT_NAME.test(name)) await disk.remove(`${current}/${name}`);
+  return requested;
 }
 
 async function copyWal(from: string, to: string, disk: Disk): Promise<void> {
   await disk.makeDirectory(to);
   const names = await disk.list(to);
-  const segments = names.filter((name) => IS_SEGMENT.test(name));
+  const segments = names.filter((name) => SEGMENT_NAME.test(name));
   if (segments.length > 0 && !names.includes(INCOMPLETE)) {
     throw new ConfetdError(
       'data_dir',
@@ -54,15 +55,15 @@ async function copyWal(from: string, to: string, disk: Disk): Promise<void> {
   await disk.syncDirectory(to);
   for (const name of segments) await disk.remove(`${to}/${name}`);
   for (const name of await disk.list(from)) {
-    if (!IS_SEGMENT.test(name)) continue;
+    if (!SEGMENT_NAME.test(name)) continue;
     await writeFile(disk, `${to}/${name}`, disk.stream(`${from}/${name}`));
   }
   await disk.syncDirectory(to);
 }
 
 /**
- * Removes the mark of an incomplete move from the directory that is now the member's: another member would replace a WAL
- * that has it. A start that was killed may have left it there.
+ * Removes the marker of an incomplete move from the member's current WAL directory, because another member would
+ * overwrite a WAL that has it. A start that was killed may have left it there.
  */
 async function completeMove(directory: string, current: string, disk: Disk): Promise<void> {
   if (!(await disk.exists(`${current}/${INCOMPLETE}`))) return;

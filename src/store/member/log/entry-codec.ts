@@ -1,4 +1,6 @@
-import { Request, type RequestId } from '../../../proto/generated/member.js';
+import { unreachable } from '../../../lib/index.js';
+import { MemberChange, MemberChange_Kind, Request, type RequestId } from '../../../proto/generated/member.js';
+import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.js';
 import { BinaryReader } from '../../../proto/index.js';
 import type { Author } from '../../auth/index.js';
 
@@ -7,11 +9,39 @@ export type RequestKind = NonNullable<Request['kind']>;
 /** Encodes a request as the data of an entry. */
 export function encodeRequest(id: RequestId, kind: RequestKind, author: Author, timeMs: number): Buffer {
   const { user, certificate, authRevision, byMember } = author;
-  // Not with a spread: an author may have a time, too. V8 would first copy it, and then change the object's layout.
+  // No spread here: an author may also have a `timeMs`, and V8 would copy it and then change the object's shape.
   return Request.encode({ id, kind, origin: { timeMs, user, certificate, authRevision, byMember } }).finish();
 }
 
-/** Keys and values are views of `data`, which must not change. Throws if `data` isn't a Request. */
+/**
+ * Decodes the data of an entry. Keys and values are views of `data`, which must not change afterwards. Throws if `data`
+ * isn't a Request.
+ */
 export function decodeRequest(data: Buffer): Request {
   return Request.decode(new BinaryReader(data, true));
+}
+
+/** Creates the raft entry for a membership change. */
+export function toConfChange(change: MemberChange): ConfChange {
+  return {
+    id: 0n,
+    type: confChangeType(change),
+    nodeId: change.member?.id ?? 0n,
+    context: MemberChange.encode(change).finish(),
+  };
+}
+
+function confChangeType({ kind, member }: MemberChange): ConfChangeType {
+  switch (kind) {
+    case MemberChange_Kind.ADD:
+      return member?.isLearner === true ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
+    case MemberChange_Kind.PROMOTE:
+      return ConfChangeType.ADD_NODE;
+    case MemberChange_Kind.REMOVE:
+      return ConfChangeType.REMOVE_NODE;
+    case MemberChange_Kind.UPDATE:
+      return ConfChangeType.UPDATE_NODE;
+    default:
+      return unreachable(kind);
+  }
 }

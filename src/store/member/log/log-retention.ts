@@ -1,56 +1,67 @@
-import { SEGMENT_BYTES } from '../../wal/index.js';
-import type { Core } from '../core.js';
+import type { Store } from '../../mvcc/index.js';
+import type { RawNode } from '../../raft/index.js';
+import { SEGMENT_BYTES, type Wal } from '../../wal/index.js';
+import type { RaftLogStorage } from './log-storage.js';
 
 /** Beyond this size of the log, in bytes, entries are no longer kept for transfers in progress. */
-const MAX_HELD_BYTES = 4 * 1024 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 4 * 1024 * 1024 * 1024;
+
+export interface LogRetentionDeps {
+  readonly options: { readonly catchUpEntries: number; readonly walSegmentBytes?: number };
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly wal: Pick<Wal, 'release' | 'segments'>;
+  readonly logStorage: Pick<RaftLogStorage, 'trim'>;
+  readonly store: Pick<Store, 'applied' | 'flushedIndex'>;
+}
 
 /**
- * Releases log entries that the state on disk includes. Entries after a state that is being sent to another member stay
- * until that member replicates again: without them it would need another transfer at once, and under load that would
- * never end.
+ * Truncates the log up to what the state on disk includes. Entries after a snapshot that is being sent to a follower
+ * are retained until that follower replicates again: without them it would immediately need another snapshot, and under
+ * load it would never catch up.
  */
 export class LogRetention {
-  readonly #parts: Core;
-  /** Receiver → a lower bound of the index of the state being sent to it. */
+  readonly #deps: LogRetentionDeps;
+  /** Follower ID → a lower bound of the index of the snapshot that is being sent to it. */
   readonly #transfers = new Map<bigint, number>();
 
-  constructor(parts: Core) {
-    this.#parts = parts;
+  constructor(deps: LogRetentionDeps) {
+    this.#deps = deps;
   }
 
-  /** Called when a transfer begins, before its copy is made. */
-  sending(to: bigint): void {
-    this.#transfers.set(to, this.#parts.store.flushedIndex);
+  /** Called when a transfer begins, before the state is copied. */
+  snapshotStarted(to: bigint): void {
+    this.#transfers.set(to, this.#deps.store.flushedIndex);
   }
 
   /**
    * Called when a transfer has ended. After a success the entries stay until the receiver has reported its position.
    */
-  sent(to: bigint, succeeded: boolean): void {
+  snapshotFinished(to: bigint, succeeded: boolean): void {
     if (!succeeded) this.#transfers.delete(to);
   }
 
   release(): void {
-    const { wal, storage, store, options } = this.#parts;
+    const { wal, logStorage, store, options } = this.#deps;
     const applied = store.applied.index;
-    this.#forgetArrived();
+    this.#pruneTransfers();
     let index = Math.min(store.flushedIndex, applied) - options.catchUpEntries;
-    for (const held of this.#transfers.values()) index = Math.min(index, held);
+    for (const snapshotIndex of this.#transfers.values()) index = Math.min(index, snapshotIndex);
     // If the log has failed, its next write fails too and halts the member.
     void wal.release(index).catch(() => undefined);
     // Followers may read whatever the WAL still holds, including the rest of its oldest segment.
-    storage.trim(applied);
+    logStorage.trim(applied);
   }
 
-  #forgetArrived(): void {
+  #pruneTransfers(): void {
     if (this.#transfers.size === 0) return;
-    const { raft, wal, options } = this.#parts;
+    const { raft, wal, options } = this.#deps;
     const { progress } = raft.status;
-    const tooMuch = wal.segments.length * (options.walSegmentBytes ?? SEGMENT_BYTES) > MAX_HELD_BYTES;
+    const isLogTooLarge =
+      wal.segments.length * (options.walSegmentBytes ?? SEGMENT_BYTES) > MAX_RETAINED_BYTES;
     for (const [to] of this.#transfers) {
       const state = progress.find(({ id }) => id === to)?.state;
       // The receiver was removed, or this member no longer leads.
-      if (state === undefined || state === 'replicate' || tooMuch) this.#transfers.delete(to);
+      if (state === undefined || state === 'replicate' || isLogTooLarge) this.#transfers.delete(to);
     }
   }
 }

@@ -1,34 +1,41 @@
 import { ConfetdError, codeOf } from '../../../lib/index.js';
 import type { Entry, Snapshot, SnapshotMetadata } from '../../../proto/generated/raft.js';
-import type { EntriesUnavailable, LogStorage } from '../../raft/index.js';
-import { ENTRY_OVERHEAD_BYTES, limitSize, MemoryStorage } from '../../raft/index.js';
+import {
+  ENTRY_OVERHEAD_BYTES,
+  type EntriesUnavailable,
+  type LogStorage,
+  limitSize,
+  MemoryStorage,
+} from '../../raft/index.js';
 import type { Wal } from '../../wal/index.js';
 
 const MiB = 1024 * 1024;
-/** Maximum number of concurrent reads. Raft asks again for what isn't read yet. */
+/** Maximum number of concurrent reads from the WAL. Raft requests the remaining entries again later. */
 const MAX_FETCHES = 2;
 /**
- * Pages kept in memory: as many as can arrive before raft asks again, and as many for other members that lag as far.
+ * Pages kept in memory: as many as can arrive before raft's next request, and as many again for another slow follower.
  */
 const MAX_PAGES = 4;
 
-export interface MemberLogOptions {
+export interface RaftLogStorageOptions {
   readonly wal: Pick<Wal, 'firstIndex' | 'term' | 'read'>;
-  /** The entry that the state had applied at start. */
+  /** The last entry that the state had applied at startup. */
   readonly base: { readonly index: number; readonly term: number };
   /** The entries in the WAL after `base`. */
   readonly entries: readonly Entry[];
   /** Limits the entries kept in memory. Entries that aren't applied yet may exceed it. */
   readonly maxBytes: number;
   /**
-   * Bytes of the log that one read returns (a single larger entry may exceed it); default 1 MiB. Raft asks for less at
+   * Bytes of the log that one read returns (a single larger entry may exceed it); default 1 MiB. Raft requests less at
    * a time.
    */
   readonly pageBytes?: number;
   /** Metadata of the state at the applied index; undefined if no snapshot can be sent now. */
   snapshot(): Snapshot | undefined;
-  /** Called when entries couldn't be read (`wal_corrupt` or `disk`). They are read again when raft asks again. */
-  failed(error: Error): void;
+  /**
+   * Called when entries couldn't be read (`wal_corrupt` or `disk`). They are read again when raft requests them again.
+   */
+  onReadError(error: Error): void;
 }
 
 /** Consecutive entries read back from the disk. All of them are applied, so they never change. */
@@ -42,23 +49,23 @@ interface Page {
  * in bytes. Older ones are read from the WAL in pages when a follower lags. The log reaches as far back as the WAL,
  * even after a restart.
  */
-export class MemberLog implements LogStorage {
-  readonly #options: MemberLogOptions;
-  #fetched: (() => void) | undefined;
+export class RaftLogStorage implements LogStorage {
+  readonly #options: RaftLogStorageOptions;
+  #onFetched: (() => void) | undefined;
   #memory: MemoryStorage;
   /** Ordered by last use; the most recent one is last. */
   #pages: Page[] = [];
   /** First indexes of the reads in progress. */
   readonly #fetching = new Set<number>();
 
-  /** Fails with `data_dir` if log and state can't belong together. */
-  constructor(options: MemberLogOptions) {
+  /** @throws `data_dir` if the log and the state can't belong together. */
+  constructor(options: RaftLogStorageOptions) {
     const { wal, base, entries } = options;
-    const logged = wal.term(base.index);
-    if (logged !== undefined && logged !== base.term) {
+    const loggedTerm = wal.term(base.index);
+    if (loggedTerm !== undefined && loggedTerm !== base.term) {
       throw new ConfetdError(
         'data_dir',
-        `the state has applied entry ${base.index} of term ${base.term}, and in the log that entry is of term ${logged}: log and state are not of one data directory; restore the whole data directory from one backup`,
+        `the state has applied entry ${base.index} of term ${base.term}, and in the log that entry is of term ${loggedTerm}: log and state are not from the same data directory; restore the whole data directory from one backup`,
       );
     }
     this.#options = options;
@@ -66,12 +73,9 @@ export class MemberLog implements LogStorage {
     this.#memory.append(entries);
   }
 
-  /**
-   * `fetched` is called whenever a read from the disk has ended, so that raft can be told ({@link
-   * RawNode.entriesFetched}).
-   */
-  start(fetched: () => void): void {
-    this.#fetched = fetched;
+  /** `onFetched` is called whenever a read from the WAL has completed, so that raft can be notified. */
+  start(onFetched: () => void): void {
+    this.#onFetched = onFetched;
   }
 
   /** Memory used by entries, in bytes. */
@@ -102,12 +106,14 @@ export class MemberLog implements LogStorage {
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | EntriesUnavailable {
     if (low >= this.#memory.firstIndex()) return this.#memory.entries(low, high, maxBytes);
     if (low < this.firstIndex()) return 'compacted';
-    const at = this.#pages.findIndex(({ first, entries }) => low >= first && low < first + entries.length);
-    if (at < 0) {
+    const position = this.#pages.findIndex(
+      ({ first, entries }) => low >= first && low < first + entries.length,
+    );
+    if (position < 0) {
       this.#fetch(low);
       return 'on disk';
     }
-    const [page] = this.#pages.splice(at, 1) as [Page];
+    const [page] = this.#pages.splice(position, 1) as [Page];
     this.#pages.push(page);
     const { first, entries } = page;
     return limitSize(entries, low - first, Math.min(high - first, entries.length), maxBytes);
@@ -123,12 +129,12 @@ export class MemberLog implements LogStorage {
         this.#fetching.delete(low);
         this.#pages.push({ first: low, entries });
         if (this.#pages.length > MAX_PAGES) this.#pages.shift();
-        this.#fetched?.();
+        this.#onFetched?.();
       },
       (error: Error) => {
         this.#fetching.delete(low);
         const closed = codeOf(error) === 'cancelled';
-        if (!closed) options.failed(error);
+        if (!closed) options.onReadError(error);
       },
     );
   }

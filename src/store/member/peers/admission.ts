@@ -1,160 +1,156 @@
 import type { Log } from '../../../lib/io/index.js';
 import { type Hello, Refusal } from '../../../proto/generated/peer.js';
-import { formatId } from '../../cluster/index.js';
-import type { LocalState, Meeting, Standing } from '../directory/local-state.js';
+import { formatId, type RaftCluster } from '../../cluster/index.js';
+import type { Incarnation, LocalState, MembershipLookup } from '../directory/local-state.js';
 
-/** Version of the protocol between members; a member with a larger one is refused. */
+/** Version of the protocol between members; a peer with a higher one is rejected. */
 export const PEER_PROTOCOL = 1;
 
 /**
- * Version of the kinds of entries in the log; a member with a smaller one is refused, because it would halt at an entry
+ * Version of the kinds of entries in the log; a peer with a lower one is rejected, because it would halt at an entry
  * that it doesn't know.
  */
 export const LOG_VERSION = 3;
 
 /** Maximum number of references in a hello. */
 const MAX_REFERENCES = 64;
-/** Strangers choose the URLs in their hellos. */
+/** The URLs in a hello are untrusted input. */
 const MAX_LOGGED_URL_CHARS = 200;
 
-const WHY_REFUSED: Readonly<Partial<Record<Refusal, string>>> = {
+const REJECTION_MESSAGES: Readonly<Partial<Record<Refusal, string>>> = {
   [Refusal.ALONE]:
-    'refused a peer: this member has no peers. If that host is to join it, run `confetctl member add` here first',
+    'rejected a peer: this member has no peers. If that host is to join it, run `confetctl member add` here first',
   [Refusal.UNKNOWN_MEMBER]:
-    'refused a peer that is not in the member list. If it was just added, it is admitted as soon as this member has caught up',
+    'rejected a peer that is not in the member list. If it was just added, it is admitted as soon as this member has caught up',
   [Refusal.OTHER_CLUSTER]:
-    'refused a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
+    'rejected a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
   [Refusal.OLDER_VERSION]:
-    'refused a peer: it runs an older confetd that cannot apply the log of this cluster. Upgrade it',
+    'rejected a peer: it runs an older confetd that cannot apply the log of this cluster. Upgrade it',
 };
 
-export interface KnownPeersOptions {
+export interface PeerAdmissionDeps {
   readonly hello: Hello;
-  readonly local: LocalState;
   readonly log: Log;
-  readonly standing: Standing;
-  /** Whether this is the only member of its cluster. */
-  isAlone(): boolean;
+  readonly localState: Pick<LocalState, 'knownInstances' | 'knownPeer' | 'recordPeer'>;
+  readonly cluster: MembershipLookup & Pick<RaftCluster, 'isSingleMember' | 'nameOf'>;
   /** Whether this member has joined, but was restarted before it received the member list. */
   knowsNoMembers(): boolean;
-  /** For the log. */
-  nameOf(id: bigint): string;
-  /** Whether the process that last connected as this member still answers. */
+  /** Whether the process that last connected as this member still responds. */
   isConnected(id: bigint): Promise<boolean>;
-  /** Called when a second process has tried to connect as a member that is already connected, and was refused. */
-  duplicate(theirs: Hello): void;
+  /** Called when a second process has tried to connect as a member that is already connected, and was rejected. */
+  onDuplicate(remote: Hello): void;
 }
 
 /**
- * Decides who may talk to this member. A member ID belongs to one data directory for ever, and that directory only
- * moves forward: a member that comes back with another directory, or with an older copy of it, has forgotten votes and
- * entries that it acknowledged. So before a member listens to a peer, it records the peer's directory and how often
- * that was started.
+ * Decides which peers may talk to this member. A member ID belongs to one data directory forever, and that directory
+ * only moves forward: a member that comes back with another directory, or with an older copy of it, has forgotten votes
+ * and entries that it acknowledged. So before this member accepts messages from a peer, it durably records the peer's
+ * instance (the random ID of its directory) and boot counter.
  *
- * Strangers are refused. IDs are no secret, so it is the instance of a directory that keeps a stranger from posing as a
- * member that has been met.
+ * Callers that aren't members are rejected. Member IDs are public, so it is the instance that keeps a caller from
+ * impersonating a known peer.
  */
-export class KnownPeers {
-  readonly #options: KnownPeersOptions;
+export class PeerAdmission {
+  readonly #deps: PeerAdmissionDeps;
   #hello: Hello;
 
-  constructor(options: KnownPeersOptions) {
-    this.#options = options;
+  constructor(deps: PeerAdmissionDeps) {
+    this.#deps = deps;
     this.#hello = this.#helloWithReferences();
   }
 
-  /** This member's hello, with which even a peer that hasn't heard of its addition admits it. */
+  /**
+   * This member's hello. It has references, so that even a peer that hasn't applied this member's addition admits it.
+   */
   get hello(): Hello {
     return this.#hello;
   }
 
   #helloWithReferences(): Hello {
-    const { hello, local } = this.#options;
-    return { ...hello, references: local.metInstances().slice(-MAX_REFERENCES) };
+    const { hello, localState } = this.#deps;
+    return { ...hello, references: localState.knownInstances().slice(-MAX_REFERENCES) };
   }
 
-  /** Resolves once the meeting is recorded durably. */
-  async admit(theirs: Hello): Promise<Refusal> {
-    const { local, standing } = this.#options;
-    if (this.#isOtherStart(theirs) && (await this.#options.isConnected(theirs.memberId))) {
-      this.#options.duplicate(theirs);
-      return this.#refuse(theirs, Refusal.DUPLICATE);
+  /** Decides on a peer's hello. Resolves with `ADMITTED` only once the peer's incarnation is recorded durably. */
+  async admit(remote: Hello): Promise<Refusal> {
+    const { localState, cluster } = this.#deps;
+    if (this.#isOtherIncarnation(remote) && (await this.#deps.isConnected(remote.memberId))) {
+      this.#deps.onDuplicate(remote);
+      return this.#reject(remote, Refusal.DUPLICATE);
     }
-    const refusal = this.#refusal(theirs);
-    if (refusal !== Refusal.ADMITTED) return this.#refuse(theirs, refusal);
-    await local.met(theirs.memberId, meetingOf(theirs), standing);
+    const verdict = this.#check(remote);
+    if (verdict !== Refusal.ADMITTED) return this.#reject(remote, verdict);
+    await localState.recordPeer(remote.memberId, toIncarnation(remote), cluster);
     this.#hello = this.#helloWithReferences();
     // While the disk was busy, the peer may have been removed, or another directory may have been admitted first.
-    return this.#refusal(theirs);
+    return this.#check(remote);
   }
 
-  #refuse(theirs: Hello, refusal: Refusal): Refusal {
-    const { hello, log } = this.#options;
+  #reject(remote: Hello, verdict: Refusal): Refusal {
+    const { hello, log, cluster } = this.#deps;
     log.warn(
       {
-        peer: this.#options.nameOf(theirs.memberId),
-        url: theirs.peerUrls.join().slice(0, MAX_LOGGED_URL_CHARS),
-        theirCluster: formatId(theirs.clusterId),
+        peer: cluster.nameOf(remote.memberId),
+        url: remote.peerUrls.join().slice(0, MAX_LOGGED_URL_CHARS),
+        theirCluster: formatId(remote.clusterId),
         ourCluster: formatId(hello.clusterId),
-        reason: Refusal[refusal],
+        reason: Refusal[verdict],
       },
-      WHY_REFUSED[refusal] ?? 'refused a peer: its own log says why, and what to do',
+      REJECTION_MESSAGES[verdict] ?? 'rejected a peer: its own log says why, and what to do',
     );
-    return refusal;
+    return verdict;
   }
 
-  /**
-   * Whether the peer has the right directory or a copy of it, but was started at another time than the process last
-   * met.
-   */
-  #isOtherStart(theirs: Hello): boolean {
-    const refusal = this.#refusal(theirs);
-    const known = this.#options.local.meetingWith(theirs.memberId);
+  /** Whether the peer has the known data directory or a copy of it, but isn't the process that was last seen. */
+  #isOtherIncarnation(remote: Hello): boolean {
+    const verdict = this.#check(remote);
+    const known = this.#deps.localState.knownPeer(remote.memberId);
     return (
       known !== undefined &&
-      known.bootId !== theirs.bootId &&
-      (refusal === Refusal.ADMITTED || refusal === Refusal.OLDER_COPY)
+      known.bootId !== remote.bootId &&
+      (verdict === Refusal.ADMITTED || verdict === Refusal.OLDER_COPY)
     );
   }
 
-  #refusal(theirs: Hello): Refusal {
-    const { hello, local, standing } = this.#options;
-    if (theirs.protocol > PEER_PROTOCOL) return Refusal.OTHER_PROTOCOL;
-    if (theirs.clusterId !== hello.clusterId) return Refusal.OTHER_CLUSTER;
-    if (theirs.memberId === hello.memberId) return Refusal.OTHER_MEMBER;
-    if (standing.isRemoved(theirs.memberId)) return Refusal.REMOVED;
-    if (this.#options.isAlone()) return Refusal.ALONE;
-    if (!this.#belongsToCluster(theirs)) return Refusal.UNKNOWN_MEMBER;
-    if (theirs.logVersion < LOG_VERSION) return Refusal.OLDER_VERSION;
-    const known = local.meetingWith(theirs.memberId);
+  #check(remote: Hello): Refusal {
+    const { hello, localState, cluster } = this.#deps;
+    if (remote.protocol > PEER_PROTOCOL) return Refusal.OTHER_PROTOCOL;
+    if (remote.clusterId !== hello.clusterId) return Refusal.OTHER_CLUSTER;
+    if (remote.memberId === hello.memberId) return Refusal.OTHER_MEMBER;
+    if (cluster.isRemoved(remote.memberId)) return Refusal.REMOVED;
+    if (cluster.isSingleMember()) return Refusal.ALONE;
+    if (!this.#belongsToCluster(remote)) return Refusal.UNKNOWN_MEMBER;
+    if (remote.logVersion < LOG_VERSION) return Refusal.OLDER_VERSION;
+    const known = localState.knownPeer(remote.memberId);
     if (known === undefined) return Refusal.ADMITTED;
-    if (known.instance !== theirs.instance) return Refusal.OTHER_INSTANCE;
-    return isOlder(meetingOf(theirs), known) ? Refusal.OLDER_COPY : Refusal.ADMITTED;
+    if (known.instance !== remote.instance) return Refusal.OTHER_INSTANCE;
+    return isOlder(toIncarnation(remote), known) ? Refusal.OLDER_COPY : Refusal.ADMITTED;
   }
 
   /**
-   * The member list isn't enough: a member that is behind may need a leader that was added meanwhile in order to catch up,
-   * and all members that it knows may be gone. Such a leader has met one of them, and proves it with a reference.
+   * The member list isn't enough: a member that is behind may need a leader that was added meanwhile in order to catch
+   * up, and all members that it knows may be gone. Such a leader proves that it belongs to the cluster with a
+   * reference: the instance of a member that both know.
    */
   #belongsToCluster({ memberId, references }: Hello): boolean {
-    const { hello, local, standing } = this.#options;
+    const { hello, localState, cluster } = this.#deps;
     if (memberId === 0n) return false;
-    if (standing.isMember(memberId) || local.meetingWith(memberId) !== undefined) return true;
-    const met = local.metInstances();
-    if (met.length === 0 && this.#options.knowsNoMembers()) return true;
-    const known = new Set([hello.instance, ...met]);
+    if (cluster.isMember(memberId) || localState.knownPeer(memberId) !== undefined) return true;
+    const instances = localState.knownInstances();
+    if (instances.length === 0 && this.#deps.knowsNoMembers()) return true;
+    const known = new Set([hello.instance, ...instances]);
     return references.slice(0, MAX_REFERENCES).some((instance) => known.has(instance));
   }
 }
 
-function meetingOf({ instance, boot, bootId }: Hello): Meeting {
+function toIncarnation({ instance, boot, bootId }: Hello): Incarnation {
   return { instance, boot, bootId };
 }
 
 /**
- * A copy of a directory continues to count its starts from where it was made, so it reaches a count that is already
- * taken.
+ * A copy of a directory continues to count its starts from where it was made, so it reaches a count that has already
+ * been seen.
  */
-function isOlder(theirs: Meeting, known: Meeting): boolean {
-  return theirs.boot < known.boot || (theirs.boot === known.boot && theirs.bootId !== known.bootId);
+function isOlder(remote: Incarnation, known: Incarnation): boolean {
+  return remote.boot < known.boot || (remote.boot === known.boot && remote.bootId !== known.bootId);
 }

@@ -1,30 +1,69 @@
-import { ConfetdError } from '../../../lib/index.js';
-import type { Hello } from '../../../proto/generated/peer.js';
-import { bootstrapEntries, formatId, tokenDigest } from '../../cluster/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
+import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
+import { type Description, type Hello, type PeerResponse, Refusal } from '../../../proto/generated/peer.js';
 import {
-  type Answer,
-  askAll,
-  type Bootstrap,
-  type BootstrapPorts,
-  type Informant,
-  refuseSecondLife,
-} from '../directory/descriptions.js';
-import { join } from '../directory/joining.js';
-import type { MemberOptions } from '../options.js';
+  bootstrapEntries,
+  formatId,
+  type InitialCluster,
+  type InitialMember,
+  type Member,
+  samePeerUrls,
+  tokenDigest,
+} from '../../cluster/index.js';
+import type { PeerNetwork } from '../../transport/index.js';
+import type { BootstrapResult } from '../directory/data-directory.js';
+import { replacementAdvice } from '../directory/errors.js';
 import { LOG_VERSION, PEER_PROTOCOL } from './admission.js';
-import { peerListenerRequiredError } from './peer-listener.js';
+import { type PeerListener, peerListenerRequiredError } from './peer-listener.js';
+
+/** A running member responds immediately, and one that is down must not delay the start. */
+const DESCRIBE_TIMEOUT_MS = 2_000;
+/** How long a joining member waits for any peer to describe the cluster. */
+const JOIN_TIMEOUT_MS = 60_000;
+/** A peer that lags behind may not know yet that this member was added. It gets this long, from the first response. */
+const MAX_PEER_LAG_MS = 5_000;
+const JOIN_BACKOFF: Backoff = { initialMs: 100, maxMs: 2_000 };
+
+/** The subset of the member's options that bootstrapping uses. */
+export interface BootstrapOptions {
+  readonly cluster: InitialCluster;
+  readonly clusterState: 'new' | 'existing';
+  readonly clusterToken: string;
+  readonly peerUrls: readonly string[];
+  readonly peerListener: PeerListener;
+}
+
+export interface BootstrapPorts {
+  readonly network: Pick<PeerNetwork, 'call'>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** The cluster as one of the members in --initial-cluster describes it. */
+interface PeerDescription {
+  readonly from: InitialMember;
+  readonly description: Description;
+}
+
+interface DescribeResults {
+  readonly responses: readonly PeerDescription[];
+  /** Peers that are the only member of their cluster. They reject the request with `failed_precondition`. */
+  readonly singleMembers: readonly InitialMember[];
+}
 
 /**
- * Determines the identity of the member of a new data directory. `instance` is the random ID of that directory. Fails
- * with `data_dir` if the other members report that it must not join, or not with these settings.
+ * Determines the identity of the member of a new data directory. `instance` is the random ID of that directory.
+ *
+ * @throws `data_dir` if the peers report that the member must not start with these settings, `usage` if the settings
+ * contradict each other, and `unavailable` if the cluster to join doesn't respond or doesn't know this member.
  */
 export async function bootstrap(
-  options: MemberOptions,
+  options: BootstrapOptions,
   ports: BootstrapPorts,
   instance: bigint,
-): Promise<Bootstrap> {
-  const isAlone = options.clusterState === 'new' && options.cluster.members.length === 1;
-  if (!isAlone && options.peerListener === 'none') throw peerListenerRequiredError(options.peerUrls);
+): Promise<BootstrapResult> {
+  const isSingleMember = options.clusterState === 'new' && options.cluster.members.length === 1;
+  if (!isSingleMember && options.peerListener === 'none') throw peerListenerRequiredError(options.peerUrls);
   const hello: Hello = {
     clusterId: 0n,
     memberId: 0n,
@@ -36,25 +75,25 @@ export async function bootstrap(
     bootId: 0n,
     references: [],
   };
-  if (options.clusterState === 'existing') return await join(options.cluster, ports, hello);
-  return await begin(options, ports, hello);
+  if (options.clusterState === 'existing') return await joinCluster(options.cluster, ports, hello);
+  return await bootstrapNewCluster(options, ports, hello);
 }
 
-/** Starts a first member of a new cluster, unless one of the others already knows this member or another cluster. */
-async function begin(
-  { clusterToken, cluster }: MemberOptions,
+/** Bootstraps an initial member of a new cluster, unless a peer already knows its ID or belongs to another cluster. */
+async function bootstrapNewCluster(
+  { clusterToken, cluster }: BootstrapOptions,
   ports: BootstrapPorts,
   hello: Hello,
-): Promise<Bootstrap> {
+): Promise<BootstrapResult> {
   const { self, clusterId, members } = cluster;
   const others = members.filter(({ id }) => id !== self.id);
-  const asking = { ...hello, clusterId, memberId: self.id };
-  const { answers, lone } = await askAll(ports, others, asking, self.id);
-  for (const answer of answers) {
-    refuseOtherCluster(answer, clusterId);
-    refuseSecondLife(answer, self.id);
+  const identified = { ...hello, clusterId, memberId: self.id };
+  const { responses, singleMembers } = await describeAll(ports, others, identified, self.id);
+  for (const response of responses) {
+    rejectClusterIdMismatch(response, clusterId);
+    rejectReusedMemberId(response, self.id);
   }
-  if (lone[0] !== undefined) throw loneMemberError(lone[0]);
+  if (singleMembers[0] !== undefined) throw singleMemberError(singleMembers[0]);
   return {
     memberId: self.id,
     clusterId,
@@ -65,17 +104,233 @@ async function begin(
   };
 }
 
-function refuseOtherCluster({ from, description }: Answer, clusterId: bigint): void {
+function rejectClusterIdMismatch({ from, description }: PeerDescription, clusterId: bigint): void {
   if (description.clusterId === clusterId) return;
   throw new ConfetdError(
     'data_dir',
-    `the flags make cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join a cluster that runs, \`confetctl member add\` this member first and start it with --initial-cluster-state existing`,
+    `the flags describe cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join a running cluster, \`confetctl member add\` this member first and start it with --initial-cluster-state existing`,
   );
 }
 
-function loneMemberError({ name, peerUrls }: Informant): ConfetdError {
+function singleMemberError({ name, peerUrls }: InitialMember): ConfetdError {
   return new ConfetdError(
     'data_dir',
-    `the flags make a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, \`confetctl member add\` this member there and start it with --initial-cluster-state existing; if its keys aren't needed, start ${name} with an empty --data-dir`,
+    `the flags describe a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, \`confetctl member add\` this member there and start it with --initial-cluster-state existing; if its keys aren't needed, start ${name} with an empty --data-dir`,
   );
+}
+
+/** Asks the other members for the identity of the member that was added with these peer URLs. */
+async function joinCluster(
+  cluster: InitialCluster,
+  ports: BootstrapPorts,
+  hello: Hello,
+): Promise<BootstrapResult> {
+  const { self, members } = cluster;
+  const others = members.filter(({ name }) => name !== self.name);
+  if (others.length === 0) {
+    throw new ConfetdError(
+      'usage',
+      `--initial-cluster-state existing, but --initial-cluster names no member except ${self.name}: name the members of the cluster too, as \`confetctl member add\` prints them`,
+    );
+  }
+  const { member, clusterId, clusterMembers, tokenDigest } = await findSelf(self, others, ports, hello);
+  // Only now is the member's ID known, so that the others can be asked whether it has run before.
+  const identified = { ...hello, clusterId, memberId: member.id };
+  const { responses } = await describeAll(ports, others, identified, member.id);
+  for (const response of responses) rejectReusedMemberId(response, member.id);
+  warnIfMembersDiffer(cluster, clusterMembers, ports);
+  const peers = clusterMembers
+    .filter(({ id }) => id !== member.id && id !== 0n)
+    .map(({ id, peerUrls }) => ({ id, peerUrls }));
+  return { memberId: member.id, clusterId, entries: [], peers, joined: true, tokenDigest };
+}
+
+/** This member's entry in the member list of the cluster that it joins, and the whole list. */
+interface JoinInfo extends Pick<BootstrapResult, 'tokenDigest'> {
+  readonly member: Member;
+  readonly clusterMembers: readonly Member[];
+  readonly clusterId: bigint;
+}
+
+async function findSelf(
+  self: InitialMember,
+  others: readonly InitialMember[],
+  ports: BootstrapPorts,
+  hello: Hello,
+): Promise<JoinInfo> {
+  const { clock, log } = ports;
+  const startMs = clock.monotonicMs();
+  let firstResponseMs: number | undefined;
+  for (let retries = 0; ; retries++) {
+    const results = await describeAll(ports, others, hello, 0n);
+    const responses = results.responses.filter(({ description }) => description.members.length > 0);
+    const clusterId = commonClusterId(responses);
+    const nowMs = clock.monotonicMs();
+    // A member that lags behind may still list a removed member with these URLs.
+    const [response] = responses.sort((a, b) => b.description.applied - a.description.applied);
+    const clusterMembers = response?.description.members ?? [];
+    const member = clusterMembers.find(({ peerUrls }) => samePeerUrls(peerUrls, self.peerUrls));
+    if (response !== undefined && member !== undefined) {
+      rejectNameMismatch(self, member);
+      return { member, clusterMembers, clusterId, tokenDigest: response.description.tokenDigest };
+    }
+    const [singleMember] = results.singleMembers;
+    const reason = response
+      ? describeMismatch(self, others, response)
+      : singleMember && `${singleMember.name} is the only member of its cluster`;
+    if (reason !== undefined) {
+      firstResponseMs ??= nowMs;
+      if (nowMs - firstResponseMs >= MAX_PEER_LAG_MS) throw notAddedError(self, reason);
+    } else if (nowMs - startMs >= JOIN_TIMEOUT_MS) {
+      throw new ConfetdError(
+        'unavailable',
+        `could not retrieve cluster information from ${formatInitialMembers(others)}: no response in ${JOIN_TIMEOUT_MS / 1_000} s; check the URLs in --initial-cluster, and that these members are running`,
+      );
+    }
+    log.info(
+      { from: formatInitialMembers(others) },
+      reason === undefined
+        ? 'waiting for a member of the cluster that knows this one'
+        : 'waiting until the cluster knows of this member',
+    );
+    await sleep(clock, backoffMs(retries, JOIN_BACKOFF));
+  }
+}
+
+/** Returns the cluster ID on which all responses agree, or 0n if there are none. */
+function commonClusterId([first, ...responses]: readonly PeerDescription[]): bigint {
+  if (first === undefined) return 0n;
+  const { clusterId } = first.description;
+  const other = responses.find(({ description }) => description.clusterId !== clusterId);
+  if (other === undefined) return clusterId;
+  throw new ConfetdError(
+    'data_dir',
+    `--initial-cluster names members of different clusters: ${first.from.name} belongs to ${formatId(clusterId)}, ${other.from.name} to ${formatId(other.description.clusterId)}; name the members of one`,
+  );
+}
+
+function rejectNameMismatch({ name, peerUrls }: InitialMember, member: Member): void {
+  if (member.name === '' || member.name === name) return;
+  throw new ConfetdError(
+    'data_dir',
+    `${peerUrls.join(', ')} belongs to member ${member.name} (${formatId(member.id)}) of the cluster, but this one is --name ${name}: give it a URL of its own in --initial-advertise-peer-urls and --initial-cluster`,
+  );
+}
+
+/** Describes, in etcd's words, how the members in a response differ from those that this member expects. */
+function describeMismatch(
+  self: InitialMember,
+  others: readonly InitialMember[],
+  response: PeerDescription,
+): string {
+  const { members } = response.description;
+  const reason =
+    members.length === others.length + 1
+      ? `unmatched member while checking PeerURLs: the cluster has no member at ${self.peerUrls.join(', ')}`
+      : `member count is unequal: --initial-cluster names ${others.length + 1}, the cluster has ${members.length}`;
+  return `${reason} (${response.from.name} lists ${members.map(formatMember).join(' ')})`;
+}
+
+function notAddedError(self: InitialMember, reason: string): ConfetdError {
+  return new ConfetdError(
+    'unavailable',
+    `${reason}; add this member first, at any other: confetctl member add ${self.name} --peer-urls=${self.peerUrls.join(',')}`,
+  );
+}
+
+/**
+ * Logs differences between --initial-cluster and the actual members. They do no harm, because the cluster's own list is
+ * used.
+ */
+function warnIfMembersDiffer(
+  { members }: InitialCluster,
+  clusterMembers: readonly Member[],
+  { log }: BootstrapPorts,
+): void {
+  const inBoth = members.filter(({ peerUrls }) =>
+    clusterMembers.some((member) => samePeerUrls(member.peerUrls, peerUrls)),
+  );
+  if (inBoth.length === members.length && inBoth.length === clusterMembers.length) return;
+  log.warn(
+    { given: formatInitialMembers(members), cluster: clusterMembers.map(formatMember).join(' ') },
+    '--initial-cluster differs from the members that the cluster has: the cluster’s own list is used',
+  );
+}
+
+function formatInitialMembers(members: readonly InitialMember[]): string {
+  return members.map(({ name, peerUrls }) => `${name}=${peerUrls.join(',')}`).join(' ');
+}
+
+function formatMember({ id, name, peerUrls }: Member): string {
+  return `${name || (id === 0n ? '(unstarted)' : formatId(id))}=${peerUrls.join(',')}`;
+}
+
+/**
+ * Asks all peers concurrently to describe their cluster and what they know of member `about` (0: none). Peers that are
+ * down, still starting, or not part of a cluster yet are left out. Each URL gets {@link DESCRIBE_TIMEOUT_MS}.
+ */
+async function describeAll(
+  ports: BootstrapPorts,
+  peers: readonly InitialMember[],
+  hello: Hello,
+  about: bigint,
+): Promise<DescribeResults> {
+  const results = await Promise.all(
+    peers.map(async (from) => ({ from, description: await describe(ports, from, hello, about) })),
+  );
+  return {
+    responses: results.filter((result): result is PeerDescription => typeof result.description === 'object'),
+    singleMembers: results
+      .filter(({ description }) => description === 'singleMember')
+      .map(({ from }) => from),
+  };
+}
+
+async function describe(
+  { network, log }: BootstrapPorts,
+  { name, peerUrls }: InitialMember,
+  hello: Hello,
+  about: bigint,
+): Promise<Description | 'singleMember' | undefined> {
+  for (const url of peerUrls) {
+    try {
+      const request = { hello, to: 0n, kind: { $case: 'describe', value: { about } } } as const;
+      const description = extractDescription(await network.call(url, request, DESCRIBE_TIMEOUT_MS));
+      if (description !== undefined) return description;
+      log.debug({ name, url }, 'a member queried about the cluster is still starting');
+    } catch (error) {
+      if (codeOf(error) === 'failed_precondition') return 'singleMember';
+      log.debug(
+        { name, url, reason: messageOf(error) },
+        'a member queried about the cluster does not respond',
+      );
+    }
+  }
+  return undefined;
+}
+
+function extractDescription({ refusal, error, kind }: PeerResponse): Description | undefined {
+  if (refusal !== Refusal.ADMITTED || error !== undefined || kind?.$case !== 'description') return undefined;
+  return kind.value;
+}
+
+/**
+ * A member whose directory was lost has forgotten its votes: with an empty one it could vote twice in a term, and two
+ * leaders would acknowledge different writes (the amnesia problem).
+ */
+function rejectReusedMemberId({ from, description }: PeerDescription, id: bigint): void {
+  const { otherInstance, removed } = description;
+  const formattedId = formatId(id);
+  if (removed) {
+    throw new ConfetdError(
+      'data_dir',
+      `this member (${formattedId}) was removed from the cluster, according to ${from.name}: to bring the host back, \`confetctl member add\` it again and start it with --initial-cluster-state existing`,
+    );
+  }
+  if (otherInstance) {
+    throw new ConfetdError(
+      'data_dir',
+      `member ${formattedId} has already been bootstrapped: ${from.name} knows it with another data directory, and with an empty one it could vote twice. Restore the previous data directory; or ${replacementAdvice(id)}`,
+    );
+  }
 }

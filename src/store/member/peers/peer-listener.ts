@@ -4,26 +4,36 @@ import { listMembers } from '../../cluster/index.js';
 import type { Store } from '../../mvcc/index.js';
 import type { WalContents } from '../../wal/index.js';
 
-const LISTEN = 'set --listen-peer-urls to an address at which the other members reach this host';
+/**
+ * Who can connect to the peer port. `none`: there is no such port, so the cluster must have a single member and can't
+ * grow. `authenticated`: only callers with a member's certificate.
+ */
+export type PeerListener = 'none' | 'open' | 'authenticated';
+
+const LISTEN_ADVICE = 'set --listen-peer-urls to an address at which the other members reach this host';
 
 /** The error of a member that is to create or join a cluster of several, but doesn't listen for peers. */
 export function peerListenerRequiredError(peerUrls: readonly string[]): ConfetdError {
   return new ConfetdError(
     'usage',
-    `--listen-peer-urls is empty, which is only for a lone member, but the settings describe a cluster: ${LISTEN}, such as ${peerUrls.join()}`,
+    `--listen-peer-urls is empty, which is only for a single-member cluster, but the settings describe a cluster: ${LISTEN_ADVICE}, such as ${peerUrls.join()}`,
   );
 }
 
 /** The error of `member add` at a member that doesn't listen for peers. */
-export function additionNeedsListener(): ConfetdError {
+export function memberAddNeedsListenerError(): ConfetdError {
   return new ConfetdError(
     'failed_precondition',
     'this member does not listen for peers, so a new member could not reach it: set --listen-peer-urls and restart it, give it that peer URL with `confetctl member update`, then add the member again',
   );
 }
 
-/** Throws `usage` if the data directory knows of other members than `self`. For a member that doesn't listen for peers. */
-export function requireLoneMember(
+/**
+ * Checks that a member without a peer listener is the only member of its cluster.
+ *
+ * @throws `usage` if the state or the log contains other members than `self`.
+ */
+export function requireSingleMember(
   self: bigint,
   store: Store,
   { entries, hardState }: Pick<WalContents, 'entries' | 'hardState'>,
@@ -39,6 +49,6 @@ export function requireLoneMember(
   if (ids.size === 1 && ids.has(self)) return;
   throw new ConfetdError(
     'usage',
-    `--listen-peer-urls is empty, which is only for a lone member, but this member belongs to a cluster: ${LISTEN}; if all others are gone for good, start once with --force-new-cluster`,
+    `--listen-peer-urls is empty, which is only for a single-member cluster, but this member belongs to a cluster: ${LISTEN_ADVICE}; if all others are gone for good, start once with --force-new-cluster`,
   );
 }

@@ -1,5 +1,4 @@
-import type { Sliced } from '../../../lib/index.js';
-import { toByteString, toBytes } from '../../../lib/index.js';
+import { type Sliced, toByteString, toBytes } from '../../../lib/index.js';
 import {
   type ChangesRequest,
   type ChangesResponse,
@@ -7,12 +6,11 @@ import {
   KeyChange_Kind,
 } from '../../../proto/generated/history.js';
 import { getMember } from '../../cluster/index.js';
-import type { ReadView, RowReads, Store } from '../../mvcc/index.js';
-import { type Change, readChanges } from '../../mvcc/index.js';
+import { type Change, type ReadView, type RowReads, readChanges, type Store } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
 
-/** One page of the changes of a key or a range. Rejects like {@link Store.range}. */
-export async function keyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
+/** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
+export async function readKeyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
   const { key, rangeEnd, revision, next, limit } = request;
   store.checkRevision(revision);
   const compacted = store.compactedRevision;

@@ -1,19 +1,25 @@
 import { etcdError, toBytes } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import type { Author } from '../../auth/index.js';
-import { isTtlLease } from '../../mvcc/index.js';
+import type { Lessor } from '../../lease/index.js';
+import { isTtlLease, type Store } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
-import type { Serving } from '../serving.js';
+import type { Leadership } from '../consensus/leadership.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { ResponseHeaders } from '../consensus/response-headers.js';
+import type { PeerClient } from '../peers/peer-client.js';
 
 const COUNTER_BITS = 48n;
 const COUNTER_MASK = (1n << COUNTER_BITS) - 1n;
 const MAX_INT64 = 0x7fff_ffff_ffff_ffffn;
 
 /**
- * Lease IDs as etcd makes them: two bytes of the member ID, then a counter that starts at the start time in
+ * Generates lease IDs as etcd does: two bytes of the member ID, then a counter that starts at the start time in
  * milliseconds, shifted by eight bits. So members and restarts don't produce the same IDs.
  */
-class LeaseIds {
+class LeaseIdGenerator {
   readonly #prefix: bigint;
   #counter: bigint;
 
@@ -22,7 +28,7 @@ class LeaseIds {
     this.#counter = BigInt(Math.floor(wallMs)) << 8n;
   }
 
-  /** Positive, and never 0, which means "no lease". */
+  /** Returns a positive ID; 0 means "no lease". */
   next(): bigint {
     for (;;) {
       this.#counter++;
@@ -32,67 +38,83 @@ class LeaseIds {
   }
 }
 
-/** Handles client requests for leases. Only the leader knows their remaining time, so followers ask it. */
-export class Leases {
-  readonly #parts: Serving;
-  readonly #ids: LeaseIds;
+export interface LeasesDeps {
+  readonly self: bigint;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly store: Pick<Store, 'leaseKeys' | 'revision'>;
+  readonly lessor: Pick<Lessor, 'list' | 'proposedTtl' | 'renew' | 'timeToLive'>;
+  readonly loop: Pick<RaftLoop, 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly leadership: Pick<Leadership, 'isLeader' | 'requireLeader'>;
+  readonly peerClient: Pick<PeerClient, 'callLeaderWithRetry'>;
+  readonly headers: Pick<ResponseHeaders, 'complete'>;
+}
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
-    this.#ids = new LeaseIds(parts.self, parts.clock.wallMs());
+/**
+ * Handles client requests for leases. Only the leader knows their remaining time, so followers forward renewals and TTL
+ * queries to it.
+ */
+export class Leases {
+  readonly #deps: LeasesDeps;
+  readonly #ids: LeaseIdGenerator;
+
+  constructor(deps: LeasesDeps) {
+    this.#deps = deps;
+    this.#ids = new LeaseIdGenerator(deps.self, deps.clock.wallMs());
   }
 
   async grant(request: rpc.LeaseGrantRequest, author: Author): Promise<rpc.LeaseGrantResponse> {
-    const { lessor, proposer } = this.#parts;
-    // ID and TTL are chosen before the request enters the log: apply uses no randomness and no local flag.
+    const { lessor, proposer } = this.#deps;
+    // ID and TTL are chosen before the request enters the log: applying it must not depend on randomness or local
+    // flags.
     const ID = request.ID === 0n ? this.#ids.next() : request.ID;
     const TTL = lessor.proposedTtl(request.TTL);
     return await proposer.propose({ $case: 'leaseGrant', value: { ID, TTL } }, author);
   }
 
   async revoke(request: rpc.LeaseRevokeRequest, author: Author): Promise<rpc.LeaseRevokeResponse> {
-    // TTLs of the v2 API are also leases; only the leader ends those.
+    // TTLs of the v2 API are also leases; only the leader revokes those.
     if (isTtlLease(request.ID)) throw etcdError('leaseNotFound');
-    return await this.#parts.proposer.propose({ $case: 'leaseRevoke', value: request }, author);
+    return await this.#deps.proposer.propose({ $case: 'leaseRevoke', value: request }, author);
   }
 
   /** Returns the renewed TTL in seconds, or 0 if there is no such lease. */
   async keepAlive(id: bigint): Promise<number> {
-    const { lessor, loop, leaderCalls, leadership } = this.#parts;
-    if (!leadership.isOurs) {
-      const answer = await leaderCalls.askRepeatedly({
+    const { lessor, loop, peerClient, leadership } = this.#deps;
+    if (!leadership.isLeader) {
+      const response = await peerClient.callLeaderWithRetry({
         $case: 'renewLease',
         value: { ID: id },
       });
-      if (answer?.kind?.$case === 'renewedLease') return answer.kind.value.TTL;
+      if (response?.kind?.$case === 'renewedLease') return response.kind.value.TTL;
     }
-    // A leader that was cut off would renew leases that its successor has revoked. So it first confirms, in a round
-    // that begins after the request, that it still leads.
+    // A partitioned leader would renew leases that its successor has revoked. So it first confirms, in a round that
+    // begins after the request, that it is still the leader.
     await loop.readIndex();
-    leadership.require();
+    leadership.requireLeader();
     return lessor.timeToLive(id) === undefined ? 0 : lessor.renew(id);
   }
 
   async timeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse> {
-    const { headers, lessor, loop, store, leaderCalls, leadership } = this.#parts;
-    if (!leadership.isOurs) {
-      const answer = await leaderCalls.askRepeatedly({ $case: 'leaseTimeToLive', value: request });
-      if (answer?.kind?.$case === 'leaseTimeToLive') return headers.complete(answer.kind.value);
+    const { headers, lessor, loop, store, peerClient, leadership } = this.#deps;
+    if (!leadership.isLeader) {
+      const response = await peerClient.callLeaderWithRetry({ $case: 'leaseTimeToLive', value: request });
+      if (response?.kind?.$case === 'leaseTimeToLive') return headers.complete(response.kind.value);
     }
     await loop.readIndex();
-    leadership.require();
-    const found = lessor.timeToLive(request.ID);
+    leadership.requireLeader();
+    const lease = lessor.timeToLive(request.ID);
     return headers.complete({
       header: revisionHeader(store.revision),
       ID: request.ID,
-      TTL: found?.ttl ?? -1,
-      grantedTTL: found?.grantedTtl ?? 0,
-      keys: found !== undefined && request.keys ? store.leaseKeys(request.ID).map(toBytes) : [],
+      TTL: lease?.ttl ?? -1,
+      grantedTTL: lease?.grantedTtl ?? 0,
+      keys: lease !== undefined && request.keys ? store.leaseKeys(request.ID).map(toBytes) : [],
     });
   }
 
   async list(): Promise<rpc.LeaseLeasesResponse> {
-    const { headers, lessor, loop, store } = this.#parts;
+    const { headers, lessor, loop, store } = this.#deps;
     await loop.readIndex();
     return headers.complete({
       header: revisionHeader(store.revision),

@@ -1,26 +1,56 @@
-import { ConfetdError, etcdError } from '../../../lib/index.js';
+import { ConfetdError, etcdError, Mutex } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
 import type { MembersChanged } from '../../../proto/generated/peer.js';
 import { ANONYMOUS, type Author } from '../../auth/index.js';
-import type { Member } from '../../cluster/index.js';
-import { isPeerUrl, memberChangeError, memberId } from '../../cluster/index.js';
-import { additionNeedsListener } from '../peers/peer-listener.js';
-import type { Serving } from '../serving.js';
-import { learnerFault, quorumFault } from './reconfig-check.js';
+import {
+  isPeerUrl,
+  type Member,
+  memberChangeError,
+  memberId,
+  type RaftCluster,
+} from '../../cluster/index.js';
+import type { RawNode } from '../../raft/index.js';
+import type { Transport } from '../../transport/index.js';
+import type { Leadership } from '../consensus/leadership.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { PeerClient } from '../peers/peer-client.js';
+import { memberAddNeedsListenerError, type PeerListener } from '../peers/peer-listener.js';
+import { learnerNotReadyError, strictReconfigError } from './reconfig-check.js';
 
-/** Maximum number of changes that wait for the one in progress; raft accepts one at a time. */
-const MAX_WAITING = 16;
+/** Maximum number of changes that are queued or in progress; raft accepts one at a time. */
+const MAX_PENDING_CHANGES = 16;
 
-/** Membership changes. Any member accepts the requests, and the leader decides. Errors are etcd's. */
+export interface MembershipDeps {
+  readonly self: bigint;
+  readonly options: {
+    readonly clusterToken: string;
+    readonly peerListener: PeerListener;
+    readonly strictReconfigCheck: boolean;
+  };
+  readonly clock: Clock;
+  readonly cluster: Pick<RaftCluster, 'isRemoved' | 'members'>;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly transport: Pick<Transport, 'activeSince'>;
+  readonly loop: Pick<RaftLoop, 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'changeMembers'>;
+  readonly leadership: Pick<Leadership, 'isLeader'>;
+  readonly peerClient: Pick<PeerClient, 'callLeader'>;
+}
+
+/**
+ * Handles requests to change the membership. Any member accepts them and forwards them to the leader. The errors are
+ * etcd's.
+ */
 export class Membership {
-  readonly #parts: Serving;
-  #waiting = 0;
-  /** Settles when all earlier changes have ended. Never rejects. */
-  #before: Promise<unknown> = Promise.resolve();
+  readonly #deps: MembershipDeps;
+  #pending = 0;
+  readonly #mutex = new Mutex();
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
+  constructor(deps: MembershipDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -32,15 +62,15 @@ export class Membership {
     author = ANONYMOUS,
   ): Promise<rpc.MemberAddResponse> {
     const peerUrls = parsePeerUrls(peerURLs);
-    if (this.#parts.options.peerListener === 'none') throw additionNeedsListener();
-    const id = this.#freshId(peerUrls);
+    if (this.#deps.options.peerListener === 'none') throw memberAddNeedsListenerError();
+    const id = this.#unusedId(peerUrls);
     const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
-    const { members } = await this.#decide(MemberChange_Kind.ADD, member, author);
+    const { members } = await this.#submit(MemberChange_Kind.ADD, member, author);
     return { header: undefined, member: toRpcMember(member), members: members.map(toRpcMember) };
   }
 
   async remove({ ID }: rpc.MemberRemoveRequest, author = ANONYMOUS): Promise<rpc.MemberRemoveResponse> {
-    const { members } = await this.#decide(MemberChange_Kind.REMOVE, named(ID), author);
+    const { members } = await this.#submit(MemberChange_Kind.REMOVE, memberWithId(ID), author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
@@ -49,43 +79,45 @@ export class Membership {
     { ID, peerURLs }: rpc.MemberUpdateRequest,
     author = ANONYMOUS,
   ): Promise<rpc.MemberUpdateResponse> {
-    const wanted = { ...named(ID), peerUrls: parsePeerUrls(peerURLs) };
-    const { members } = await this.#decide(MemberChange_Kind.UPDATE, wanted, author);
+    const updated = { ...memberWithId(ID), peerUrls: parsePeerUrls(peerURLs) };
+    const { members } = await this.#submit(MemberChange_Kind.UPDATE, updated, author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Makes a learner a voting member. */
   async promote({ ID }: rpc.MemberPromoteRequest, author = ANONYMOUS): Promise<rpc.MemberPromoteResponse> {
-    const { members } = await this.#decide(MemberChange_Kind.PROMOTE, named(ID), author);
+    const { members } = await this.#submit(MemberChange_Kind.PROMOTE, memberWithId(ID), author);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Skips IDs that were ever used: the same URLs produce the same ID within one second. */
-  #freshId(peerUrls: readonly string[]): bigint {
-    const { clock, options, members, isRemoved } = this.#parts;
-    const taken = (id: bigint) => isRemoved(id) || members().some((member) => member.id === id);
+  #unusedId(peerUrls: readonly string[]): bigint {
+    const { clock, options, cluster } = this.#deps;
+    const isUsed = (id: bigint) =>
+      cluster.isRemoved(id) || cluster.members().some((member) => member.id === id);
     for (let seconds = Math.floor(clock.wallMs() / 1_000); ; seconds++) {
       const id = memberId(peerUrls, options.clusterToken, seconds);
-      if (!taken(id)) return id;
+      if (!isUsed(id)) return id;
     }
   }
 
-  async #decide(
+  async #submit(
     kind: MemberChange_Kind,
     member: Member,
     { user, certificate }: Author,
   ): Promise<MembersChanged> {
-    const { self, leadership, leaderCalls } = this.#parts;
+    const { self, leadership, peerClient } = this.#deps;
     const change: MemberChange = {
       id: undefined,
       kind,
       member,
       requester: { user, certificate, member: self },
     };
-    if (!leadership.isOurs) {
-      const response = await leaderCalls.ask({ $case: 'changeMembers', value: change });
+    if (!leadership.isLeader) {
+      const response = await peerClient.callLeader({ $case: 'changeMembers', value: change });
       if (response?.kind?.$case === 'membersChanged') return response.kind.value;
-      if (response !== undefined) throw new ConfetdError('internal', 'the leader answered something else');
+      if (response !== undefined)
+        throw new ConfetdError('internal', 'the leader sent an unexpected response');
     }
     return await this.change(change);
   }
@@ -95,34 +127,32 @@ export class Membership {
    * after another.
    */
   async change(change: MemberChange): Promise<MembersChanged> {
-    if (this.#waiting >= MAX_WAITING) throw etcdError('tooManyRequests');
-    this.#waiting++;
-    const made = this.#before.then(() => this.#make(change));
-    this.#before = made.catch(() => undefined);
+    if (this.#pending >= MAX_PENDING_CHANGES) throw etcdError('tooManyRequests');
+    this.#pending++;
     try {
-      return await made;
+      return await this.#mutex.run(() => this.#propose(change));
     } finally {
-      this.#waiting--;
+      this.#pending--;
     }
   }
 
-  async #make(change: MemberChange): Promise<MembersChanged> {
-    const { loop, proposer } = this.#parts;
+  async #propose(change: MemberChange): Promise<MembersChanged> {
+    const { loop, proposer } = this.#deps;
     // A new leader must know of its predecessor's changes.
     await loop.readIndex();
-    const fault = this.#fault(change);
-    if (fault !== undefined) throw fault;
+    const error = this.#validate(change);
+    if (error !== undefined) throw error;
     const id = change.member?.id;
-    const before = this.#parts.members().find((member) => member.id === id);
+    const before = this.#deps.cluster.members().find((member) => member.id === id);
     const { members } = await proposer.changeMembers(change);
     return { member: members.find((member) => member.id === id) ?? before, members };
   }
 
-  /** Checks in etcd's order, which determines the error if several things are wrong. */
-  #fault(change: MemberChange): ConfetdError | undefined {
-    const { self, options, clock, raft, transport, leadership, isRemoved } = this.#parts;
-    if (!leadership.isOurs) return etcdError('leaderChanged');
-    const members = this.#parts.members();
+  /** Checks in etcd's order, which determines the error if several checks fail. */
+  #validate(change: MemberChange): ConfetdError | undefined {
+    const { self, options, clock, raft, transport, leadership, cluster } = this.#deps;
+    if (!leadership.isLeader) return etcdError('leaderChanged');
+    const members = cluster.members();
     const view = {
       self,
       members,
@@ -131,21 +161,27 @@ export class Membership {
       activeSince: (id: bigint) => transport.activeSince(id),
     };
     return (
-      (change.kind === MemberChange_Kind.PROMOTE ? learnerFault(view, change.member?.id ?? 0n) : undefined) ??
-      (options.strictReconfigCheck ? quorumFault(view, change) : undefined) ??
-      memberChangeError({ members, isRemoved }, change)
+      (change.kind === MemberChange_Kind.PROMOTE
+        ? learnerNotReadyError(view, change.member?.id ?? 0n)
+        : undefined) ??
+      (options.strictReconfigCheck ? strictReconfigError(view, change) : undefined) ??
+      memberChangeError({ members, isRemoved: (id) => cluster.isRemoved(id) }, change)
     );
   }
 }
 
-/** Returns the URLs sorted, as etcd shows them. Throws `invalid_argument`. */
+/**
+ * Validates peer URLs and returns them sorted, as etcd shows them.
+ *
+ * @throws `invalid_argument` if there is none, or if one is malformed.
+ */
 export function parsePeerUrls(urls: readonly string[]): string[] {
   const trimmed = urls.map((url) => url.trim());
   if (trimmed.length === 0 || !trimmed.every(isPeerUrl)) throw etcdError('badMemberUrls');
   return trimmed.sort();
 }
 
-function named(id: bigint): Member {
+function memberWithId(id: bigint): Member {
   return { id, name: '', peerUrls: [], clientUrls: [], isLearner: false };
 }
 

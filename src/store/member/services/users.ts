@@ -1,39 +1,72 @@
-import type { Sliced } from '../../../lib/index.js';
-import { byteStringToUtf8, ConfetdError, etcdError } from '../../../lib/index.js';
+import { byteStringToUtf8, ConfetdError, etcdError, etcdMessage, type Sliced } from '../../../lib/index.js';
+import type { Log } from '../../../lib/io/index.js';
 import { Permission_Type } from '../../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import type { MemberAuthenticator, TokenLog } from '../../auth/index.js';
-import { ANONYMOUS, getRole, ROOT, type UserChange } from '../../auth/index.js';
-import { scanChunks } from '../../mvcc/index.js';
+import {
+  ANONYMOUS,
+  type Author,
+  type AuthState,
+  getRole,
+  type Logins,
+  type MemberAuthenticator,
+  ROOT,
+  type TokenLog,
+  type UserChange,
+} from '../../auth/index.js';
+import { type Store, scanChunks } from '../../mvcc/index.js';
 import type { AppliedAuthChange } from '../apply/apply.js';
 import { revisionHeader } from '../apply/convert.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { ResponseHeaders } from '../consensus/response-headers.js';
 import type { RequestKind } from '../log/entry-codec.js';
-import type { UserService } from '../member-service.js';
-import type { Serving } from '../serving.js';
 
 /** Names read in one step of a listing. */
 const CHUNK_ROWS = 250;
 
-/** What the role root permits, whatever permissions it was given. */
-const EVERYTHING = { permType: Permission_Type.Readwrite, key: Buffer.alloc(0), rangeEnd: Buffer.from([0]) };
+/** The role root permits everything, whichever permissions it was granted. */
+const ROOT_PERMISSION = {
+  permType: Permission_Type.Readwrite,
+  key: Buffer.alloc(0),
+  rangeEnd: Buffer.from([0]),
+};
 
-export interface UsersParts extends Serving {
+/** Users and roles. Reads are linearizable. */
+export interface UserService {
+  status(): Promise<rpc.AuthStatusResponse>;
+  /** Checks a password, which comes from this address, and returns a token. */
+  authenticate(request: rpc.AuthenticateRequest, address: string): Promise<rpc.AuthenticateResponse>;
+  change(change: UserChange, author?: Author): Promise<{ header: rpc.ResponseHeader | undefined }>;
+  user(name: string): Promise<rpc.AuthUserGetResponse>;
+  users(): Promise<rpc.AuthUserListResponse>;
+  role(name: string): Promise<rpc.AuthRoleGetResponse>;
+  roles(): Promise<rpc.AuthRoleListResponse>;
+}
+
+export interface UsersDeps {
+  readonly log: Log;
+  readonly store: Store;
+  readonly auth: Pick<AuthState, 'isEnabled' | 'revision' | 'user'>;
   readonly authenticator: MemberAuthenticator;
+  readonly logins: Pick<Logins, 'passwords'>;
+  readonly loop: Pick<RaftLoop, 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly headers: Pick<ResponseHeaders, 'complete'>;
 }
 
 /** Handles requests that concern users and roles. */
 export class Users implements UserService {
-  readonly #parts: UsersParts;
+  readonly #deps: UsersDeps;
 
-  constructor(parts: UsersParts) {
-    this.#parts = parts;
+  constructor(deps: UsersDeps) {
+    this.#deps = deps;
   }
 
   async authenticate(
     { name, password }: rpc.AuthenticateRequest,
     address: string,
   ): Promise<rpc.AuthenticateResponse> {
-    const { authenticator, loop } = this.#parts;
+    const { authenticator, loop } = this.#deps;
     const client = { user: name, address };
     await authenticator.rejectIfOverloaded(client, password);
     await loop.readIndex();
@@ -42,8 +75,8 @@ export class Users implements UserService {
   }
 
   async change(change: UserChange, author = ANONYMOUS) {
-    const { proposer, log } = this.#parts;
-    const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashed(change) } };
+    const { proposer, log } = this.#deps;
+    const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashPassword(change) } };
     try {
       const { header } = await proposer.propose<AppliedAuthChange>(kind, author);
       return { header };
@@ -51,20 +84,20 @@ export class Users implements UserService {
       // The outcome of a change that has timed out is unknown.
       if (error instanceof ConfetdError && error.code !== 'unavailable') {
         const fields = { change: change.$case, by: author.user };
-        log.warn(fields, `users and roles were not changed: ${reasonOf(error, change)}`);
+        log.warn(fields, `users and roles were not changed: ${explainError(error, change)}`);
       }
       throw error;
     }
   }
 
   async status(): Promise<rpc.AuthStatusResponse> {
-    const { loop, auth } = this.#parts;
+    const { loop, auth } = this.#deps;
     await loop.readIndex();
     return this.#respond({ enabled: auth.isEnabled, authRevision: auth.revision });
   }
 
   async user(name: string): Promise<rpc.AuthUserGetResponse> {
-    const { loop, auth } = this.#parts;
+    const { loop, auth } = this.#deps;
     await loop.readIndex();
     const user = auth.user(name);
     if (user === undefined) throw etcdError('userNotFound');
@@ -72,23 +105,23 @@ export class Users implements UserService {
   }
 
   async role(name: string): Promise<rpc.AuthRoleGetResponse> {
-    const { loop, store } = this.#parts;
+    const { loop, store } = this.#deps;
     await loop.readIndex();
     const role = getRole(store, name);
     if (role === undefined) throw etcdError('roleNotFound');
-    return this.#respond({ perm: name === ROOT ? [EVERYTHING] : role.keyPermission });
+    return this.#respond({ perm: name === ROOT ? [ROOT_PERMISSION] : role.keyPermission });
   }
 
   async users(): Promise<rpc.AuthUserListResponse> {
-    return this.#respond({ users: await this.#names('users') });
+    return this.#respond({ users: await this.#listNames('users') });
   }
 
   async roles(): Promise<rpc.AuthRoleListResponse> {
-    return this.#respond({ roles: await this.#names('roles') });
+    return this.#respond({ roles: await this.#listNames('roles') });
   }
 
-  async #names(table: 'users' | 'roles'): Promise<string[]> {
-    const { loop, store } = this.#parts;
+  async #listNames(table: 'users' | 'roles'): Promise<string[]> {
+    const { loop, store } = this.#deps;
     await loop.readIndex();
     return await store.withReadView(function* (view): Sliced<string[]> {
       const names: string[] = [];
@@ -102,12 +135,12 @@ export class Users implements UserService {
   }
 
   /** Replaces a password by its hash, because the log must not contain passwords. */
-  async #hashed(change: UserChange): Promise<UserChange> {
-    const { passwords } = this.#parts.logins;
+  async #hashPassword(change: UserChange): Promise<UserChange> {
+    const { passwords } = this.#deps.logins;
     if (change.$case === 'userAdd') {
       const { name, password, options, hashedPassword } = change.value;
-      const hashes = options?.noPassword !== true && (password !== '' || hashedPassword === '');
-      const hash = hashes ? await passwords.hash(name, password) : hashedPassword;
+      const needsHash = options?.noPassword !== true && (password !== '' || hashedPassword === '');
+      const hash = needsHash ? await passwords.hash(name, password) : hashedPassword;
       return { $case: 'userAdd', value: { ...change.value, password: '', hashedPassword: hash } };
     }
     if (change.$case === 'userChangePassword') {
@@ -121,21 +154,30 @@ export class Users implements UserService {
   }
 
   #respond<T>(fields: T): T & { header: rpc.ResponseHeader } {
-    const { headers, store } = this.#parts;
+    const { headers, store } = this.#deps;
     return headers.complete({ header: revisionHeader(store.revision), ...fields });
   }
 }
 
-/** Clients get etcd's words, which are the same for two different mistakes and explain neither. */
-function reasonOf({ message }: ConfetdError, { $case }: UserChange): string {
-  if (message !== etcdError('invalidAuthManagement').message) return message;
+/**
+ * Explains an error for the log. Clients get etcd's `invalid auth management`, which covers two different mistakes and
+ * explains neither.
+ */
+function explainError({ message }: ConfetdError, { $case }: UserChange): string {
+  if (message !== etcdMessage('invalidAuthManagement')) return message;
   return $case === 'roleGrantPermission'
     ? 'the end of a range must come after its key'
     : 'root and its role must stay while authentication is enabled';
 }
 
 /** Passes tokens through the log, so that they are valid on all members. */
-export function tokenLog({ loop, proposer }: Serving): TokenLog {
+export function tokenLog({
+  loop,
+  proposer,
+}: {
+  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+}): TokenLog {
   return {
     get appliedIndex() {
       return loop.appliedIndex;

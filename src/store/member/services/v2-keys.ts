@@ -1,46 +1,67 @@
 import { type ByteString, byteStringToUtf8, ConfetdError, toByteString } from '../../../lib/index.js';
 import type { V2Request } from '../../../proto/generated/member.js';
 import { ANONYMOUS } from '../../auth/index.js';
-import type { Watcher } from '../../mvcc/index.js';
-import type { V2ActionCounts, V2Event, V2Keys, V2Query, V2WatchSink, V2WatchSpec } from '../../v2/index.js';
-import { EventTranslator, isValidPath, NodeWatcher, readNode } from '../../v2/index.js';
-import type { Serving } from '../serving.js';
+import type { Store, Watcher } from '../../mvcc/index.js';
+import {
+  EventTranslator,
+  isValidPath,
+  NodeWatcher,
+  readNode,
+  type V2ActionCounts,
+  type V2Event,
+  type V2Keys,
+  type V2Query,
+  type V2Stats,
+  type V2WatchSink,
+  type V2WatchSpec,
+} from '../../v2/index.js';
+import type { Alarms } from '../apply/alarms.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
+
+export interface MemberV2KeysDeps {
+  readonly store: Store;
+  readonly alarms: Pick<Alarms, 'rejectIfCorrupt'>;
+  readonly v2Stats: V2Stats;
+  readonly loop: Pick<RaftLoop, 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+}
 
 /** A member's keys, as etcd's v2 API shows them. */
 export class MemberV2Keys implements V2Keys {
-  readonly #parts: Serving;
+  readonly #deps: MemberV2KeysDeps;
   readonly #events = new EventTranslator();
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
+  constructor(deps: MemberV2KeysDeps) {
+    this.#deps = deps;
   }
 
   async get({ path, recursive, quorum }: V2Query): Promise<V2Event> {
-    const { loop, alarms, store, v2Counts } = this.#parts;
+    const { loop, alarms, store, v2Stats } = this.#deps;
     if (quorum) await loop.readIndex();
-    alarms.refuseIfCorrupt();
+    alarms.rejectIfCorrupt();
     try {
       const event = await store.withReadView((view) => readNode(view, path, recursive));
-      v2Counts.record('get', true);
+      v2Stats.record('get', true);
       return event;
     } catch (error) {
-      v2Counts.record('get', false);
+      v2Stats.record('get', false);
       throw error;
     }
   }
 
   get counts(): V2ActionCounts {
-    return this.#parts.v2Counts.counts;
+    return this.#deps.v2Stats.counts;
   }
 
   async change(request: V2Request, author = ANONYMOUS): Promise<V2Event> {
-    const { proposer } = this.#parts;
+    const { proposer } = this.#deps;
     checkPath(toByteString(request.path));
     return await proposer.propose({ $case: 'v2', value: request }, author);
   }
 
   watch(spec: V2WatchSpec, sink: V2WatchSink): Watcher {
-    return new NodeWatcher(this.#parts.store, this.#events, spec, sink);
+    return new NodeWatcher(this.#deps.store, this.#events, spec, sink);
   }
 }
 

@@ -1,50 +1,64 @@
+import type { Log } from '../../../lib/io/index.js';
 import { getMember } from '../../cluster/index.js';
-import { CLUSTER_VERSION_ROW } from '../apply/apply.js';
-import type { Duty, News } from '../consensus/events.js';
+import type { Store } from '../../mvcc/index.js';
+import type { RawNode } from '../../raft/index.js';
+import { CLUSTER_VERSION, CLUSTER_VERSION_ROW } from '../apply/cluster-version.js';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { MemberIdentity } from '../directory/identity.js';
 import type { RequestKind } from '../log/entry-codec.js';
-import type { Serving } from '../serving.js';
+
+export interface AttributePublisherDeps {
+  readonly identity: Pick<MemberIdentity, 'memberId' | 'name'>;
+  readonly options: { readonly electionMs: number; readonly clientUrls: readonly string[] };
+  readonly log: Log;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly store: Pick<Store, 'table'>;
+  readonly proposer: Pick<Proposer, 'proposeInBackground'>;
+}
 
 /**
- * The version of the cluster in its state and in snapshots. No etcd starts with the data of a cluster that is newer than
- * itself, so this is the oldest version that can read the data. What clients are told is another matter: see ApiVersions.
+ * Publishes this member's attributes (its name and client URLs) and a new cluster's version, until the cluster has
+ * them.
  */
-export const CLUSTER_VERSION = '3.4.0';
-
-/** Publishes this member's name and client URLs, and a new cluster's version, if the cluster doesn't know them. */
-export class Introduction implements Duty {
-  readonly #parts: Serving;
-  #leading = false;
+export class AttributePublisher implements BackgroundTask {
+  readonly #deps: AttributePublisherDeps;
+  #isLeader = false;
   #publishing = false;
-  #nextMs = 0;
+  #nextCheckMs = 0;
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
+  constructor(deps: AttributePublisherDeps) {
+    this.#deps = deps;
   }
 
-  hear(news: News): void {
-    if (news.is === 'leader') {
-      this.#leading = news.state.leader === this.#parts.identity.memberId;
-    } else if (news.is === 'tick') {
-      if (news.nowMs < this.#nextMs) return;
-      this.#nextMs = news.nowMs + this.#parts.options.electionMs;
+  onEvent(event: MemberEvent): void {
+    if (event.type === 'leader') {
+      this.#isLeader = event.state.leader === this.#deps.identity.memberId;
+    } else if (event.type === 'tick') {
+      if (event.nowMs < this.#nextCheckMs) return;
+      this.#nextCheckMs = event.nowMs + this.#deps.options.electionMs;
     }
-    // Also when the members change: a joining member finds its own row in the log, after it has learned who leads.
+    // This also runs when the members change: a joining member finds itself in the log only after it has learned the
+    // leader.
     this.#publish();
   }
 
   #publish(): void {
-    const { identity, store, raft } = this.#parts;
-    const { clientUrls } = this.#parts.options;
+    const { identity, store, raft } = this.#deps;
+    const { clientUrls } = this.#deps.options;
     if (this.#publishing || raft.status.leader === 0n) return;
     const { memberId: member, name } = identity;
-    const known = getMember(store.table('members'), member);
-    if (known !== undefined && (known.name !== name || known.clientUrls.join() !== clientUrls.join())) {
-      if (known.name !== '' && known.name !== name)
-        this.#parts.log.warn({}, `--name ${name} renames this member, whose name was ${known.name}`);
+    const published = getMember(store.table('members'), member);
+    if (
+      published !== undefined &&
+      (published.name !== name || published.clientUrls.join() !== clientUrls.join())
+    ) {
+      if (published.name !== '' && published.name !== name)
+        this.#deps.log.warn({}, `--name ${name} renames this member, whose name was ${published.name}`);
       const value = { member, name, clientUrls: [...clientUrls] };
-      this.#propose('make itself known', { $case: 'memberAttributes', value });
+      this.#propose('publish this member’s attributes', { $case: 'memberAttributes', value });
     }
-    if (this.#leading && store.table('meta').get(CLUSTER_VERSION_ROW)?.toString() !== CLUSTER_VERSION) {
+    if (this.#isLeader && store.table('meta').get(CLUSTER_VERSION_ROW)?.toString() !== CLUSTER_VERSION) {
       this.#propose('set the cluster version', {
         $case: 'clusterVersion',
         value: { version: CLUSTER_VERSION },
@@ -52,12 +66,12 @@ export class Introduction implements Duty {
     }
   }
 
-  #propose(what: string, kind: RequestKind): void {
+  #propose(action: string, kind: RequestKind): void {
     this.#publishing = true;
-    this.#parts.proposer.attempt({
-      what,
+    this.#deps.proposer.proposeInBackground({
+      action,
       kind,
-      ended: () => {
+      onSettled: () => {
         this.#publishing = false;
       },
     });

@@ -1,24 +1,29 @@
-import { codeOf, messageOf } from '../../../lib/index.js';
-import { sleep, type Timer } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, codeOf, messageOf } from '../../../lib/index.js';
+import { type Clock, type Log, sleep, type Timer } from '../../../lib/io/index.js';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
   type HashKVResponse,
 } from '../../../proto/generated/etcd_rpc.js';
+import type { RaftCluster } from '../../cluster/index.js';
 import type { Store } from '../../mvcc/index.js';
+import type { RawNode } from '../../raft/index.js';
+import type { Alarms } from '../apply/alarms.js';
 import { revisionHeader } from '../apply/convert.js';
-import type { Serving } from '../serving.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { PeerClient } from '../peers/peer-client.js';
 
-/** Attempts to find two members at the same revision and compaction, with a pause in between that doubles each time. */
-const MAX_TRIES = 6;
-const FIRST_PAUSE_MS = 1_000;
+/** Attempts to find two members at the same revision and compaction. */
+const MAX_ATTEMPTS = 6;
+const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 16_000 };
 /** Time between catching up and reading the whole state: the member's clients and files come first. */
-const SETTLE_MS = 10_000;
-/** Pause between two members, so that a round isn't one long burst of reads. */
-const REST_MS = 1_000;
+const INITIAL_CHECK_DELAY_MS = 10_000;
+/** Pause between two members, so that a check isn't one long burst of reads. */
+const PEER_INTERVAL_MS = 1_000;
 
-/** Checksum of the store up to a revision (0: the newest), as an etcd response. */
-export async function hashKv(store: Store, revision: number): Promise<HashKVResponse> {
+/** Returns the hash of the store up to a revision (0: the newest), as etcd's HashKV response. */
+export async function hashKv(store: Pick<Store, 'hash'>, revision: number): Promise<HashKVResponse> {
   const { hash, compactedRevision, revision: hashRevision } = await store.hash(revision);
   return { header: revisionHeader(hashRevision), hash, compactRevision: compactedRevision, hashRevision };
 }
@@ -26,24 +31,39 @@ export async function hashKv(store: Store, revision: number): Promise<HashKVResp
 /** Undefined if the members couldn't be compared. */
 type Comparison = 'equal' | 'different' | undefined;
 
+export interface CorruptionCheckerDeps {
+  readonly self: bigint;
+  readonly options: { readonly hashCheckMs: number };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly cluster: Pick<RaftCluster, 'nameOf'>;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly store: Pick<Store, 'hash'>;
+  readonly alarms: Pick<Alarms, 'isRaised'>;
+  readonly loop: Pick<RaftLoop, 'readIndex'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly peerClient: Pick<PeerClient, 'hashKv'>;
+}
+
 /**
- * Compares the states of the members: each member with the leader when it starts, and the leader with the others at
- * intervals, one after another. Equal revisions and compactions must give equal hashes. If they don't, the data of one
- * member is damaged, and the CORRUPT alarm keeps the cluster from serving or building on it.
+ * Detects corruption, like etcd's initial and periodic corruption checks. It compares the states of the members: each
+ * member with the leader when it starts, and the leader with the others at intervals, one after another. Equal
+ * revisions and compactions must give equal hashes. If they don't, the data of one member is damaged, and the CORRUPT
+ * alarm keeps the cluster from serving or building on it.
  */
-export class HashCheck {
-  readonly #parts: Serving;
+export class CorruptionChecker {
+  readonly #deps: CorruptionCheckerDeps;
   #timer: Timer | undefined;
   readonly #stop = new AbortController();
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
+  constructor(deps: CorruptionCheckerDeps) {
+    this.#deps = deps;
   }
 
   /** Starts with a comparison of this member's own state. Must be called only once. */
   start(): void {
-    if (this.#parts.options.hashCheckMs === 0) return;
-    this.#run(() => this.#checkOwn());
+    if (this.#deps.options.hashCheckMs === 0) return;
+    this.#run(() => this.#initialCheck());
   }
 
   stop(): void {
@@ -57,50 +77,51 @@ export class HashCheck {
 
   /** While a CORRUPT alarm is raised, there is nothing left to find out. */
   get #isCorrupt(): boolean {
-    return this.#parts.alarms.isRaised(AlarmType.Corrupt);
+    return this.#deps.alarms.isRaised(AlarmType.Corrupt);
   }
 
   /** Ends early on {@link stop}, so that no timer keeps the process alive. */
   #pause(ms: number): Promise<void> {
-    return sleep(this.#parts.clock, ms, this.#stop.signal);
+    return sleep(this.#deps.clock, ms, this.#stop.signal);
   }
 
   #run(work: () => Promise<void>): void {
-    const { clock, log, options } = this.#parts;
+    const { clock, log, options } = this.#deps;
     work()
       .catch((error) => {
         if (!this.#stopped) log.warn({}, `could not compare the members’ states: ${messageOf(error)}`);
       })
       .finally(() => {
         if (this.#stopped) return;
-        this.#timer = clock.schedule(options.hashCheckMs, () => this.#run(() => this.#round()));
+        this.#timer = clock.schedule(options.hashCheckMs, () => this.#run(() => this.#periodicCheck()));
       });
   }
 
-  /** After a start: compares this member's state with the leader's. */
-  async #checkOwn(): Promise<void> {
-    const { self, options, loop, raft } = this.#parts;
+  /** Compares this member's state with the leader's, once after startup. */
+  async #initialCheck(): Promise<void> {
+    const { self, options, loop, raft } = this.#deps;
     // Waits until there is a leader, and until this member has caught up with it.
-    for (let pauseMs = FIRST_PAUSE_MS; !this.#stopped; pauseMs = Math.min(2 * pauseMs, options.hashCheckMs)) {
+    const backoff: Backoff = { initialMs: RETRY_BACKOFF.initialMs, maxMs: options.hashCheckMs };
+    for (let retries = 0; !this.#stopped; retries++) {
       try {
         await loop.readIndex();
         break;
       } catch {
-        await this.#pause(pauseMs);
+        await this.#pause(backoffMs(retries, backoff));
       }
     }
-    await this.#pause(SETTLE_MS);
+    await this.#pause(INITIAL_CHECK_DELAY_MS);
     const { leader } = raft.status;
     if (this.#stopped || leader === 0n || leader === self || this.#isCorrupt) return;
-    if ((await this.#compareTwice(leader)) === 'different') await this.#raise(self);
+    if ((await this.#compareTwice(leader)) === 'different') await this.#raiseAlarm(self);
   }
 
   /**
-   * As the leader: compares the other members' states with this one. If most of them differ, this member is the damaged
+   * On the leader, compares the other members' states with its own. If most of them differ, the leader is the corrupt
    * one.
    */
-  async #round(): Promise<void> {
-    const { self, raft } = this.#parts;
+  async #periodicCheck(): Promise<void> {
+    const { self, raft } = this.#deps;
     const { voters, learners } = raft.status.confState;
     const others = [...voters, ...learners].filter((id) => id !== self);
     const different: bigint[] = [];
@@ -110,17 +131,17 @@ export class HashCheck {
       const comparison = await this.#compareTwice(member);
       if (comparison !== undefined) compared++;
       if (comparison === 'different') different.push(member);
-      await this.#pause(REST_MS);
+      await this.#pause(PEER_INTERVAL_MS);
     }
-    const wrong = different.length * 2 > compared ? [self] : different;
-    for (const member of wrong) await this.#raise(member);
+    const corrupt = different.length * 2 > compared ? [self] : different;
+    for (const member of corrupt) await this.#raiseAlarm(member);
   }
 
-  async #raise(member: bigint): Promise<void> {
+  async #raiseAlarm(member: bigint): Promise<void> {
     if (this.#stopped) return;
-    const { log, nameOf, proposer } = this.#parts;
+    const { log, cluster, proposer } = this.#deps;
     log.error(
-      { member: nameOf(member) },
+      { member: cluster.nameOf(member) },
       'the state of a member differs from the others’ at the same revision: its data is damaged; the CORRUPT alarm stops reads and writes until it is replaced by an empty member (`member remove`, `member add`) and the alarm is disarmed',
     );
     const value = { action: AlarmRequest_AlarmAction.Activate, alarm: AlarmType.Corrupt, memberID: member };
@@ -134,38 +155,33 @@ export class HashCheck {
   }
 
   async #compare(member: bigint): Promise<Comparison> {
-    const { log } = this.#parts;
-    let pauseMs = FIRST_PAUSE_MS;
-    for (let tries = 1; ; tries++) {
+    const { log, cluster } = this.#deps;
+    for (let attempt = 1; ; attempt++) {
       const comparison = await this.#compareOnce(member);
-      if (comparison !== 'later' && comparison !== 'away') return comparison;
+      if (comparison !== 'retry' && comparison !== 'unreachable') return comparison;
       if (this.#stopped) return undefined;
-      if (tries === MAX_TRIES || comparison === 'away') {
-        log.info(
-          { member: this.#parts.nameOf(member) },
-          'the state of a member could not be compared this time',
-        );
+      if (attempt === MAX_ATTEMPTS || comparison === 'unreachable') {
+        log.info({ member: cluster.nameOf(member) }, 'the state of a member could not be compared this time');
         return undefined;
       }
-      await this.#pause(pauseMs);
-      pauseMs *= 2;
+      await this.#pause(backoffMs(attempt - 1, RETRY_BACKOFF));
     }
   }
 
-  /** `later`: one member is behind, or they have compacted different revisions. `away`: the other doesn't answer. */
-  async #compareOnce(member: bigint): Promise<'equal' | 'different' | 'later' | 'away'> {
-    const { store, leaderCalls, log, nameOf } = this.#parts;
+  /** Returns `retry` if one member is behind, or if the two have compacted different revisions. */
+  async #compareOnce(member: bigint): Promise<'equal' | 'different' | 'retry' | 'unreachable'> {
+    const { store, peerClient, log, cluster } = this.#deps;
     try {
       const own = await hashKv(store, 0);
       const revision = own.header?.revision ?? 0;
-      const other = await leaderCalls.askHash(member, revision);
+      const other = await peerClient.hashKv(member, revision);
       if (other.header?.revision !== revision || other.compactRevision !== own.compactRevision)
-        return 'later';
+        return 'retry';
       return other.hash === own.hash ? 'equal' : 'different';
     } catch (error) {
-      if (codeOf(error) === 'out_of_range') return 'later';
-      log.debug({ member: nameOf(member), reason: messageOf(error) }, 'comparing states failed');
-      return 'away';
+      if (codeOf(error) === 'out_of_range') return 'retry';
+      log.debug({ member: cluster.nameOf(member), reason: messageOf(error) }, 'comparing states failed');
+      return 'unreachable';
     }
   }
 }

@@ -1,62 +1,81 @@
-import type { Duty, News } from '../consensus/events.js';
-import type { Serving } from '../serving.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { RaftCluster } from '../../cluster/index.js';
+import type { RawNode } from '../../raft/index.js';
+import type { Transport } from '../../transport/index.js';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
 
 /** Number of election timeouts without a leader after which that is logged. */
 const LEADERLESS_ELECTIONS = 3;
 
-/** Logs changes of the leader, and when there is none. Starts the election of a member that is alone. */
-export class Elections implements Duty {
-  readonly #parts: Serving;
-  /** When a leader was last known. */
-  #ledMs: number;
-  #toldLeaderless = false;
+export interface ElectionMonitorDeps {
+  readonly self: bigint;
+  readonly options: { readonly electionMs: number };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly cluster: Pick<RaftCluster, 'members' | 'nameOf'>;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly transport: Pick<Transport, 'activeSince'>;
+  readonly loop: Pick<RaftLoop, 'withRaft'>;
+}
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
-    this.#ledMs = parts.clock.monotonicMs();
+/** Logs leader changes and the loss of quorum. Campaigns immediately if this member is the only voter. */
+export class ElectionMonitor implements BackgroundTask {
+  readonly #deps: ElectionMonitorDeps;
+  /** When a leader was last known. */
+  #leaderSeenMs: number;
+  #loggedNoLeader = false;
+
+  constructor(deps: ElectionMonitorDeps) {
+    this.#deps = deps;
+    this.#leaderSeenMs = deps.clock.monotonicMs();
   }
 
-  hear(news: News): void {
-    if (news.is === 'leader') {
-      const { leader } = news.state;
-      const { log, raft, nameOf } = this.#parts;
+  onEvent(event: MemberEvent): void {
+    if (event.type === 'leader') {
+      const { leader } = event.state;
+      const { log, raft, cluster } = this.#deps;
       const { term } = raft.status;
       // Every election begins without a leader. If that lasts, it is logged below.
       if (leader === 0n) log.debug({ term }, 'an election has begun');
-      else log.info({ leader: nameOf(leader), term }, 'a leader was elected');
-    } else if (news.is === 'members') {
-      this.#campaignIfAlone();
+      else log.info({ leader: cluster.nameOf(leader), term }, 'a leader was elected');
+    } else if (event.type === 'members') {
+      this.#campaignIfOnlyVoter();
     } else {
-      this.#tellLeaderless(news.nowMs);
+      this.#checkForLeader(event.nowMs);
     }
   }
 
-  /** A cluster of one needn't wait for an election timeout: no other member could lead it. */
-  #campaignIfAlone(): void {
-    const { clock, raft, loop, self } = this.#parts;
+  /** The only voter needn't wait for an election timeout, because no other member could become the leader. */
+  #campaignIfOnlyVoter(): void {
+    const { clock, raft, loop, self } = this.#deps;
     void clock.yield().then(() => {
       const { role, confState } = raft.status;
       if (role === 'follower' && confState.voters.length === 1 && confState.voters[0] === self)
-        loop.tell(() => raft.campaign());
+        loop.withRaft((node) => node.campaign());
     });
   }
 
   /** An election is normal; one that doesn't end is an outage. */
-  #tellLeaderless(nowMs: number): void {
-    const { self, raft, log, options, members, transport, nameOf } = this.#parts;
+  #checkForLeader(nowMs: number): void {
+    const { self, raft, log, options, cluster, transport } = this.#deps;
     if (raft.status.leader !== 0n) {
-      this.#ledMs = nowMs;
-      if (this.#toldLeaderless)
+      this.#leaderSeenMs = nowMs;
+      if (this.#loggedNoLeader)
         log.info(
-          { leader: nameOf(raft.status.leader) },
+          { leader: cluster.nameOf(raft.status.leader) },
           'quorum reached: there is a leader, and writes work',
         );
-      this.#toldLeaderless = false;
-    } else if (!this.#toldLeaderless && nowMs - this.#ledMs >= LEADERLESS_ELECTIONS * options.electionMs) {
-      this.#toldLeaderless = true;
-      const unreachable = members()
+      this.#loggedNoLeader = false;
+    } else if (
+      !this.#loggedNoLeader &&
+      nowMs - this.#leaderSeenMs >= LEADERLESS_ELECTIONS * options.electionMs
+    ) {
+      this.#loggedNoLeader = true;
+      const unreachable = cluster
+        .members()
         .filter(({ id }) => id !== self && transport.activeSince(id) === undefined)
-        .map(({ id }) => nameOf(id));
+        .map(({ id }) => cluster.nameOf(id));
       log.error(
         { unreachable },
         'no quorum, no leader: writes fail until a majority of members is reachable',

@@ -1,56 +1,74 @@
+import type { Log } from '../../../lib/io/index.js';
+import type { LeaseClock, Lessor } from '../../lease/index.js';
 import { isTtlLease } from '../../mvcc/index.js';
-import type { Duty, News } from '../consensus/events.js';
-import type { Serving } from '../serving.js';
+import type { RawNode } from '../../raft/index.js';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { RaftLoop } from '../consensus/raft-loop.js';
 
 /** As in etcd: interval between two checks for expired leases, and the maximum number revoked each time. */
 const INTERVAL_MS = 500;
 const MAX_REVOKES = 500;
 /** After a stall of an election timeout or more, clients may have to reconnect, after a backoff. They get this long. */
-const RECONNECT_MS = 3_000;
+const RECONNECT_GRACE_MS = 3_000;
 
-/** Revokes expired leases while this member leads, and keeps their clock running while it can take renewals. */
-export class LeaseExpiry implements Duty {
-  readonly #parts: Serving;
+export interface LeaseExpiryDeps {
+  readonly self: bigint;
+  readonly options: { readonly electionMs: number };
+  readonly log: Log;
+  readonly raft: Pick<RawNode, 'status'>;
+  readonly lessor: Pick<Lessor, 'demote' | 'expired' | 'extend' | 'promote'>;
+  readonly leaseClock: Pick<LeaseClock, 'recordProgress'>;
+  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'hasQuorumSince'>;
+  readonly proposer: Pick<Proposer, 'proposeInBackground'>;
+}
+
+/**
+ * Revokes expired leases while this member is the leader. The lease clock runs only while the leader can accept
+ * renewals.
+ */
+export class LeaseExpiry implements BackgroundTask {
+  readonly #deps: LeaseExpiryDeps;
   readonly #revoking = new Set<bigint>();
-  #leading = false;
-  #nextMs = 0;
+  #isLeader = false;
+  #nextCheckMs = 0;
   /** The last tick at which this member made progress as the leader, and its log at that time. */
   #progress = { atMs: 0, appliedIndex: 0, lastIndex: 0 };
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
+  constructor(deps: LeaseExpiryDeps) {
+    this.#deps = deps;
   }
 
-  hear(news: News): void {
-    if (news.is === 'leader') {
-      const leads = news.state.leader === this.#parts.self;
-      if (leads !== this.#leading) this.#leadershipChanged(leads);
-    } else if (news.is === 'tick' && this.#leading) {
-      this.#checkProgress(news.nowMs);
-      if (news.nowMs < this.#nextMs) return;
-      this.#nextMs = news.nowMs + INTERVAL_MS;
+  onEvent(event: MemberEvent): void {
+    if (event.type === 'leader') {
+      const isLeader = event.state.leader === this.#deps.self;
+      if (isLeader !== this.#isLeader) this.#leadershipChanged(isLeader);
+    } else if (event.type === 'tick' && this.#isLeader) {
+      this.#checkProgress(event.nowMs);
+      if (event.nowMs < this.#nextCheckMs) return;
+      this.#nextCheckMs = event.nowMs + INTERVAL_MS;
       this.#revokeExpired();
     }
   }
 
-  #leadershipChanged(leads: boolean): void {
-    this.#leading = leads;
+  #leadershipChanged(isLeader: boolean): void {
+    this.#isLeader = isLeader;
     // A new leader doesn't know how much time was left on its predecessor's clock, so each lease gets its full TTL
     // again.
-    if (leads) {
-      // The time as a follower was no stall.
-      this.#parts.leaseClock.recordProgress();
-      this.#parts.lessor.promote();
-    } else this.#parts.lessor.demote();
+    if (isLeader) {
+      // The time as a follower doesn't count as a stall.
+      this.#deps.leaseClock.recordProgress();
+      this.#deps.lessor.promote();
+    } else this.#deps.lessor.demote();
   }
 
   /**
-   * A renewal needs a running process, a quorum and an applied log, and that of a v2 TTL also a write. Whatever holds one
-   * of these up, there is then no tick, no response, or an entry that waits while none is applied. A leader that is only
-   * busy applies some.
+   * Detects stalls, during which clients can't renew. A renewal needs a running process, a quorum and an applied log;
+   * that of a v2 TTL also needs a write. If one of these is blocked, there is no tick, no response from the quorum, or
+   * a pending entry while none is applied. A leader that is merely busy still applies entries.
    */
   #checkProgress(nowMs: number): void {
-    const { loop, raft, leaseClock, lessor, options, log } = this.#parts;
+    const { loop, raft, leaseClock, lessor, options, log } = this.#deps;
     const { appliedIndex } = loop;
     const before = this.#progress;
     const isStuck = appliedIndex === before.appliedIndex && appliedIndex < before.lastIndex;
@@ -58,7 +76,7 @@ export class LeaseExpiry implements Duty {
     this.#progress = { atMs: nowMs, appliedIndex, lastIndex: raft.status.lastIndex };
     const stallMs = Math.round(leaseClock.recordProgress());
     if (stallMs < options.electionMs) return;
-    lessor.extend(RECONNECT_MS);
+    lessor.extend(RECONNECT_GRACE_MS);
     log.warn(
       { stallMs },
       'the leader was suspended, or waited for its disk or for a quorum: that time does not count against leases',
@@ -66,17 +84,17 @@ export class LeaseExpiry implements Duty {
   }
 
   #revokeExpired(): void {
-    for (const id of this.#parts.lessor.expired(MAX_REVOKES)) {
+    for (const id of this.#deps.lessor.expired(MAX_REVOKES)) {
       if (this.#revoking.has(id)) continue;
       this.#revoking.add(id);
-      this.#parts.proposer.attempt({
-        what: isTtlLease(id)
-          ? 'delete a key whose TTL is over'
+      this.#deps.proposer.proposeInBackground({
+        action: isTtlLease(id)
+          ? 'delete a key whose TTL has expired'
           : `revoke the expired lease ${id.toString(16)}`,
         kind: { $case: 'leaseRevoke', value: { ID: id } },
         // The lease has expired only by this leader's clock: the next leader may have renewed it.
         asLeader: true,
-        ended: () => this.#revoking.delete(id),
+        onSettled: () => this.#revoking.delete(id),
       });
     }
   }

@@ -6,9 +6,9 @@ const MIN_MARKS = 10;
 const MAX_MARKS = 1_000;
 
 /**
- * Knows which revisions are older than a given age. The store doesn't, because entries carry no time. Age is measured
- * in the member's running time, which a wrong or adjusted wall clock doesn't affect. That time stands still while the
- * member is down, so a revision may be older than it seems, but never younger.
+ * Tracks which revisions are older than a given age. Age is measured in the member's running time, which a wrong or
+ * adjusted wall clock doesn't affect. That time stands still while the member is down, so a revision may be older than
+ * it seems, but never younger.
  */
 export class RevisionAges {
   readonly #ageMs: number;
@@ -17,7 +17,7 @@ export class RevisionAges {
   readonly #offsetMs: number;
   #marks: readonly RevisionMark[];
 
-  /** `marks` come from an earlier process, which may have made them for another age. */
+  /** `marks` come from an earlier process, which may have recorded them for another age. */
   constructor(ageMs: number, nowMs: number, marks: readonly RevisionMark[]) {
     this.#ageMs = ageMs;
     this.#stepMs = Math.max(ageMs / MAX_MARKS, Math.min(ageMs / MIN_MARKS, MAX_STEP_MS));

@@ -1,6 +1,9 @@
-import type { Duty, News } from '../consensus/events.js';
-import type { Serving } from '../serving.js';
-import { AutoCompaction } from './auto-compaction.js';
+import type { Log } from '../../../lib/io/index.js';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
+import type { Leadership } from '../consensus/leadership.js';
+import type { Quota } from '../consensus/quota.js';
+import type { DiskMonitor } from '../directory/disk-monitor.js';
+import type { AutoCompactor } from './auto-compactor.js';
 
 const MEASURE_INTERVAL_MS = 1_000;
 /**
@@ -9,38 +12,45 @@ const MEASURE_INTERVAL_MS = 1_000;
  */
 const STEP_DOWN_INTERVAL_MS = 30_000;
 
+export interface StorageMonitorDeps {
+  readonly self: bigint;
+  readonly log: Log;
+  readonly quota: Pick<Quota, 'isOutdated' | 'measure'>;
+  readonly diskMonitor: Pick<DiskMonitor, 'isFull'>;
+  readonly autoCompactor: Pick<AutoCompactor, 'check'>;
+  readonly leadership: Pick<Leadership, 'stepDown'>;
+}
+
 /** Measures the state and triggers compactions of its history. Transfers leadership while the disk is full. */
-export class Space implements Duty {
-  readonly #parts: Serving;
-  readonly #autoCompaction: AutoCompaction;
-  #leading = false;
+export class StorageMonitor implements BackgroundTask {
+  readonly #deps: StorageMonitorDeps;
+  #isLeader = false;
   #nextMeasureMs = 0;
   #nextStepDownMs = 0;
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
-    this.#autoCompaction = new AutoCompaction(parts);
+  constructor(deps: StorageMonitorDeps) {
+    this.#deps = deps;
   }
 
-  hear(news: News): void {
-    const { self, quota, fullDisk } = this.#parts;
-    if (news.is === 'leader') this.#leading = news.state.leader === self;
-    if (news.is !== 'tick') return;
-    const { nowMs } = news;
-    if (this.#leading && nowMs >= this.#nextStepDownMs && fullDisk.isFull) {
+  onEvent(event: MemberEvent): void {
+    const { self, quota, diskMonitor, autoCompactor } = this.#deps;
+    if (event.type === 'leader') this.#isLeader = event.state.leader === self;
+    if (event.type !== 'tick') return;
+    const { nowMs } = event;
+    if (this.#isLeader && nowMs >= this.#nextStepDownMs && diskMonitor.isFull) {
       this.#nextStepDownMs = nowMs + STEP_DOWN_INTERVAL_MS;
       this.#stepDown();
     }
     if (nowMs >= this.#nextMeasureMs || quota.isOutdated) {
       this.#nextMeasureMs = nowMs + MEASURE_INTERVAL_MS;
-      this.#autoCompaction.check(nowMs, this.#leading, quota.measure());
+      autoCompactor.check(nowMs, this.#isLeader, quota.measure());
     }
   }
 
   /** A leader that can't write to its disk would block the cluster. */
   #stepDown(): void {
-    const { log, leadership } = this.#parts;
-    log.debug({}, 'the disk is full: this member hands leadership to another, if there is one');
+    const { log, leadership } = this.#deps;
+    log.debug({}, 'the disk is full: this member transfers leadership to another, if there is one');
     void leadership.stepDown();
   }
 }

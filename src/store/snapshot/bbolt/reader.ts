@@ -31,7 +31,7 @@ export interface Pair {
 interface Element extends Pair {
   readonly flags: number;
   /** The child page, for an element of a branch. */
-  readonly below: number;
+  readonly child: number;
 }
 
 /**
@@ -66,7 +66,7 @@ export class BoltReader {
     const tree = new BoltReader(file, meta, roots);
     for await (const elements of tree.#leaves(meta.root)) {
       for (const { key, value, flags } of elements) {
-        if (flags !== BUCKET_ELEMENT || value.length < BUCKET_BYTES) throw damaged(meta.root);
+        if (flags !== BUCKET_ELEMENT || value.length < BUCKET_BYTES) throw corruptPageError(meta.root);
         roots.set(key.toString('latin1'), Buffer.from(value));
       }
     }
@@ -85,12 +85,12 @@ export class BoltReader {
 
   /** The pairs of a bucket in key order, page by page; none if the bucket doesn't exist. */
   async *pairs(bucket: string): AsyncGenerator<readonly Pair[], void, undefined> {
-    const description = this.#roots.get(bucket);
-    if (description === undefined) return;
-    const root = readUint64(description, 0);
-    // The page of a small bucket is stored in the bucket's description.
-    if (root === 0) yield pairsOf(elementsOf(description.subarray(BUCKET_BYTES), LEAF_PAGE, 0), 0);
-    else for await (const elements of this.#leaves(root)) yield pairsOf(elements, root);
+    const bucketHeader = this.#roots.get(bucket);
+    if (bucketHeader === undefined) return;
+    const root = readUint64(bucketHeader, 0);
+    // The page of a small bucket is stored in the bucket's header (an inline bucket).
+    if (root === 0) yield leafPairs(parseElements(bucketHeader.subarray(BUCKET_BYTES), LEAF_PAGE, 0), 0);
+    else for await (const elements of this.#leaves(root)) yield leafPairs(elements, root);
   }
 
   /** The leaves of a tree from left to right. */
@@ -98,20 +98,20 @@ export class BoltReader {
     /** Pages still to visit, the next one last. */
     const stack = [{ page: root, depth: 0 }];
     // Limits the number of visits, because a damaged tree may contain a cycle.
-    let visits = this.#meta.pages;
+    let visitsLeft = this.#meta.pages;
     let last: Buffer | undefined;
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
       const { page, depth } = next;
-      if (visits-- === 0 || depth > MAX_DEPTH) throw damaged(page);
+      if (visitsLeft-- === 0 || depth > MAX_DEPTH) throw corruptPageError(page);
       const bytes = await this.#read(page);
       const { flags } = readPageHeader(bytes);
-      const elements = elementsOf(bytes, flags, page);
+      const elements = parseElements(bytes, flags, page);
       if (flags === BRANCH_PAGE) {
-        for (const { below } of elements.toReversed()) stack.push({ page: below, depth: depth + 1 });
+        for (const { child } of elements.toReversed()) stack.push({ page: child, depth: depth + 1 });
         continue;
       }
       for (const { key } of elements) {
-        if (last !== undefined && last.compare(key) >= 0) throw damaged(page);
+        if (last !== undefined && last.compare(key) >= 0) throw corruptPageError(page);
         last = key;
       }
       // A copy, because the page's memory may be reused.
@@ -123,11 +123,12 @@ export class BoltReader {
   /** Reads a page with its overflow pages. */
   async #read(page: number): Promise<Buffer> {
     const { pageBytes, pages } = this.#meta;
-    if (page < 2 || page >= pages) throw damaged(page);
+    if (page < 2 || page >= pages) throw corruptPageError(page);
     const head = await this.#bytes(page * pageBytes, pageBytes);
     const header = readPageHeader(head);
     const span = header.overflow + 1;
-    if (header.page !== page || page + span > pages || span * pageBytes > MAX_SPAN_BYTES) throw damaged(page);
+    if (header.page !== page || page + span > pages || span * pageBytes > MAX_SPAN_BYTES)
+      throw corruptPageError(page);
     return span === 1 ? head : await this.#bytes(page * pageBytes, span * pageBytes);
   }
 
@@ -162,37 +163,38 @@ function metaAt(head: Buffer, position: number, pageBytes: number | undefined): 
   const meta = readMeta(head.subarray(at, at + META_BYTES));
   if (meta === undefined) return undefined;
   const size = meta.pageBytes;
-  const isSize = size >= MIN_PAGE_BYTES && size <= MAX_PAGE_BYTES && (size & (size - 1)) === 0;
-  return isSize && (pageBytes === undefined || pageBytes === size) ? meta : undefined;
+  const isValidSize = size >= MIN_PAGE_BYTES && size <= MAX_PAGE_BYTES && (size & (size - 1)) === 0;
+  return isValidSize && (pageBytes === undefined || pageBytes === size) ? meta : undefined;
 }
 
-function elementsOf(bytes: Buffer, flags: number, page: number): readonly Element[] {
-  if (bytes.length < PAGE_HEADER_BYTES || (flags !== BRANCH_PAGE && flags !== LEAF_PAGE)) throw damaged(page);
+function parseElements(bytes: Buffer, flags: number, page: number): readonly Element[] {
+  if (bytes.length < PAGE_HEADER_BYTES || (flags !== BRANCH_PAGE && flags !== LEAF_PAGE))
+    throw corruptPageError(page);
   const { count } = readPageHeader(bytes);
-  if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) throw damaged(page);
+  if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) throw corruptPageError(page);
   const elements: Element[] = [];
   for (let at = PAGE_HEADER_BYTES; elements.length < count; at += ELEMENT_BYTES) {
     const isLeaf = flags === LEAF_PAGE;
     const start = at + bytes.readUInt32LE(isLeaf ? at + 4 : at);
     const middle = start + bytes.readUInt32LE(isLeaf ? at + 8 : at + 4);
     const end = isLeaf ? middle + bytes.readUInt32LE(at + 12) : middle;
-    if (end > bytes.length) throw damaged(page);
+    if (end > bytes.length) throw corruptPageError(page);
     elements.push({
       key: bytes.subarray(start, middle),
       value: bytes.subarray(middle, end),
       flags: isLeaf ? bytes.readUInt32LE(at) : 0,
-      below: isLeaf ? 0 : readUint64(bytes, at + 8),
+      child: isLeaf ? 0 : readUint64(bytes, at + 8),
     });
   }
   return elements;
 }
 
-/** Reads the pairs of a leaf; nested buckets are not supported. */
-function pairsOf(elements: readonly Element[], page: number): readonly Pair[] {
-  if (elements.some(({ flags }) => flags !== 0)) throw damaged(page);
+/** Returns the pairs of a leaf. Nested buckets are not supported. */
+function leafPairs(elements: readonly Element[], page: number): readonly Pair[] {
+  if (elements.some(({ flags }) => flags !== 0)) throw corruptPageError(page);
   return elements;
 }
 
-function damaged(page: number): ConfetdError {
+function corruptPageError(page: number): ConfetdError {
   return new ConfetdError('data_loss', `it is damaged at page ${page}`);
 }

@@ -15,20 +15,20 @@ import {
 } from './format.js';
 
 const PAGE_BYTES = 4096;
-const FREELIST = 2;
-const FIRST_PAGE = 3;
+const FREELIST_PAGE_ID = 2;
+const FIRST_DATA_PAGE = 3;
 /** Pages are collected up to this size and written together. */
 const WRITE_BYTES = 512 * 1024;
 /** A branch page of bbolt has at least two children, and the number of elements in a page has 16 bits. */
 const MIN_CHILDREN = 2;
 const MAX_ELEMENTS = 0xffff;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-/** An element of a leaf (`value`) or of a branch (`below`, the page that contains this key and those after it). */
+/** An element of a leaf (`value`) or of a branch (`child`, the page that contains this key and those after it). */
 interface Element {
   readonly key: Buffer;
   readonly value: Buffer;
-  readonly below: number;
+  readonly child: number;
 }
 
 /** A page that is being filled. */
@@ -38,15 +38,15 @@ class OpenPage {
 
   add(element: Element): void {
     this.elements.push(element);
-    this.bytes += sizeOf(element);
+    this.bytes += elementBytes(element);
   }
 
-  hasRoom(element: Element): boolean {
-    return this.bytes + sizeOf(element) <= PAGE_BYTES && this.elements.length < MAX_ELEMENTS;
+  fits(element: Element): boolean {
+    return this.bytes + elementBytes(element) <= PAGE_BYTES && this.elements.length < MAX_ELEMENTS;
   }
 }
 
-function sizeOf({ key, value }: Element): number {
+function elementBytes({ key, value }: Element): number {
   return ELEMENT_BYTES + key.length + value.length;
 }
 
@@ -60,14 +60,14 @@ export class BoltWriter {
   /** Finished pages, and the file offset of the first one. */
   #finished: Buffer[] = [];
   #finishedBytes = 0;
-  #position = FIRST_PAGE * PAGE_BYTES;
-  #nextPage = FIRST_PAGE;
+  #position = FIRST_DATA_PAGE * PAGE_BYTES;
+  #nextPage = FIRST_DATA_PAGE;
   /** The open pages of the current bucket: its leaf, the branch above it, and so on. */
   #levels: OpenPage[] = [];
   /** The flags of the elements in its leaves. */
   #leafFlags = 0;
   #bucket: string | undefined;
-  #lastKey: Buffer = NOTHING;
+  #lastKey: Buffer = EMPTY;
 
   /** The file must be empty; the caller must sync and close it. */
   constructor(file: DiskFile) {
@@ -80,7 +80,7 @@ export class BoltWriter {
     assert(!this.#buckets.has(name), `bucket ${name} can be written only once`);
     this.#bucket = name;
     this.#levels = [new OpenPage()];
-    this.#lastKey = NOTHING;
+    this.#lastKey = EMPTY;
     await this.#drain();
   }
 
@@ -95,7 +95,7 @@ export class BoltWriter {
       'the keys of a bucket must be in ascending order',
     );
     this.#lastKey = key;
-    this.#add(0, { key, value, below: 0 });
+    this.#add(0, { key, value, child: 0 });
     return this.#finishedBytes >= WRITE_BYTES ? this.#drain() : undefined;
   }
 
@@ -109,20 +109,20 @@ export class BoltWriter {
     for (const { name, root } of buckets) {
       const value = Buffer.alloc(BUCKET_BYTES);
       writeUint64(value, root, 0);
-      this.#add(0, { key: name, value, below: 0 });
+      this.#add(0, { key: name, value, child: 0 });
     }
     const root = this.#endTree();
     await this.#drain();
     const pages = this.#nextPage;
-    const head = Buffer.alloc(FIRST_PAGE * PAGE_BYTES);
+    const head = Buffer.alloc(FIRST_DATA_PAGE * PAGE_BYTES);
     for (const page of [0, 1]) {
       const target = head.subarray(page * PAGE_BYTES);
       writePageHeader(target, { page, flags: META_PAGE, count: 0, overflow: 0 });
-      const meta = { pageBytes: PAGE_BYTES, root, freelist: FREELIST, pages, transaction: 1 - page };
+      const meta = { pageBytes: PAGE_BYTES, root, freelist: FREELIST_PAGE_ID, pages, transaction: 1 - page };
       writeMeta(target.subarray(PAGE_HEADER_BYTES), meta);
     }
-    const freelist = { page: FREELIST, flags: FREELIST_PAGE, count: 0, overflow: 0 };
-    writePageHeader(head.subarray(FREELIST * PAGE_BYTES), freelist);
+    const freelist = { page: FREELIST_PAGE_ID, flags: FREELIST_PAGE, count: 0, overflow: 0 };
+    writePageHeader(head.subarray(FREELIST_PAGE_ID * PAGE_BYTES), freelist);
     await this.#file.write(0, head);
     return pages * PAGE_BYTES;
   }
@@ -139,8 +139,8 @@ export class BoltWriter {
       open = new OpenPage();
       this.#levels[depth] = open;
     }
-    const fewest = depth === 0 ? 1 : MIN_CHILDREN + 1;
-    if (open.elements.length >= fewest && !open.hasRoom(element)) {
+    const minElements = depth === 0 ? 1 : MIN_CHILDREN + 1;
+    if (open.elements.length >= minElements && !open.fits(element)) {
       // Move the last child to the next page, which could otherwise end up with only one.
       const moved = depth === 0 ? undefined : open.elements.pop();
       this.#finish(depth, open);
@@ -157,7 +157,7 @@ export class BoltWriter {
       const open = this.#levels[depth] as OpenPage;
       const [first] = open.elements;
       if (depth === this.#levels.length - 1) {
-        if (depth > 0 && open.elements.length === 1) return (first as Element).below;
+        if (depth > 0 && open.elements.length === 1) return (first as Element).child;
         return this.#emit(depth, open);
       }
       this.#finish(depth, open);
@@ -168,8 +168,8 @@ export class BoltWriter {
   #finish(depth: number, open: OpenPage): void {
     const [first] = open.elements;
     assert(first !== undefined, 'a page below another has elements');
-    const below = this.#emit(depth, open);
-    this.#add(depth + 1, { key: first.key, value: NOTHING, below });
+    const child = this.#emit(depth, open);
+    this.#add(depth + 1, { key: first.key, value: EMPTY, child });
   }
 
   #emit(depth: number, { elements, bytes }: OpenPage): number {
@@ -180,7 +180,7 @@ export class BoltWriter {
     writePageHeader(target, { page, flags, count: elements.length, overflow: pages - 1 });
     let at = PAGE_HEADER_BYTES;
     let data = at + elements.length * ELEMENT_BYTES;
-    for (const { key, value, below } of elements) {
+    for (const { key, value, child } of elements) {
       if (depth === 0) {
         target.writeUInt32LE(this.#leafFlags, at);
         target.writeUInt32LE(data - at, at + 4);
@@ -189,7 +189,7 @@ export class BoltWriter {
       } else {
         target.writeUInt32LE(data - at, at);
         target.writeUInt32LE(key.length, at + 4);
-        writeUint64(target, below, at + 8);
+        writeUint64(target, child, at + 8);
       }
       target.set(key, data);
       target.set(value, data + key.length);

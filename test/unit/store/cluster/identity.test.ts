@@ -12,7 +12,7 @@ test('neither the order of URLs nor that of members matters', () => {
   expect(clusterId([2n, 1n, 0xffff_ffff_ffff_ffffn])).toBe(clusterId([0xffff_ffff_ffff_ffffn, 2n, 1n]));
 });
 
-test('the time of joining makes another member', () => {
+test('the time of joining changes the member ID', () => {
   const urls = ['http://a:2380'];
   expect(memberId(urls, 't', 1_700_000_000)).not.toBe(memberId(urls, 't'));
   expect(memberId(urls, 't', 1_700_000_000)).not.toBe(memberId(urls, 't', 1_700_000_001));

@@ -42,7 +42,7 @@ test('each first entry adds a member, with its URLs and without a name', () => {
   );
 });
 
-// As a real etcd 3.4 had them for this cluster and token.
+// The expected IDs are those of a real etcd 3.4 with this cluster and token.
 test('the IDs of a cluster of three are etcd’s', () => {
   const cluster = parseInitialCluster({
     initialCluster: 'm0=http://127.0.0.1:23800,m1=http://127.0.0.1:23801,m2=http://127.0.0.1:23802',
@@ -59,7 +59,7 @@ test('the IDs of a cluster of three are etcd’s', () => {
   ]);
 });
 
-test('a member with two URLs stands twice, in any order', () => {
+test('a member with two URLs is listed twice, in any order', () => {
   const twice = parseInitialCluster({
     initialCluster: 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,a=http://10.0.0.9:2380',
     token: 'etcd-cluster',
@@ -73,17 +73,17 @@ test('a member with two URLs stands twice, in any order', () => {
 test.each([
   ['a=http://10.0.0.1:2380,b=http://10.0.0.1:2380', 'to both a and b'],
   ['a=http://10.0.0.1:2380,a=http://10.0.0.1:2380', 'to a twice'],
-])('one URL given twice is refused with to whom: %s', (text, whom) => {
+])('a duplicate URL is rejected, and the error names its owners: %s', (text, owners) => {
   expect(() => parse('a', 'http://10.0.0.1:2380', text)).toThrow(
-    `has a duplicate URL: it gives http://10.0.0.1:2380 ${whom}`,
+    `has a duplicate URL: it gives http://10.0.0.1:2380 ${owners}`,
   );
 });
 
-test('a cluster that does not name this member is refused with what to add', () => {
+test('a cluster that does not name this member is rejected, and the error says what to add', () => {
   expect(() => parse('d', 'http://10.0.0.4:2380')).toThrow('add d=http://10.0.0.4:2380 to it');
 });
 
-test('a cluster that gives this member other URLs is refused with both', () => {
+test('a cluster that gives this member other URLs is rejected, and the error shows both', () => {
   expect(() => parse('a', 'http://10.0.0.9:2380')).toThrow(/10\.0\.0\.1:2380.*10\.0\.0\.9:2380/);
 });
 
@@ -97,6 +97,6 @@ test.each([
   'a=http://x:1/path',
   'a=ftp://x:1',
   'a=http://:1',
-])('"%s" is refused as malformed', (text) => {
+])('"%s" is rejected as malformed', (text) => {
   expect(() => parse('a', 'http://x:1', text)).toThrow('is not of the form name=http://host:port');
 });

@@ -60,7 +60,7 @@ for (const crash of ['losePower', 'crashProcess'] as const) {
       host[crash]();
       const member = await clock.until(host.start());
       await clock.until(check(member, acknowledged));
-      // And it goes on from there: another life, another crash, everything still there.
+      // The member keeps working, and a second crash loses nothing either.
       await clock.until(load(member, 2, acknowledged));
       host[crash]();
       await clock.until(host.start().then((again) => check(again, acknowledged)));

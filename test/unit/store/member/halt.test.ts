@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { failureOf } from '../../../../src/store/member/halt.js';
+import { toFatalError } from '../../../../src/store/member/halt.js';
 import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimHost } from '../../../sim/host.js';
 
-test('a start that the disk fails says so, whichever of its steps it was', async () => {
+test('a disk error at any step of the start is reported as one', async () => {
   let failed = 0;
   for (let step = 1; ; step++) {
     const clock = new VirtualClock();
@@ -25,7 +25,7 @@ test('a start that the disk fails says so, whichever of its steps it was', async
   expect(failed).toBeGreaterThan(20);
 });
 
-test('a state without room is a full disk, and what nobody has thought of is a defect', () => {
-  expect(failureOf(new BackendFullError('no room')).code).toBe('disk');
-  expect(failureOf(new Error('oops')).code).toBe('internal');
+test('a full backend is a disk error, and an unexpected exception is an internal error', () => {
+  expect(toFatalError(new BackendFullError('no room')).code).toBe('disk');
+  expect(toFatalError(new Error('oops')).code).toBe('internal');
 });

@@ -34,7 +34,7 @@ const stored = (key: string, value: string): RequestOp => ({
   request: { $case: 'requestPut', value: put(key, value) },
 });
 
-/** With two rows a slice, and turns that take time: a long entry here takes many milliseconds. */
+/** With two rows per slice, and simulated time between slices, a long entry takes many milliseconds. */
 const SLICED = { applySliceRows: 2 };
 const LEASE = 7n;
 
@@ -57,21 +57,21 @@ const LONG: readonly ((member: Member) => Thenable<unknown>)[] = [
     ),
 ];
 
-async function stateOf(member: Member): Promise<string> {
+async function describeState(member: Member): Promise<string> {
   const { kvs, header } = await member.range(all());
   const { TTL } = await member.leaseTimeToLive(LeaseTimeToLiveRequest.fromPartial({ ID: LEASE }));
   const rows = kvs.map((kv) => `${kv.key.toString()}=${kv.value.toString()}@${kv.modRevision} ${kv.lease}`);
   return `${header?.revision} ${TTL > 0} ${rows.join()}`;
 }
 
-/** What there may be: before the first long entry, and after each. */
+/** The valid states: before the first long entry, and after each. */
 async function expectedStates(clock: VirtualClock): Promise<string[]> {
   const member = await clock.until(new SimHost(clock, 1).start());
   await clock.until(fill(member));
-  const states = [await clock.until(stateOf(member))];
+  const states = [await clock.until(describeState(member))];
   for (const entry of LONG) {
     await clock.until(entry(member));
-    states.push(await clock.until(stateOf(member)));
+    states.push(await clock.until(describeState(member)));
   }
   return states;
 }
@@ -102,7 +102,7 @@ for (const crash of ['losePower', 'crashProcess'] as const) {
       reached = step;
       host[crash]();
       const again = await clock.until(host.start(SLICED));
-      expect(expected.slice(acknowledged)).toContain(await clock.until(stateOf(again)));
+      expect(expected.slice(acknowledged)).toContain(await clock.until(describeState(again)));
     }
     expect(reached).toBeGreaterThan(10);
   }, 60_000);
@@ -128,7 +128,7 @@ for (const crash of ['losePower', 'crashProcess'] as const) {
       if (appliedIndex < committedIndex) between++;
       host[crash]();
       const again = await clock.until(host.start(SLICED));
-      expect(expected.slice(acknowledged)).toContain(await clock.until(stateOf(again)));
+      expect(expected.slice(acknowledged)).toContain(await clock.until(describeState(again)));
     }
     // Most of the moments are in the middle of one.
     expect(between).toBeGreaterThan(25);
@@ -141,7 +141,7 @@ async function midway(options = SLICED) {
   const host = new SimHost(clock, 5);
   const member = await clock.until(host.start(options));
   await clock.until(fill(member));
-  const before = await clock.until(stateOf(member));
+  const before = await clock.until(describeState(member));
   const deleted = Promise.resolve(member.deleteRange(remove('/a/', '/a0')));
   deleted.catch(() => undefined);
   const { appliedIndex } = member.status();
@@ -152,7 +152,7 @@ async function midway(options = SLICED) {
   return { clock, host, member, before, deleted, appliedIndex };
 }
 
-test('while a long entry is applied, a local read sees nothing of it, and one that asks the quorum waits for it', async () => {
+test('while a long entry is applied, a serializable read sees none of it, and a linearizable read waits for it', async () => {
   const { clock, member, before, deleted } = await midway();
   const local = await clock.until(member.range(all(true)));
   expect(local.kvs).toHaveLength(29);
@@ -163,7 +163,7 @@ test('while a long entry is applied, a local read sees nothing of it, and one th
   expect((await clock.until(deleted)).deleted).toBe(12);
 });
 
-test('what is proposed while a long entry is applied comes behind it, and time goes on', async () => {
+test('a proposal during a long entry is committed meanwhile, and applied after it', async () => {
   const { clock, member, deleted, appliedIndex } = await midway();
   const order: string[] = [];
   const stored = Promise.resolve(member.put(put('/a/10', 'behind'))).then(() => order.push('put'));
@@ -180,7 +180,7 @@ test('what is proposed while a long entry is applied comes behind it, and time g
   expect(kvs[0]).toMatchObject({ version: 1 });
 });
 
-test('a member that is stopped in the middle of a long entry ends, and applies it after its next start', async () => {
+test('a member can stop in the middle of a long entry, and applies it after its next start', async () => {
   const { clock, host, member, deleted } = await midway();
   await clock.until(member.stop());
   await expect(deleted).rejects.toThrow('etcdserver: server stopped');
@@ -190,7 +190,7 @@ test('a member that is stopped in the middle of a long entry ends, and applies i
   expect(kvs).toHaveLength(17);
 });
 
-test('a lease and its keys are there for everybody until the entry that revokes it ends', async () => {
+test('a lease and its keys stay visible until the entry that revokes it is complete', async () => {
   const clock = new VirtualClock();
   const member = await clock.until(new SimHost(clock, 6).start(SLICED));
   await clock.until(fill(member));
@@ -198,11 +198,11 @@ test('a lease and its keys are there for everybody until the entry that revokes 
   const { appliedIndex } = member.status();
   let waited = 0;
   const counts = new Set<number>();
-  let isOver = false;
+  let isDone = false;
   void revoked.then(() => {
-    isOver = true;
+    isDone = true;
   });
-  while (!isOver && waited++ < 500) {
+  while (!isDone && waited++ < 500) {
     await clock.advance(0.1);
     if (member.status().appliedIndex > appliedIndex) break;
     counts.add((await clock.until(member.range(all(true)))).kvs.length);

@@ -32,7 +32,7 @@ describe('a new cluster of one', () => {
     ]);
   });
 
-  test('goes on where it was after a clean stop, in another term', async () => {
+  test('resumes after a clean stop, in a new term', async () => {
     const { clock, host, member } = await started();
     await clock.until(member.put(put('/a', '1')));
     await clock.until(member.stop());
@@ -43,7 +43,7 @@ describe('a new cluster of one', () => {
     expect(again.term).toBe(3);
   });
 
-  test('goes on as who it is, whatever the flags for a new cluster say by now', async () => {
+  test('keeps its identity even if the flags for a new cluster have changed', async () => {
     const { clock, host, member } = await started();
     await clock.until(member.stop());
     const { parseInitialCluster } = await import('../../../../src/store/cluster/initial-cluster.js');
@@ -60,41 +60,41 @@ describe('a new cluster of one', () => {
 });
 
 describe('acknowledgement', () => {
-  test('etcd #14370: a put on a single node is not answered before its sync', async () => {
+  test('etcd #14370: a put on a single node is not acknowledged before its sync', async () => {
     const { clock, host, member } = await started();
     let syncs = 0;
-    let answered = false;
+    let acknowledged = false;
     host.disk.failWhen((step) => {
       if (step.operation === 'sync' && step.path.includes('/wal/')) {
         syncs++;
-        expect(answered).toBe(false);
+        expect(acknowledged).toBe(false);
       }
       return undefined;
     });
     const before = syncs;
     await clock.until(
       Promise.resolve(member.put(put('/a', '1'))).then(() => {
-        answered = true;
+        acknowledged = true;
       }),
     );
     expect(syncs).toBe(before + 1);
   });
 
-  test('what arrives in one turn shares one sync', async () => {
+  test('concurrent puts share one sync', async () => {
     const { clock, host, member } = await started();
     let syncs = 0;
     host.disk.failWhen((step) => {
       if (step.operation === 'sync' && step.path.includes('/wal/')) syncs++;
       return undefined;
     });
-    const answers = await clock.until(
+    const responses = await clock.until(
       Promise.all(Array.from({ length: 20 }, (_, at) => member.put(put(`/k/${at}`, 'v')))),
     );
-    expect(answers.map(({ header }) => header?.revision)).toEqual(answers.map((_, at) => at + 2));
+    expect(responses.map(({ header }) => header?.revision)).toEqual(responses.map((_, at) => at + 2));
     expect(syncs).toBeLessThanOrEqual(2);
   });
 
-  test('a request over the limit is refused before the log', async () => {
+  test('a request over the size limit is rejected before it reaches the log', async () => {
     const { clock, member } = await started(1, { maxRequestBytes: 1000 });
     await expect(clock.until(member.put(put('/a', 'x'.repeat(1001))))).rejects.toThrow(
       'etcdserver: request is too large',
@@ -104,7 +104,7 @@ describe('acknowledgement', () => {
   });
 });
 
-describe('what a member refuses to go on with', () => {
+describe('fatal errors', () => {
   const row = (key: string, fields: object) => [
     { table: 'meta' as const, key, value: bytes(JSON.stringify(fields)) },
   ];
@@ -173,7 +173,7 @@ describe('requests', () => {
     expect(await textAt(clock, member, '/c')).toBeUndefined();
   });
 
-  test('history before a compaction is refused, the revision itself is readable', async () => {
+  test('history before a compaction is unreadable, but the compacted revision itself is readable', async () => {
     const { clock, member } = await started();
     for (const value of ['1', '2', '3']) await clock.until(member.put(put('/a', value)));
     await clock.until(member.compact(CompactionRequest.fromPartial({ revision: 3, physical: true })));
@@ -198,7 +198,7 @@ describe('requests', () => {
 });
 
 describe('leases', () => {
-  test('an expired lease takes its keys with it, in one revision', async () => {
+  test('the keys of an expired lease are deleted in one revision', async () => {
     const { clock, member } = await started();
     const { ID, TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 5 })));
     expect(TTL).toBe(5);
@@ -216,7 +216,7 @@ describe('leases', () => {
     expect(gone.TTL).toBe(-1);
   });
 
-  test('a restart gives each lease its whole time again: none ends early', async () => {
+  test('a restart resets each lease to its full TTL, so that none expires early', async () => {
     const { clock, host, member } = await started();
     const { ID } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 10 })));
     await clock.until(member.put(put('/a', 'v', ID)));
@@ -229,14 +229,14 @@ describe('leases', () => {
     expect(await textAt(clock, again, '/a')).toBeUndefined();
   });
 
-  test('a time shorter than one and a half election timeouts is raised to it', async () => {
+  test('a TTL shorter than one and a half election timeouts is raised to that', async () => {
     const { clock, member } = await started();
     const { TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 1 })));
     expect(TTL).toBe(2);
   });
 });
 
-test('a start that takes longer than a read may wait is waited for', async () => {
+test('a start may take longer than the read timeout', async () => {
   const { clock, host, member } = await started();
   await clock.until(member.put(put('/a', '1')));
   host.crashProcess();

@@ -6,7 +6,7 @@ import { setRootPassword } from '../../../../src/store/member/root-password.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { FakeMember } from '../../server/fake-member.js';
 
-/** How often the password is set if a log-in with it ends like this. */
+/** Returns how often the password is set if a login with it behaves like `identify`. */
 async function timesSet(identify: Authenticator['identify']): Promise<number> {
   const member = new FakeMember();
   // Its leader is elected later.

@@ -13,7 +13,7 @@ export async function started(seed = 1, options: Parameters<SimHost['start']>[0]
   const clock = new VirtualClock();
   const host = new SimHost(clock, seed);
   const member = await clock.until(host.start(options, log));
-  // What it tells the cluster about itself is through the log.
+  // Wait until the member has published its attributes.
   await clock.advance(100);
   return { clock, host, member };
 }

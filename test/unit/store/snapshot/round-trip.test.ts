@@ -35,7 +35,7 @@ async function exported(state: Backend): Promise<BoltReader> {
   return await BoltReader.open(file, bytes);
 }
 
-/** A state that begins with what a database holds. */
+/** Imports a database into an empty state. */
 async function imported(database: BoltReader, dropAuth = false): Promise<Backend> {
   const backend = new MemoryBackend();
   const tables = new Tables({
@@ -67,23 +67,23 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ compact: fc.double({ min: 0, max: 1, noNaN: true }) }) },
 );
 
-test('a state survives the way through etcd’s format: every readable revision, history, leases', async () => {
+test('a round trip preserves every readable revision, the history and the leases', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
       const backend = new MemoryBackend();
       const store = openStore(backend);
       const lessor = new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 });
       entry(store, (txn) => lessor.grant(txn, 5n, 60));
-      for (const each of steps) {
+      for (const action of steps) {
         entry(store, (txn) => {
-          if ('compact' in each) {
-            const at = Math.round(each.compact * store.revision);
+          if ('compact' in action) {
+            const at = Math.round(action.compact * store.revision);
             if (at > store.compactedRevision) void txn.compact(at);
             return;
           }
-          for (const one of each) {
-            if ('put' in one) txn.put(one.put, Buffer.from(one.value), one.lease);
-            else runToCompletion(txn.deleteRange(one.remove, ''));
+          for (const item of action) {
+            if ('put' in item) txn.put(item.put, Buffer.from(item.value), item.lease);
+            else runToCompletion(txn.deleteRange(item.remove, ''));
           }
         });
       }
@@ -97,7 +97,7 @@ test('a state survives the way through etcd’s format: every readable revision,
       const again = new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 });
       again.load(restored);
       expect(again.list()).toEqual([5n]);
-      expect(await historyOf(restored)).toEqual(await historyOf(store));
+      expect(await watchHistory(restored)).toEqual(await watchHistory(store));
       const { revision, totalKey } = await snapshotStatus(database);
       expect(totalKey).toBe((await store.range(query('\0', '\0', { countOnly: true }))).count);
       expect(revision).toBeLessThanOrEqual(store.revision);
@@ -108,8 +108,8 @@ test('a state survives the way through etcd’s format: every readable revision,
   );
 });
 
-/** What a watch of everything is told, from the first revision on that isn't compacted. */
-async function historyOf(store: ReturnType<typeof openStore>): Promise<readonly string[]> {
+/** The events of a watch on all keys, from the first revision that isn't compacted. */
+async function watchHistory(store: ReturnType<typeof openStore>): Promise<readonly string[]> {
   const recorder = new Recorder();
   const startRevision = Math.max(store.compactedRevision, 1);
   const spec = { key: '\0', end: '\0', startRevision, noPut: false, noDelete: false };
@@ -119,7 +119,7 @@ async function historyOf(store: ReturnType<typeof openStore>): Promise<readonly 
   return recorder.events;
 }
 
-test('so do the author and the time of each change, and the reason of a deletion', async () => {
+test('a round trip preserves the author and the time of each change, and the reason for a deletion', async () => {
   const origin = { timeMs: 1_700_000_000_000, user: 'alice', certificate: '', member: 7n, byMember: false };
   const backend = new MemoryBackend();
   const store = openStore(backend);
@@ -146,7 +146,7 @@ test('so do the author and the time of each change, and the reason of a deletion
   ]);
 });
 
-test('directories and TTLs of the v2 API survive it as well', async () => {
+test('a round trip preserves the directories and TTLs of the v2 API', async () => {
   const backend = new MemoryBackend();
   const v2 = new V2Store({ backend });
   await v2.put('/a/b', { value: '1', ttl: 60 });
@@ -162,7 +162,7 @@ test('directories and TTLs of the v2 API survive it as well', async () => {
   expect(await restored.get('/')).toBe('get / [/a/ 2/2, /empty/ 5/5] @6');
 });
 
-test('versions that outlived a compaction are sorted by revision, also where they don’t fit into memory', async () => {
+test('versions from before a compaction are sorted by revision, even if they don’t fit into memory', async () => {
   const entries = fc.array(
     fc.record({
       revision: fc.integer({ min: 1, max: 2 ** 40 }),
@@ -173,7 +173,7 @@ test('versions that outlived a compaction are sorted by revision, also where the
   await fc.assert(
     fc.asyncProperty(entries, async (added) => {
       const sort = new RevisionSort(async () => new MemoryFile(), 7);
-      for (const one of added) await sort.add(one);
+      for (const item of added) await sort.add(item);
       const sorted = [];
       for await (const part of sort.sorted()) sorted.push(...part);
       const text = ({ revision, key }: { revision: number; key: string }) => eventKey(revision, 0) + key;
@@ -182,7 +182,7 @@ test('versions that outlived a compaction are sorted by revision, also where the
   );
 });
 
-async function databaseOf(rows: readonly (readonly [Buffer, Buffer])[]): Promise<BoltReader> {
+async function createDatabase(rows: readonly (readonly [Buffer, Buffer])[]): Promise<BoltReader> {
   const file = new MemoryFile();
   const writer = new BoltWriter(file);
   await writer.bucket('key');
@@ -192,7 +192,7 @@ async function databaseOf(rows: readonly (readonly [Buffer, Buffer])[]): Promise
 
 const at = (revision: number) => writeRevision({ revision, sub: 0, isDelete: false });
 
-test('a revision that etcdutl has raised counts, without a key', async () => {
+test('a revision that etcdutl has bumped is imported, although it has no key', async () => {
   const pair = {
     key: Buffer.from('a'),
     value: Buffer.from('1'),
@@ -202,14 +202,14 @@ test('a revision that etcdutl has raised counts, without a key', async () => {
     lease: 0n,
   };
   const raised = [at(1_000_002), Buffer.alloc(0)] as const;
-  const database = await databaseOf([[at(2), Buffer.from(KeyValue.encode(pair).finish())], raised]);
+  const database = await createDatabase([[at(2), Buffer.from(KeyValue.encode(pair).finish())], raised]);
   const store = openStore(await imported(database));
   expect(store.revision).toBe(1_000_002);
   expect(await store.range(query('\0', '\0'))).toMatchObject({ count: 1 });
   await store.close();
 });
 
-test('what isn’t etcd’s, and a key that is too long here, is refused with a reason', async () => {
+test('malformed rows and a key that is too long are rejected with a reason', async () => {
   const long = {
     key: Buffer.alloc(2_000, 'k'),
     value: Buffer.alloc(0),
@@ -219,21 +219,21 @@ test('what isn’t etcd’s, and a key that is too long here, is refused with a 
     lease: 0n,
   };
   await expect(
-    imported(await databaseOf([[at(2), Buffer.from(KeyValue.encode(long).finish())]])),
+    imported(await createDatabase([[at(2), Buffer.from(KeyValue.encode(long).finish())]])),
   ).rejects.toMatchObject({
     code: 'invalid_argument',
     message: expect.stringContaining('the key "kkk'),
   });
-  await expect(imported(await databaseOf([[Buffer.from('x'), Buffer.alloc(1)]]))).rejects.toMatchObject({
+  await expect(imported(await createDatabase([[Buffer.from('x'), Buffer.alloc(1)]]))).rejects.toMatchObject({
     code: 'data_loss',
   });
-  await expect(imported(await databaseOf([[at(2), Buffer.from('garbage')]]))).rejects.toMatchObject({
+  await expect(imported(await createDatabase([[at(2), Buffer.from('garbage')]]))).rejects.toMatchObject({
     code: 'data_loss',
   });
 });
 
-test('a snapshot of an etcd with a newer format is refused', async () => {
-  const ofVersion = async (version: string) => {
+test('a snapshot in a newer format of etcd is rejected', async () => {
+  const importVersion = async (version: string) => {
     const file = new MemoryFile();
     const writer = new BoltWriter(file);
     await writer.bucket('key');
@@ -241,12 +241,12 @@ test('a snapshot of an etcd with a newer format is refused', async () => {
     await writer.put(Buffer.from('storageVersion'), Buffer.from(version));
     return await imported(await BoltReader.open(file, await writer.end()));
   };
-  await ofVersion('3.6.0');
+  await importVersion('3.6.0');
   for (const version of ['3.7.0', '3.10.0', '4.0.0'])
-    await expect(ofVersion(version)).rejects.toThrow(`version "${version}" is not supported`);
+    await expect(importVersion(version)).rejects.toThrow(`version "${version}" is not supported`);
 });
 
-test('users and roles survive the way through etcd’s format, unless they are dropped', async () => {
+test('a round trip preserves users and roles, unless they are dropped', async () => {
   const backend = new MemoryBackend();
   const store = openStore(backend);
   const rows = { auth: 'authEnabled', users: 'root', roles: 'web' } as const;

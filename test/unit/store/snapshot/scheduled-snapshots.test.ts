@@ -18,7 +18,7 @@ const MINUTE = 60_000;
 const NIGHT = Date.UTC(2026, 11, 23, 3);
 const disk = new NodeDisk();
 
-let place: string;
+let root: string;
 let directory: string;
 let snapshot: Buffer;
 let revision: number;
@@ -34,13 +34,13 @@ let running: ScheduledSnapshots | undefined;
 let timers: ((timer: { readonly delayMs: number; readonly run: () => void }) => void)[];
 
 beforeEach(async () => {
-  place = await mkdtemp(join(tmpdir(), 'confetd-scheduled-'));
-  directory = join(place, 'backups');
+  root = await mkdtemp(join(tmpdir(), 'confetd-scheduled-'));
+  directory = join(root, 'backups');
   await mkdir(directory);
-  const file = await disk.open(join(place, 'database'), 'create');
+  const file = await disk.open(join(root, 'database'), 'create');
   await new BoltWriter(file).end();
   await file.close();
-  const database = await readFile(join(place, 'database'));
+  const database = await readFile(join(root, 'database'));
   snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);
   revision = 7;
   nowMs = NIGHT;
@@ -52,7 +52,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await running?.close();
-  await rm(place, { recursive: true });
+  await rm(root, { recursive: true });
 });
 
 /** Starts the second of three members. The returned function waits for the next attempt, and returns how long that was. */
@@ -124,7 +124,7 @@ test('saves complete snapshots, named by time and revision, and keeps the newest
   expect(errors).toEqual([]);
 });
 
-test('goes on after a restart when the next one is due', async () => {
+test('resumes the schedule after a restart', async () => {
   await (await start())();
   await running?.close();
   nowMs += HOUR;
@@ -175,7 +175,7 @@ test('keeps the interval however long a snapshot takes', async () => {
   expect(await attempt()).toBe(6 * HOUR - 7 * MINUTE);
 });
 
-test('goes on if an old snapshot can’t be deleted', async () => {
+test('continues if an old snapshot can’t be deleted', async () => {
   const attempt = await start(1);
   await attempt();
   const [first = ''] = await readdir(directory);
@@ -214,7 +214,7 @@ test('leaves the files of another daemon with the same name alone', async () => 
   ]);
 });
 
-test('gives up a snapshot in progress when it is closed', async () => {
+test('cancels a snapshot in progress when it is closed', async () => {
   const attempt = await start();
   let closed: Promise<void> | undefined;
   target.open = (path, how) => {
@@ -227,7 +227,7 @@ test('gives up a snapshot in progress when it is closed', async () => {
   expect(errors).toEqual([]);
 });
 
-test('does not wait long for a disk that doesn’t answer', async () => {
+test('does not wait long for an unresponsive disk', async () => {
   const attempt = await start();
   const hanging = new Promise<void>((resolve) => {
     target.rename = () => {

@@ -11,7 +11,7 @@ import { type ExportTask, Snapshots, type StateSnapshot } from '../../../../src/
 let directory: string;
 let snapshots: Snapshots;
 let copies: number;
-/** What the thread would do. */
+/** A fake of the worker thread that exports the state. */
 let exportTo: (task: ExportTask, signal: AbortSignal) => Promise<void>;
 const never = new AbortController().signal;
 
@@ -60,7 +60,7 @@ test('a snapshot is the database and its SHA-256', async () => {
   snapshot.close();
 });
 
-test('only two at a time; one that was closed makes room for another', async () => {
+test('at most two snapshots are open at a time; closing one frees its slot', async () => {
   const first = await snapshots.open(never);
   const second = await snapshots.open(never);
   await expect(snapshots.open(never)).rejects.toMatchObject({ code: 'resource_exhausted' });
@@ -72,7 +72,7 @@ test('only two at a time; one that was closed makes room for another', async () 
   third.close();
 });
 
-test('one that is given up, or fails, leaves nothing and takes nobody’s place', async () => {
+test('a cancelled or failed snapshot leaves no files and frees its slot', async () => {
   const client = new AbortController();
   exportTo = async ({ file }, signal) => {
     await writeFile(file, 'half a data');

@@ -12,7 +12,7 @@ export class FakeService {
   readonly requests: string[] = [];
   readonly entries = new Map<string, Entry>();
   /** Takes precedence over the service's own response: a response, an error, or undefined for none. */
-  fault: ((request: HttpRequest) => HttpResponse | Error | 'silence' | undefined) | undefined;
+  fault: ((request: HttpRequest) => HttpResponse | Error | 'timeout' | undefined) | undefined;
   #index = 3;
   #waiting: (() => void)[] = [];
 
@@ -34,7 +34,7 @@ export class FakeService {
     const name = url.pathname.replace(/^\/v2\/keys\/t\/?/, '');
     this.requests.push(`${method} ${name}${url.search}${form === undefined ? '' : ` ${form.value}`}`);
     const fault = this.fault?.(request);
-    if (fault === 'silence') return undefined;
+    if (fault === 'timeout') return undefined;
     if (fault instanceof Error) throw fault;
     if (fault !== undefined) return fault;
     if (method === 'PUT') {
@@ -55,7 +55,7 @@ export class FakeService {
     for (;;) {
       signal.throwIfAborted();
       const found = [...this.entries].find(
-        ([each, entry]) => entry.index >= index && (name === '' || each === name),
+        ([entryName, entry]) => entry.index >= index && (name === '' || entryName === name),
       );
       if (found !== undefined) return this.#node(...found);
       await new Promise<void>((wake) => {
@@ -68,13 +68,13 @@ export class FakeService {
   #listing(): HttpResponse {
     const nodes = [...this.entries]
       .filter(([name]) => !name.startsWith('_'))
-      .map(([name, entry]) => nodeOf(name, entry))
+      .map(([name, entry]) => toNode(name, entry))
       .reverse();
     return this.#respond(200, { action: 'get', node: { key: '/t', dir: true, nodes } });
   }
 
   #node(name: string, entry: Entry): HttpResponse {
-    return this.#respond(200, { action: 'get', node: nodeOf(name, entry) });
+    return this.#respond(200, { action: 'get', node: toNode(name, entry) });
   }
 
   #error(status: number, errorCode: number, message: string): HttpResponse {
@@ -86,6 +86,6 @@ export class FakeService {
   }
 }
 
-function nodeOf(name: string, { value, index }: Entry): object {
+function toNode(name: string, { value, index }: Entry): object {
   return { key: `/t/${name}`, value, createdIndex: index, modifiedIndex: index };
 }

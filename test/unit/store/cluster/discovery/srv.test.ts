@@ -53,7 +53,7 @@ test('https members are in the ssl record; a suffix is added to the service; a m
   expect(initialCluster).toBe('a=https://a.example.com:2380,b.example.com:2380=https://b.example.com:2380');
 });
 
-test('errors say what DNS has and what to do', async () => {
+test('errors show the DNS records and say what to do', async () => {
   await expect(discoverSrv(options, dns({}))).rejects.toThrow(`${HTTPS} and ${HTTP} don't exist: create one`);
   await expect(discoverSrv(options, dns({ [HTTP]: hosts('b', 'c') }))).rejects.toThrow(
     'cannot find local etcd member "a" in SRV records: they list http://b.example.com:2380, http://c.example.com:2380, but this member is http://a.example.com:2380',

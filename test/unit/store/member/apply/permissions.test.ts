@@ -52,12 +52,12 @@ const grant = ({ Auth }: MethodTable, key: string) =>
 const revoke = ({ Auth }: MethodTable, key: string) =>
   Auth.roleRevokePermission({ role: 'web', key: bytes(key), rangeEnd: bytes('') }, ROOT);
 
-/** A change of permissions is proposed in the same turn, but a few microtasks later. */
+/** A change of permissions is proposed in the same iteration of the event loop, but a few microtasks later. */
 async function proposed(): Promise<void> {
   for (let task = 0; task < 10; task++) await Promise.resolve();
 }
 
-test('a put that was admitted before its permission was revoked is refused when it is applied', async () => {
+test('a put that was admitted before its permission was revoked is denied when it is applied', async () => {
   const { clock, methods } = await cluster();
   await clock.until(grant(methods, '/a'));
   const revoked = revoke(methods, '/a');
@@ -77,7 +77,7 @@ test('a put that was admitted before authentication was enabled needs a user', a
   expect(outcome).toMatchObject({ reason: { message: 'etcdserver: user name is empty' } });
 });
 
-test('an observer of an election is judged again like a watcher', async () => {
+test('an observer of an election is authorized again, like a watcher', async () => {
   const { clock, methods } = await cluster();
   const name = bytes('/a');
   const perm = { permType: Permission_Type.Read, key: bytes('/a/'), rangeEnd: bytes('/a0') };
@@ -91,7 +91,7 @@ test('an observer of an election is judged again like a watcher', async () => {
   observing.close();
 });
 
-test('who may no longer use a lock does not get it after waiting', async () => {
+test('a user who loses the permission while waiting for a lock does not get the lock', async () => {
   const { clock, methods } = await cluster();
   const name = bytes('/a');
   const perm = { permType: Permission_Type.Readwrite, key: bytes('/a/'), rangeEnd: bytes('/a0') };
@@ -107,7 +107,7 @@ test('who may no longer use a lock does not get it after waiting', async () => {
   expect(outcome).toMatchObject({ reason: { message: 'etcdserver: permission denied' } });
 });
 
-/** What happens at random: changes of what `web` may do, and its attempts to change keys. */
+/** The random steps: changes of the permissions of `web`, and its attempts to change keys. */
 const STEPS = {
   grant,
   revoke,
@@ -133,14 +133,14 @@ const step = fc.record({
   pauseMs: fc.constantFrom(0, 0, 0, 1, 5),
 });
 
-test('no interleaving with changes of permissions lets a user change a key that he may not write', async () => {
-  let refused = 0;
+test('no interleaving with changes of permissions lets a user change a key without write permission', async () => {
+  let denied = 0;
   let changed = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 50, maxLength: 150 }), async (steps) => {
       const { clock, member, methods } = await cluster();
       await clock.until(methods.Lease.leaseGrant({ ID: LEASE, TTL: 1_000 }, ROOT));
-      /** What `web` may write, by the first revision for which it counts. */
+      /** The keys that `web` may write, by the first revision at which that applies. */
       const permitted: { readonly from: number; readonly keys: ReadonlySet<string> }[] = [
         { from: 0, keys: new Set() },
       ];
@@ -154,7 +154,7 @@ test('no interleaving with changes of permissions lets a user change a key that 
           permitted.push({ from: (header?.revision ?? 0) + 1, keys });
         } catch (error) {
           if (!(error instanceof ConfetdError)) throw error;
-          refused++;
+          denied++;
         }
       };
       const running: Promise<void>[] = [];
@@ -176,10 +176,10 @@ test('no interleaving with changes of permissions lets a user change a key that 
     { numRuns: 60 },
   );
   // Otherwise the test would show nothing.
-  expect(Math.min(refused, changed)).toBeGreaterThan(100);
+  expect(Math.min(denied, changed)).toBeGreaterThan(100);
 });
 
-test('a refused change of users or roles is logged with its author, but without a password', async () => {
+test('a rejected change of users or roles is logged with its author, but without a password', async () => {
   const lines: unknown[] = [];
   const { clock, methods } = await cluster({ ...silentLog, warn: (...line) => lines.push(line) });
   const { Auth } = methods;

@@ -3,23 +3,23 @@ import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { type Message, MessageType } from '../../../../../src/proto/generated/raft.js';
 import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
 import { ProposalForwarder } from '../../../../../src/store/member/consensus/proposal-forwarder.js';
-import { Proposals } from '../../../../../src/store/member/consensus/proposals.js';
+import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
 import { decodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
 import type { RaftStatus } from '../../../../../src/store/raft/rawnode.js';
 import type { ProposalRejection } from '../../../../../src/store/raft/types.js';
 
-/** What ProposalForwarder sees of raft: who leads in which term, and what it took. */
-class Raft {
+/** A fake of raft: the leader, the term, and the proposals that it has accepted. */
+class FakeRaft {
   term = 1;
   leader = 0n;
-  refusal: ProposalRejection | undefined = 'no leader';
-  taken: Buffer[] = [];
+  rejection: ProposalRejection | undefined = 'no leader';
+  accepted: Buffer[] = [];
 
   constructor(readonly id: bigint) {}
 
   propose(data: readonly Buffer[]): ProposalRejection | undefined {
-    if (this.refusal === undefined) this.taken.push(...data);
-    return this.refusal;
+    if (this.rejection === undefined) this.accepted.push(...data);
+    return this.rejection;
   }
 
   get status(): RaftStatus {
@@ -29,21 +29,21 @@ class Raft {
   lead(term: number): void {
     this.term = term;
     this.leader = this.id;
-    this.refusal = undefined;
+    this.rejection = undefined;
   }
 
   follow(leader: bigint, term: number): void {
     this.term = term;
     this.leader = leader;
-    this.refusal = 'no leader';
+    this.rejection = 'no leader';
   }
 }
 
-const ended: string[] = [];
+const results: string[] = [];
 
 function member(id: bigint) {
-  const raft = new Raft(id);
-  const proposals = new Proposals({ member: id, boot: 3 }, 7_000);
+  const raft = new FakeRaft(id);
+  const proposals = new PendingProposals({ member: id, boot: 3 }, 7_000);
   const sent: Message[] = [];
   const connected = new Set([1n, 2n]);
   const forwarder = new ProposalForwarder({
@@ -56,20 +56,20 @@ function member(id: bigint) {
       send: (messages) => sent.push(...messages),
     },
   });
-  const put = (key: string, valueBytes = 1, boundTo = 0): void => {
+  const put = (key: string, valueBytes = 1, requiredTerm = 0): void => {
     const value = PutRequest.fromPartial({ key: Buffer.from(key), value: Buffer.alloc(valueBytes) });
     const clock = { monotonicMs: () => 0, wallMs: () => 1 };
-    const proposal = proposals.register({ $case: 'put', value }, ANONYMOUS, boundTo, clock);
+    const proposal = proposals.register({ $case: 'put', value }, ANONYMOUS, requiredTerm, clock);
     proposal.then(
-      () => ended.push(`${key} done`),
-      ({ message }) => ended.push(`${key} ${message}`),
+      () => results.push(`${key} done`),
+      ({ message }) => results.push(`${key} ${message}`),
     );
-    proposals.queue(proposal);
+    proposals.enqueue(proposal);
   };
   return { raft, proposals, forwarder, sent, connected, put };
 }
 
-const keysOf = (data: readonly Buffer[]): string[] =>
+const putKeys = (data: readonly Buffer[]): string[] =>
   data.map((bytes) => {
     const { kind } = decodeRequest(bytes);
     return kind?.$case === 'put' ? kind.value.key.toString() : '?';
@@ -77,33 +77,33 @@ const keysOf = (data: readonly Buffer[]): string[] =>
 
 describe('proposals', () => {
   beforeEach(() => {
-    ended.length = 0;
+    results.length = 0;
   });
 
   test('wait for a leader, then go to it in one message', () => {
     const { raft, forwarder, sent, put } = member(1n);
     put('a');
-    forwarder.run();
+    forwarder.flush();
     put('b');
-    forwarder.run();
+    forwarder.flush();
     expect(sent).toEqual([]);
     raft.follow(2n, 5);
-    forwarder.run();
+    forwarder.flush();
     expect(sent).toMatchObject([{ type: MessageType.PROP, from: 1n, to: 2n, term: 5 }]);
-    expect(keysOf(sent[0]?.entries.map(({ data }) => data) ?? [])).toEqual(['a', 'b']);
-    forwarder.run();
+    expect(putKeys(sent[0]?.entries.map(({ data }) => data) ?? [])).toEqual(['a', 'b']);
+    forwarder.flush();
     expect(sent).toHaveLength(1);
   });
 
-  test('wait for the connection to the leader: what is sent without one is lost', () => {
+  test('wait for the connection to the leader, because they would be lost without it', () => {
     const { raft, forwarder, sent, connected, put } = member(1n);
     raft.follow(2n, 5);
     connected.delete(2n);
     put('a');
-    forwarder.run();
+    forwarder.flush();
     expect(sent).toEqual([]);
     connected.add(2n);
-    forwarder.run();
+    forwarder.flush();
     expect(sent).toHaveLength(1);
   });
 
@@ -111,7 +111,7 @@ describe('proposals', () => {
     const { raft, forwarder, sent, put } = member(1n);
     raft.follow(2n, 5);
     for (const key of ['a', 'b', 'c']) put(key, 700_000);
-    forwarder.run();
+    forwarder.flush();
     expect(sent.map(({ entries }) => entries.length)).toEqual([1, 1, 1]);
     expect(new Set(sent.map(({ index }) => index)).size).toBe(3);
   });
@@ -119,93 +119,93 @@ describe('proposals', () => {
   test('wait while leadership is being transferred', () => {
     const { raft, forwarder, put } = member(1n);
     raft.lead(4);
-    raft.refusal = 'leadership is being transferred';
+    raft.rejection = 'leadership is being transferred';
     put('a');
-    forwarder.run();
-    expect(raft.taken).toEqual([]);
+    forwarder.flush();
+    expect(raft.accepted).toEqual([]);
     raft.lead(5);
-    forwarder.run();
-    expect(keysOf(raft.taken)).toEqual(['a']);
-    expect(ended).toEqual([]);
+    forwarder.flush();
+    expect(putKeys(raft.accepted)).toEqual(['a']);
+    expect(results).toEqual([]);
   });
 
-  test('given to a leader whose log lost them go to the next one, once that is certain', () => {
+  test('are retried with the next leader once it is certain that the first one has dropped them', () => {
     const { raft, proposals, forwarder, put } = member(1n);
     raft.lead(4);
     put('a');
-    forwarder.run();
+    forwarder.flush();
     raft.follow(2n, 5);
-    forwarder.run();
+    forwarder.flush();
     proposals.applied(4);
     // An entry of term 4 may still come: the new leader may have it.
     raft.lead(6);
-    forwarder.run();
-    expect(keysOf(raft.taken)).toEqual(['a']);
+    forwarder.flush();
+    expect(putKeys(raft.accepted)).toEqual(['a']);
     proposals.applied(5);
-    forwarder.run();
-    expect(keysOf(raft.taken)).toEqual(['a', 'a']);
+    forwarder.flush();
+    expect(putKeys(raft.accepted)).toEqual(['a', 'a']);
   });
 
-  test('whose entry was applied aren’t given to anybody again', () => {
+  test('are not retried after their entry was applied', () => {
     const { raft, proposals, forwarder, put } = member(1n);
     raft.lead(4);
     put('a');
-    forwarder.run();
-    proposals.take(decodeRequest(raft.taken[0] as Buffer).id)?.succeed(undefined);
+    forwarder.flush();
+    proposals.remove(decodeRequest(raft.accepted[0] as Buffer).id)?.resolve(undefined);
     proposals.applied(5);
     raft.lead(6);
-    forwarder.run();
-    expect([ended, raft.taken.length]).toEqual([['a done'], 1]);
+    forwarder.flush();
+    expect([results, raft.accepted.length]).toEqual([['a done'], 1]);
   });
 
-  test('that a snapshot may hold are never repeated', () => {
+  test('are not retried if a snapshot may include them', () => {
     const { raft, proposals, forwarder, put } = member(1n);
     raft.follow(2n, 4);
     put('a');
-    forwarder.run();
-    proposals.stateReplaced(4);
+    forwarder.flush();
+    proposals.snapshotInstalled(4);
     proposals.applied(5);
     raft.lead(6);
-    forwarder.run();
-    expect([raft.taken, ended]).toEqual([[], ['a etcdserver: leader changed']]);
+    forwarder.flush();
+    expect([raft.accepted, results]).toEqual([[], ['a etcdserver: leader changed']]);
   });
 
-  test('that were given up aren’t given to a leader any more', () => {
+  test('are not sent after they have timed out', () => {
     const { raft, proposals, forwarder, put } = member(1n);
     put('a');
-    forwarder.run();
+    forwarder.flush();
     proposals.expire(7_000);
     raft.lead(2);
-    forwarder.run();
-    expect([raft.taken, ended]).toEqual([[], ['a etcdserver: request timed out']]);
+    forwarder.flush();
+    expect([raft.accepted, results]).toEqual([[], ['a etcdserver: request timed out']]);
   });
 
-  test('that a leader decided by itself (an expired lease’s end) are void in another term, and nobody else’s', () => {
+  test('of a leader, such as a lease expiry, fail in another term and are never forwarded', () => {
     const late = member(1n);
     late.put('a', 1, 4);
     late.raft.lead(5);
-    late.forwarder.run();
-    expect([late.raft.taken, ended.splice(0)]).toEqual([[], ['a etcdserver: no leader']]);
+    late.forwarder.flush();
+    expect([late.raft.accepted, results.splice(0)]).toEqual([[], ['a etcdserver: no leader']]);
     const deposed = member(1n);
     deposed.put('a', 1, 5);
     deposed.raft.follow(2n, 5);
-    deposed.forwarder.run();
-    expect([deposed.sent, ended.splice(0)]).toEqual([[], ['a etcdserver: no leader']]);
+    deposed.forwarder.flush();
+    expect([deposed.sent, results.splice(0)]).toEqual([[], ['a etcdserver: no leader']]);
     const lost = member(1n);
     lost.raft.lead(4);
     lost.put('a', 1, 4);
-    lost.forwarder.run();
+    lost.forwarder.flush();
     lost.proposals.applied(5);
     lost.raft.lead(6);
-    lost.forwarder.run();
-    expect([lost.raft.taken.length, ended]).toEqual([1, ['a etcdserver: leader changed']]);
+    lost.forwarder.flush();
+    expect([lost.raft.accepted.length, results]).toEqual([1, ['a etcdserver: leader changed']]);
   });
 
-  test('of another life of the process answer nobody', () => {
+  test('are not resolved by entries of another member or an earlier boot', () => {
     const { proposals, put } = member(1n);
     put('a');
-    expect(proposals.take({ member: 1n, boot: 2, sequence: 1 })).toBeUndefined();
-    expect(proposals.take({ member: 2n, boot: 3, sequence: 1 })).toBeUndefined();
+    expect(proposals.remove({ member: 1n, boot: 2, sequence: 1 })).toBeUndefined();
+    expect(proposals.remove({ member: 2n, boot: 3, sequence: 1 })).toBeUndefined();
     expect(proposals.size).toBe(1);
   });
 });
@@ -216,31 +216,31 @@ describe('a leader', () => {
     raft.follow(1n, 5);
     for (const key of keys) {
       put(key);
-      forwarder.run();
+      forwarder.flush();
     }
     return sent;
   };
 
-  test('takes a forwarded message once, however often it arrives', () => {
+  test('accepts a forwarded message once, however often it arrives', () => {
     const { raft, forwarder } = member(1n);
     raft.lead(5);
     const [a, b] = forwarded('a', 'b') as [Message, Message];
     for (const message of [a, a, b, a, b]) forwarder.receive(message);
-    expect(keysOf(raft.taken)).toEqual(['a', 'b']);
+    expect(putKeys(raft.accepted)).toEqual(['a', 'b']);
   });
 
-  test('takes nothing that overtook what it took already', () => {
+  test('ignores a message that arrives after a later one', () => {
     const { raft, forwarder } = member(1n);
     raft.lead(5);
     const [a, b] = forwarded('a', 'b') as [Message, Message];
     for (const message of [b, a]) forwarder.receive(message);
-    expect(keysOf(raft.taken)).toEqual(['b']);
+    expect(putKeys(raft.accepted)).toEqual(['b']);
   });
 
-  test('takes nothing that was meant for another term', () => {
+  test('ignores a message for another term', () => {
     const { raft, forwarder } = member(1n);
     raft.lead(6);
     for (const message of forwarded('a')) forwarder.receive(message);
-    expect(raft.taken).toEqual([]);
+    expect(raft.accepted).toEqual([]);
   });
 });

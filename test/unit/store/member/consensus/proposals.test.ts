@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { etcdError } from '../../../../../src/lib/etcd-errors.js';
 import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
-import { Proposals } from '../../../../../src/store/member/consensus/proposals.js';
+import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
 
 const kind = { $case: 'put', value: PutRequest.fromPartial({ key: Buffer.from('a') }) } as const;
 
 function started() {
-  const proposals = new Proposals({ member: 1n, boot: 1 }, 7_000);
+  const proposals = new PendingProposals({ member: 1n, boot: 1 }, 7_000);
   const clock = { monotonicMs: () => 0, wallMs: () => 1 };
   const propose = () => proposals.register(kind, ANONYMOUS, 0, clock);
   return { proposals, propose };
@@ -15,29 +15,30 @@ function started() {
 
 test('a proposal can be awaited before and after its outcome is known', async () => {
   const { proposals, propose } = started();
-  const [early, late, refused] = [propose(), propose(), propose()];
-  const answer = (async () => await early)();
+  const [early, late, rejected] = [propose(), propose(), propose()];
+  const result = (async () => await early)();
   await Promise.resolve();
-  for (const proposal of [early, late]) proposals.take(proposals.idOf(proposal))?.succeed(proposal.sequence);
-  proposals.refuse(refused, etcdError('noSpace'));
-  expect([await answer, await late]).toEqual([early.sequence, late.sequence]);
-  await expect((async () => await refused)()).rejects.toThrow('database space exceeded');
+  for (const proposal of [early, late])
+    proposals.remove(proposals.idOf(proposal))?.resolve(proposal.sequence);
+  proposals.fail(rejected, etcdError('noSpace'));
+  expect([await result, await late]).toEqual([early.sequence, late.sequence]);
+  await expect((async () => await rejected)()).rejects.toThrow('database space exceeded');
 });
 
-test('a proposal keeps its place however many come and go meanwhile', () => {
+test('a pending proposal keeps its slot while the ring wraps around', () => {
   const { proposals, propose } = started();
-  const patient = [propose(), propose(), propose()];
+  const longPending = [propose(), propose(), propose()];
   const others = Array.from({ length: 3_000 }, () => {
     const proposal = propose();
     const id = proposals.idOf(proposal);
-    return proposals.take(id) === proposal && proposals.take(id) === undefined;
+    return proposals.remove(id) === proposal && proposals.remove(id) === undefined;
   });
   expect(new Set(others)).toEqual(new Set([true]));
-  for (const proposal of patient) expect(proposals.take(proposals.idOf(proposal))).toBe(proposal);
+  for (const proposal of longPending) expect(proposals.remove(proposals.idOf(proposal))).toBe(proposal);
   expect([proposals.size, proposals.bytes]).toEqual([0, 0]);
 });
 
-test('all of very many proposals get an outcome', () => {
+test('the ring grows, and all proposals time out', () => {
   const { proposals, propose } = started();
   const failed = new Set<number>();
   const all = Array.from({ length: 5_000 }, propose);

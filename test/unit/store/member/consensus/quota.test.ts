@@ -10,7 +10,7 @@ import { VirtualClock } from '../../../../sim/clock.js';
 
 const put: RequestKind = { $case: 'put', value: PutRequest.fromPartial({}) };
 
-function scene(limitBytes = 100_000) {
+function createQuota(limitBytes = 100_000) {
   const clock = new VirtualClock();
   const state = { inUse: 0, pendingBytes: 0, isCompacting: false };
   const warnings: string[] = [];
@@ -33,14 +33,14 @@ function scene(limitBytes = 100_000) {
 }
 
 test('warns once at 80 %, and again only after usage has fallen', () => {
-  const { state, warnings, quota } = scene();
+  const { state, warnings, quota } = createQuota();
   for (const inUse of [79_999, 80_000, 95_000, 75_000, 85_000]) {
     state.inUse = inUse;
     quota.measure();
   }
   expect(warnings).toHaveLength(1);
   expect(warnings[0]).toContain(
-    'takes 80 % of --quota-backend-bytes (100 kB), 40 kB of it history. Puts are refused when it is full',
+    'takes 80 % of --quota-backend-bytes (100 kB), 40 kB of it history. Puts are rejected when it is full',
   );
   expect(warnings[0]).toContain('confetctl compaction --latest');
   state.inUse = 60_000;
@@ -50,8 +50,8 @@ test('warns once at 80 %, and again only after usage has fallen', () => {
   expect(warnings).toHaveLength(2);
 });
 
-test('measures again before it refuses', async () => {
-  const { clock, state, quota } = scene();
+test('measures again before it rejects a request', async () => {
+  const { clock, state, quota } = createQuota();
   state.inUse = 99_000;
   quota.measure();
   state.inUse = 10_000;
@@ -61,7 +61,7 @@ test('measures again before it refuses', async () => {
 });
 
 test('allows a quarter more while compacted history is being deleted', () => {
-  const { state, quota } = scene();
+  const { state, quota } = createQuota();
   state.inUse = 110_000;
   quota.measure();
   expect(quota.admits(put, 1_000)).toBe(false);
@@ -71,7 +71,7 @@ test('allows a quarter more while compacted history is being deleted', () => {
 });
 
 test('admits a transaction that only deletes when the state is full', () => {
-  const { state, quota } = scene();
+  const { state, quota } = createQuota();
   state.inUse = 110_000;
   quota.measure();
   const txn = (request: RequestOp['request']) => ({ compare: [], success: [], failure: [{ request }] });

@@ -6,19 +6,19 @@ import { VirtualClock } from '../../../../sim/clock.js';
 const identity = { memberId: 1n, clusterId: 9n, instance: 5n, name: 'one' };
 const entry = { data: Buffer.alloc(100) };
 
-test('how long followers take, and how much is sent', async () => {
+test('measures the latency of followers and the rate of appends', async () => {
   const clock = new VirtualClock();
   const statistics = new Statistics(identity, clock);
   const append = (to: bigint, index: number, count: number) =>
     Message.fromPartial({ type: MessageType.APP, to, index, entries: Array(count).fill(entry) });
-  const stored = (from: bigint, index: number, reject = false) =>
+  const acknowledgement = (from: bigint, index: number, reject = false) =>
     Message.fromPartial({ type: MessageType.APP_RESP, from, index, reject });
 
-  // Not measured: the others lead.
+  // Latency is not measured on a follower.
   statistics.sent([append(2n, 1, 1)]);
   expect(statistics.read(new Set([1n, 2n, 3n])).followers).toEqual(new Map());
 
-  statistics.hear({ is: 'leader', state: { leader: 1n, role: 'leader' } });
+  statistics.onEvent({ type: 'leader', state: { leader: 1n, role: 'leader' } });
   await clock.advance(1_000);
   statistics.sent([
     append(2n, 10, 2),
@@ -26,12 +26,12 @@ test('how long followers take, and how much is sent', async () => {
     Message.fromPartial({ type: MessageType.HEARTBEAT }),
   ]);
   await clock.advance(10);
-  statistics.received([stored(2n, 11), stored(2n, 12, true), stored(3n, 12)]);
+  statistics.received([acknowledgement(2n, 11), acknowledgement(2n, 12, true), acknowledgement(3n, 12)]);
   await clock.advance(20);
-  statistics.received([stored(2n, 12)]);
+  statistics.received([acknowledgement(2n, 12)]);
   statistics.sent([append(2n, 12, 0)]);
   await clock.advance(10);
-  statistics.received([stored(2n, 12)]);
+  statistics.received([acknowledgement(2n, 12)]);
   const { followers } = statistics.read(new Set([1n, 2n]));
   expect([...followers.keys()]).toEqual([2n]);
   expect(followers.get(2n)).toEqual({

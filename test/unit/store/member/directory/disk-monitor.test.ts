@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
 import { type Log, silentLog } from '../../../../../src/lib/io/log.js';
-import { FullDisk } from '../../../../../src/store/member/directory/disk-monitor.js';
+import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.js';
 
-test('a full disk is named by the directory that is on it', () => {
+test('logs the directory whose disk is full, and when it has space again', () => {
   const lines: unknown[] = [];
-  const tell = (fields: object, message: string) => lines.push([fields, message.split(':')[0]]);
-  const log: Log = { ...silentLog, error: tell, info: tell };
-  const fullDisk = new FullDisk('/data', log);
-  fullDisk.log(true, '/ssd/wal');
-  fullDisk.state(true);
-  fullDisk.log(false, '/ssd/wal');
-  expect(fullDisk.isFull).toBe(true);
-  fullDisk.state(false);
-  expect(fullDisk.isFull).toBe(false);
+  const record = (fields: object, message: string) => lines.push([fields, message.split(':')[0]]);
+  const log: Log = { ...silentLog, error: record, info: record };
+  const monitor = new DiskMonitor('/data', log);
+  monitor.onWalFull(true, '/ssd/wal');
+  monitor.onStateFull(true);
+  monitor.onWalFull(false, '/ssd/wal');
+  expect(monitor.isFull).toBe(true);
+  monitor.onStateFull(false);
+  expect(monitor.isFull).toBe(false);
   expect(lines).toEqual([
     [{ directory: '/ssd/wal' }, 'the disk is too full for the next WAL segment'],
     [{ directory: '/data' }, 'the disk is too full for the state'],
-    [{ directory: '/ssd/wal' }, 'there is room for the next WAL segment again'],
-    [{ directory: '/data' }, 'there is room for the state again'],
+    [{ directory: '/ssd/wal' }, 'there is space for the next WAL segment again'],
+    [{ directory: '/data' }, 'there is space for the state again'],
   ]);
 });

@@ -9,7 +9,7 @@ import {
 import { listMembers, type Member } from '../../../../../src/store/cluster/members.js';
 import { applyMemberChange } from '../../../../../src/store/member/apply/membership.js';
 import { forceNewCluster } from '../../../../../src/store/member/directory/force-new-cluster.js';
-import { toConfChange } from '../../../../../src/store/member/log/member-changes.js';
+import { toConfChange } from '../../../../../src/store/member/log/entry-codec.js';
 import type { Store } from '../../../../../src/store/mvcc/store.js';
 import { nextConfState } from '../../../../../src/store/raft/confchange.js';
 import { openStore } from '../../mvcc/harness.js';
@@ -23,8 +23,8 @@ const member = (id: bigint, isLearner = false): Member => ({
   isLearner,
 });
 
-function change(index: number, kind: Kind, wanted: Member, term = 1): Entry {
-  const conf = toConfChange({ id: undefined, requester: undefined, kind, member: wanted });
+function change(index: number, kind: Kind, target: Member, term = 1): Entry {
+  const conf = toConfChange({ id: undefined, requester: undefined, kind, member: target });
   return { type: EntryType.CONF_CHANGE, term, index, data: Buffer.from(ConfChange.encode(conf).finish()) };
 }
 
@@ -35,7 +35,7 @@ const write = (index: number, term = 1): Entry => ({
   data: Buffer.from(`write ${index}`),
 });
 
-/** Entries take effect, on the tables and on raft's configuration alike. */
+/** Applies entries to the tables and to raft's configuration. */
 function apply(store: Store, conf: ConfState, entries: readonly Entry[]): ConfState {
   for (const { type, index, term, data } of entries) {
     const txn = store.begin();
@@ -53,9 +53,9 @@ function apply(store: Store, conf: ConfState, entries: readonly Entry[]): ConfSt
 /** A member whose log holds `entries`, of which the first `applied` are in its state. */
 async function directory(entries: readonly Entry[], applied: number, commit: number) {
   const disk = await machine();
-  const made = await createLog(disk);
-  await made.append(entries, state(entries.at(-1)?.term ?? 1, commit, 2n));
-  await made.close();
+  const created = await createLog(disk);
+  await created.append(entries, state(entries.at(-1)?.term ?? 1, commit, 2n));
+  await created.close();
   const store = openStore();
   const conf = apply(store, { voters: [], learners: [] }, entries.slice(0, applied));
   const { wal, contents } = await openLog(disk, applied);
@@ -69,7 +69,7 @@ const THREE = [
 ];
 const self = { memberId: 1n };
 
-test('the others are removed, and the member alone is the cluster', async () => {
+test('all other members are removed', async () => {
   const { disk, store, conf, wal, contents } = await directory([...THREE, write(4)], 4, 4);
   const forced = await forceNewCluster({ identity: self, wal, contents, store });
   expect(forced.hardState).toEqual({ term: 2, vote: 1n, commit: 6 });
@@ -80,13 +80,13 @@ test('the others are removed, and the member alone is the cluster', async () => 
   expect(apply(store, conf, forced.entries)).toEqual({ voters: [1n], learners: [] });
   expect(listMembers(store.table('members'))).toEqual([member(1n)]);
   await wal.close();
-  // Durable before it is answered.
+  // The entries are durable when the call returns.
   const { contents: found } = await openLog(disk, 4);
   expect(found.entries).toEqual(forced.entries);
   expect(found.hardState).toEqual(forced.hardState);
 });
 
-test('what the log holds and may have been acknowledged is kept, committed or not', async () => {
+test('entries that may have been acknowledged are kept, committed or not', async () => {
   const { store, conf, wal, contents } = await directory(
     [...THREE, write(4), write(5, 3), write(6, 3)],
     3,
@@ -99,7 +99,7 @@ test('what the log holds and may have been acknowledged is kept, committed or no
   expect(apply(store, conf, forced.entries).voters).toEqual([1n]);
 });
 
-test('members that the log adds and removes after the state are counted as they will be', async () => {
+test('membership changes that are only in the log are taken into account', async () => {
   const tail = [
     change(4, Kind.REMOVE, member(2n)),
     change(5, Kind.ADD, member(7n)),
@@ -110,18 +110,17 @@ test('members that the log adds and removes after the state are counted as they 
   const removed = forced.entries.slice(3).map(({ data }) => ConfChange.decode(data).nodeId);
   expect(removed).toEqual([3n, 7n]);
   expect(apply(store, conf, forced.entries)).toEqual({ voters: [1n], learners: [] });
-  // Looking ahead has changed nothing.
   await wal.close();
 });
 
-test('looking ahead leaves the state as it is', async () => {
+test('the dry run leaves the state unchanged', async () => {
   const { store, wal, contents } = await directory([...THREE, change(4, Kind.REMOVE, member(2n))], 3, 3);
   await forceNewCluster({ identity: self, wal, contents, store });
   expect(listMembers(store.table('members'))).toHaveLength(3);
   expect(store.applied.index).toBe(3);
 });
 
-test('a learner gets a vote first, so that there is always one', async () => {
+test('a learner is promoted first, so that there is always a voter', async () => {
   const entries = [change(1, Kind.ADD, member(2n)), change(2, Kind.ADD, member(1n, true))];
   const { store, conf, wal, contents } = await directory(entries, 2, 2);
   const forced = await forceNewCluster({ identity: self, wal, contents, store });
@@ -138,13 +137,13 @@ test('a member that has moved gets its new URLs, also one that another member ha
   await wal.close();
 });
 
-test('a member that is alone already has nothing to do', async () => {
+test('nothing changes in a single-member cluster', async () => {
   const { store, wal, contents } = await directory([change(1, Kind.ADD, member(1n)), write(2)], 1, 1);
   expect(await forceNewCluster({ identity: self, wal, contents, store })).toBe(contents);
   expect(wal.lastIndex).toBe(2);
 });
 
-test('a member that was removed is refused', async () => {
+test('a member that was removed is rejected', async () => {
   const { store, wal, contents } = await directory([...THREE, change(4, Kind.REMOVE, member(1n))], 3, 4);
   await expect(forceNewCluster({ identity: self, wal, contents, store })).rejects.toThrow(
     'this member (1) was removed from the cluster',
@@ -152,7 +151,7 @@ test('a member that was removed is refused', async () => {
   expect(wal.lastIndex).toBe(4);
 });
 
-test('a member that never received anything is refused', async () => {
+test('a member that never received the cluster’s data is rejected', async () => {
   const { store, wal, contents } = await directory([], 0, 0);
   await expect(forceNewCluster({ identity: self, wal, contents, store })).rejects.toThrow(
     /member 1 was started but never received the cluster’s data/,

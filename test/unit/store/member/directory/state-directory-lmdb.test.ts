@@ -13,8 +13,8 @@ import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { currentPair } from '../../../../support/current-pair.js';
 import { entry, openStore, put, query, Recorder } from '../../mvcc/harness.js';
 
-/** What this process has mapped or open below a directory. */
-async function held(directory: string): Promise<string[]> {
+/** The files below a directory that this process has mapped or open. */
+async function openFiles(directory: string): Promise<string[]> {
   const maps = (await readText('/proc/self/maps', 'utf8')).split('\n');
   const handles = await Promise.all(
     (await readdir('/proc/self/fd')).map((fd) => readlink(`/proc/self/fd/${fd}`).catch(() => '')),
@@ -23,7 +23,7 @@ async function held(directory: string): Promise<string[]> {
 }
 
 describe('state directory with LMDB', () => {
-  it('replaces the state under reads and watchers, and lets go of the former one', async () => {
+  it('replaces the state during reads and watches, and releases the previous one', async () => {
     const root = await mkdtemp(join(tmpdir(), 'confetd-state-'));
     const snap = join(root, 'snap');
     await mkdir(snap);
@@ -44,13 +44,13 @@ describe('state directory with LMDB', () => {
     await first.write([{ table: 'meta', key: 'identity', value: Buffer.from('me') }]);
     await first.close();
     const directory = await StateDirectory.open(snap, ports);
-    await directory.settle(undefined);
+    await directory.recover(undefined);
     const store = openStore(directory.backend);
-    for (const each of [sender, store]) {
-      entry(each, (txn) => {
+    for (const target of [sender, store]) {
+      entry(target, (txn) => {
         for (let at = 0; at < 5_000; at++) txn.put(name(at), Buffer.from('old'), 0n);
       });
-      await each.flush();
+      await target.flush();
     }
     entry(sender, (txn) => {
       const confState = ConfState.encode({ voters: [7n], learners: [] }).finish();
@@ -77,7 +77,7 @@ describe('state directory with LMDB', () => {
     const restored = store.restore(backend);
     await expect(reading).rejects.toMatchObject({ code: 'unavailable' });
     await restored;
-    await directory.forget();
+    await directory.removePrevious();
     await watching;
     await slow.has(1);
     slow.credit = Number.POSITIVE_INFINITY;
@@ -93,15 +93,15 @@ describe('state directory with LMDB', () => {
       'CURRENT',
       `db-${staged.index.toString(16).padStart(16, '0')}`,
     ]);
-    expect(await held(join(snap, 'db'))).toEqual([]);
-    expect(await held(snap)).not.toEqual([]);
+    expect(await openFiles(join(snap, 'db'))).toEqual([]);
+    expect(await openFiles(snap)).not.toEqual([]);
 
-    put(store, 'goes on');
+    put(store, 'after');
     await store.close();
-    expect(await held(snap)).toEqual([]);
+    expect(await openFiles(snap)).toEqual([]);
     const again = await StateDirectory.open(snap, ports);
-    const reopened = openStore(await again.settle(staged.index));
-    expect(currentPair(reopened, 'goes on')).toBeDefined();
+    const reopened = openStore(await again.recover(staged.index));
+    expect(currentPair(reopened, 'after')).toBeDefined();
     await reopened.close();
     await sender.close();
     await rm(root, { recursive: true });

@@ -42,7 +42,7 @@ export async function snapshotAt(index: number, drop?: string): Promise<AsyncIte
   return (await sender.copy()).chunks();
 }
 
-/** What it holds, if it is one state and this member's. */
+/** Checks that a state is consistent and has this member's local rows, and returns its index. */
 export function read(backend: Backend): number {
   const { index } = JSON.parse(backend.get('meta', 'applied')?.toString() ?? '{"index":-1}') as {
     index: number;
@@ -99,25 +99,25 @@ export class Machine {
 
   async open(): Promise<StateDirectory> {
     const directory = await StateDirectory.open(SNAP, this.ports(this.disk));
-    await directory.settle(await this.recorded(this.disk));
+    await directory.recover(await this.recorded(this.disk));
     return directory;
   }
 
-  /** What a member does of a snapshot, from the first chunk to the end. */
-  async take(directory: StateDirectory, disk: Disk, index: number): Promise<void> {
+  /** Performs all steps of receiving and installing a snapshot, as a member does. */
+  async installSnapshot(directory: StateDirectory, disk: Disk, index: number): Promise<void> {
     const staged = await directory.stage(await snapshotAt(index));
     directory.accept(staged);
     await this.record(disk, staged.index);
-    const former = directory.backend;
+    const previous = directory.backend;
     await directory.install(staged);
-    await former.close();
-    await directory.forget();
+    await previous.close();
+    await directory.removePrevious();
   }
 
   async defragment(directory: StateDirectory): Promise<void> {
     const previous = directory.backend;
     await directory.defragment();
     await previous.close();
-    await directory.forget();
+    await directory.removePrevious();
   }
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('staging a snapshot', () => {
-  it('keeps one staged state: a newer one replaces it, unless the log may speak of it', async () => {
+  it('keeps one staged state: a newer one replaces it, unless the WAL may refer to it', async () => {
     const machine = await new Machine(2).setUp();
     const directory = await machine.open();
     const older = await directory.stage(await snapshotAt(20));
@@ -45,22 +45,22 @@ describe('staging a snapshot', () => {
     }
     await expect(directory.stage(chunks())).rejects.toMatchObject(reason);
     expect(await machine.disk.list(SNAP)).toEqual(['db']);
-    await machine.take(directory, machine.disk, 30);
+    await machine.installSnapshot(directory, machine.disk, 30);
     expect(read(directory.backend)).toBe(30);
   });
 
-  it('leaves nothing when the disk is full, and takes the next one', async () => {
+  it('leaves nothing when the disk is full, and accepts the next snapshot', async () => {
     const machine = await new Machine(3).setUp();
     const directory = await machine.open();
     machine.disk.setCapacity(machine.disk.used + 10);
     await expect(directory.stage(await snapshotAt(20))).rejects.toMatchObject({ code: 'ENOSPC' });
     expect(await machine.disk.list(SNAP)).toEqual(['db']);
     machine.disk.setCapacity(1e9);
-    await machine.take(directory, machine.disk, 20);
+    await machine.installSnapshot(directory, machine.disk, 20);
     expect(read(directory.backend)).toBe(20);
   });
 
-  it('takes the next one although what failed could not be removed', async () => {
+  it('accepts the next snapshot even if a failed one could not be removed', async () => {
     const machine = await new Machine(3).setUp();
     const directory = await machine.open();
     machine.disk.failWhen(({ operation, path }) =>
@@ -76,7 +76,7 @@ describe('staging a snapshot', () => {
     await expect(directory.stage(await snapshotAt(20))).rejects.toMatchObject({ code: 'EIO' });
     machine.disk.failWhen(undefined);
     expect(await machine.disk.list(SNAP)).toEqual(['db', 'db.tmp']);
-    await machine.take(directory, machine.disk, 30);
+    await machine.installSnapshot(directory, machine.disk, 30);
     expect(read(directory.backend)).toBe(30);
   });
 });

@@ -4,34 +4,34 @@ import { repeats } from '../../../../support/nightly.js';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('state directory', () => {
-  it('installs a state that says itself what it is, and keeps this member’s own rows', async () => {
+  it('installs a snapshot with the metadata that it contains, and keeps this member’s local rows', async () => {
     const machine = await new Machine(1).setUp();
     const directory = await machine.open();
     expect(read(directory.backend)).toBe(5);
     const staged = await directory.stage(await snapshotAt(20));
     expect(staged).toMatchObject({ index: 20, term: 2, confState: { voters: [1n, 20n] } });
     expect(read(directory.backend)).toBe(5);
-    const former = directory.backend;
+    const previous = directory.backend;
     const backend = await directory.install(staged);
     expect(read(backend)).toBe(20);
     expect(directory.backend).toBe(backend);
-    // Reads of the former state go on until its owner closes it.
-    expect(read(former)).toBe(5);
-    await former.close();
-    await directory.forget();
+    // The previous state stays readable until its owner closes it.
+    expect(read(previous)).toBe(5);
+    await previous.close();
+    await directory.removePrevious();
     expect(await machine.disk.list(SNAP)).toEqual(['CURRENT', 'db-0000000000000014']);
     expect(read((await machine.open()).backend)).toBe(20);
   });
 
   it.each(['crashProcess', 'losePower'] as const)(
-    'holds a whole state, never older than the log’s record, after any number of crashes (%s)',
+    'has a complete state, never older than the WAL’s snapshot record, after any number of crashes (%s)',
     async (crash) => {
       let crashes = 0;
       for (let seed = 1; seed <= repeats(200); seed++) {
         const prng = new Prng(seed);
         const machine = await new Machine(seed).setUp();
         let reached = 5;
-        for (let life = 0; life < 6; life++) {
+        for (let run = 0; run < 6; run++) {
           const { disk } = machine;
           const crashed = disk.crashAtStep(disk.steps + 1 + prng.below(45));
           const work = async () => {
@@ -46,7 +46,7 @@ describe('state directory', () => {
                 await machine.defragment(directory);
                 expect(read(directory.backend)).toBe(reached);
               }
-              await machine.take(directory, disk, index + more);
+              await machine.installSnapshot(directory, disk, index + more);
               expect(read(directory.backend)).toBe(index + more);
               reached = index + more;
             }
@@ -60,10 +60,10 @@ describe('state directory', () => {
     },
   );
 
-  it('refuses a CURRENT that names nothing, and one that is no name', async () => {
+  it('rejects a CURRENT that is malformed or names a missing state', async () => {
     const machine = await new Machine(4).setUp();
     const file = await machine.disk.open(`${SNAP}/CURRENT`, 'create');
-    for (const [text, sentence] of [
+    for (const [text, message] of [
       ['db-00000000000000ff\n', /db-00000000000000ff is missing: restore/],
       ['../../wal', /should name the live state/],
       ['', /should name the live state/],
@@ -72,12 +72,12 @@ describe('state directory', () => {
       await file.write(0, Buffer.from(text));
       await expect(machine.open()).rejects.toMatchObject({
         code: 'data_dir',
-        message: expect.stringMatching(sentence) as string,
+        message: expect.stringMatching(message) as string,
       });
     }
   });
 
-  it('refuses a log that goes on from a state that is not there', async () => {
+  it('rejects a log that continues from a missing snapshot', async () => {
     const machine = await new Machine(4).setUp();
     await machine.record(machine.disk, 77);
     await expect(machine.open()).rejects.toMatchObject({
@@ -88,7 +88,7 @@ describe('state directory', () => {
     });
   });
 
-  it('removes what the log does not ask for, and nothing that is not its own', async () => {
+  it('removes uncommitted snapshots and temporary files, but no foreign files', async () => {
     const machine = await new Machine(5).setUp();
     const directory = await machine.open();
     await directory.stage(await snapshotAt(20));
@@ -99,7 +99,7 @@ describe('state directory', () => {
     expect(await machine.disk.list(SNAP)).toEqual(['db', 'notes.txt']);
   });
 
-  it('defragments again and again, and never beside a snapshot', async () => {
+  it('defragments repeatedly, but never while a snapshot is being received', async () => {
     const machine = await new Machine(6).setUp();
     const directory = await machine.open();
     for (const name of ['db-0000000000000005', 'db', 'db-0000000000000005']) {
@@ -116,7 +116,7 @@ describe('state directory', () => {
     expect(read(directory.backend)).toBe(20);
   });
 
-  it('says that the member must halt when nobody knows which state counts', async () => {
+  it('reports when it is uncertain which state is live', async () => {
     const machine = await new Machine(6).setUp();
     const directory = await machine.open();
     machine.disk.failWhen(({ operation, path }) =>

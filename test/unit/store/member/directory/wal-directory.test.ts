@@ -13,7 +13,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Disk } from '../../../../../src/lib/io/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { walDirectoryOf } from '../../../../../src/store/member/directory/wal-directory.js';
+import { resolveWalDirectory } from '../../../../../src/store/member/directory/wal-directory.js';
 
 let root: string;
 let data: string;
@@ -27,8 +27,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-const find = (wanted?: string, disk: Disk = new NodeDisk()) =>
-  walDirectoryOf(data, wanted, { disk, log: silentLog });
+const find = (requested?: string, disk: Disk = new NodeDisk()) =>
+  resolveWalDirectory(data, requested, { disk, log: silentLog });
 
 const segments = (directory: string) =>
   readdirSync(directory)
@@ -52,7 +52,7 @@ test('the WAL of another member is not overwritten', async () => {
   expect([segments(other), await find()]).toEqual([['theirs'], join(data, 'member/wal')]);
 });
 
-test('a missing disk is named', async () => {
+test('the error for a missing WAL names its directory', async () => {
   await find(other);
   rmSync(other, { recursive: true });
   await expect(find()).rejects.toThrow(
@@ -60,13 +60,13 @@ test('a missing disk is named', async () => {
   );
 });
 
-test('the WAL of a disk that isn’t mounted is not given up for an empty mount point', async () => {
+test('an empty mount point is not mistaken for the WAL', async () => {
   await find(other);
   renameSync(other, join(root, 'unmounted'));
   mkdirSync(other);
-  const refusal = `${other}, which doesn't exist or is empty: mount its disk`;
-  await expect(find()).rejects.toThrow(refusal);
-  await expect(find(join(root, 'new'))).rejects.toThrow(refusal);
+  const message = `${other}, which doesn't exist or is empty: mount its disk`;
+  await expect(find()).rejects.toThrow(message);
+  await expect(find(join(root, 'new'))).rejects.toThrow(message);
   rmSync(other, { recursive: true });
   renameSync(join(root, 'unmounted'), other);
   expect([await find(), segments(other)]).toEqual([other, ['0.wal', '1.wal']]);
@@ -80,23 +80,25 @@ test('after a move that was killed at its end, no other member takes the directo
   mkdirSync(join(theirs, 'member/wal'), { recursive: true });
   writeFileSync(join(theirs, 'member/wal/7.wal'), 'theirs');
   const ports = { disk: new NodeDisk(), log: silentLog };
-  await expect(walDirectoryOf(theirs, other, ports)).rejects.toThrow('contains the WAL of another member');
+  await expect(resolveWalDirectory(theirs, other, ports)).rejects.toThrow(
+    'contains the WAL of another member',
+  );
   expect(segments(other)).toEqual(['0.wal', '1.wal']);
 });
 
 test('a move that is interrupted at any point loses nothing', async () => {
   let interrupted = 0;
   for (let operations = 0; ; operations++) {
-    const wanted = join(root, `wal-${operations}`);
+    const requested = join(root, `wal-${operations}`);
     const before = await find();
-    const done = await find(wanted, failingAfter(operations)).then(
+    const done = await find(requested, failingAfter(operations)).then(
       () => true,
       () => false,
     );
     expect(segments(await find()), `after ${operations} operations`).toEqual(['0.wal', '1.wal']);
-    expect(await find(wanted)).toBe(wanted);
-    expect(segments(wanted)).toEqual(['0.wal', '1.wal']);
-    expect(before).not.toBe(wanted);
+    expect(await find(requested)).toBe(requested);
+    expect(segments(requested)).toEqual(['0.wal', '1.wal']);
+    expect(before).not.toBe(requested);
     if (done) break;
     interrupted++;
   }

@@ -1,165 +1,165 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../../src/proto/generated/raft.js';
-import { MemberLog } from '../../../../../src/store/member/log/log-storage.js';
+import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/store/raft/memory-storage.js';
 import type { Wal } from '../../../../../src/store/wal/wal.js';
 import { createLog, entries, entry, machine, openLog, state } from '../../wal/log.js';
 
 const ALL = Number.MAX_SAFE_INTEGER;
-const EACH = 40 + ENTRY_OVERHEAD_BYTES;
+const ENTRY_BYTES = 40 + ENTRY_OVERHEAD_BYTES;
 
-/** What a member's log has told its owner. */
-interface Told {
+/** The callbacks that the storage has made. */
+interface Events {
   fetched: number;
   readonly failures: Error[];
 }
 
-function memberLog(
-  wal: ConstructorParameters<typeof MemberLog>[0]['wal'],
+function createStorage(
+  wal: ConstructorParameters<typeof RaftLogStorage>[0]['wal'],
   base: { index: number; term: number },
-  held: readonly Entry[],
-  maxBytes = 10 * EACH,
-): { log: MemberLog; told: Told } {
-  const told: Told = { fetched: 0, failures: [] };
-  const log = new MemberLog({
+  retained: readonly Entry[],
+  maxBytes = 10 * ENTRY_BYTES,
+): { log: RaftLogStorage; events: Events } {
+  const events: Events = { fetched: 0, failures: [] };
+  const log = new RaftLogStorage({
     wal,
     base,
-    entries: held,
+    entries: retained,
     maxBytes,
     pageBytes: 4000,
     snapshot: () => undefined,
-    failed: (error) => told.failures.push(error),
+    onReadError: (error) => events.failures.push(error),
   });
   log.start(() => {
-    told.fetched++;
+    events.fetched++;
   });
-  return { log, told };
+  return { log, events };
 }
 
 /** A log of so many entries, all applied, of which ten are in memory. */
-async function grown(count: number) {
+async function filledLog(count: number) {
   const disk = await machine();
   const wal = await createLog(disk);
-  const { log, told } = memberLog(wal, { index: 0, term: 0 }, []);
+  const { log, events } = createStorage(wal, { index: 0, term: 0 }, []);
   for (let index = 1; index <= count; index++) {
     await wal.append([entry(index)], state(1, index));
     log.append([entry(index)]);
   }
   log.trim(count);
-  return { disk, wal, log, told };
+  return { disk, wal, log, events };
 }
 
-/** Asks until the entries are there, as raft does. */
+/** Requests entries until they are available, as raft does. */
 async function fetch(
-  log: MemberLog,
-  told: Told,
+  log: RaftLogStorage,
+  events: Events,
   low: number,
   high: number,
   maxBytes = ALL,
 ): Promise<Entry[]> {
-  for (let asked = 0; asked < 10; asked++) {
-    const before = told.fetched;
+  for (let requested = 0; requested < 10; requested++) {
+    const before = events.fetched;
     const found = log.entries(low, high, maxBytes);
     if (typeof found !== 'string') return [...found];
     expect(found).toBe('on disk');
-    await expect.poll(() => told.fetched, { interval: 1 }).toBeGreaterThan(before);
+    await expect.poll(() => events.fetched, { interval: 1 }).toBeGreaterThan(before);
   }
   throw new Error(`entries ${low} to ${high} never came`);
 }
 
-describe('MemberLog', () => {
-  it('holds the newest entries within its bytes, and the rest is on disk', async () => {
-    const { log, told } = await grown(100);
-    expect(log.bytes).toBeLessThanOrEqual(10 * EACH);
+describe('RaftLogStorage', () => {
+  it('keeps the newest entries in memory up to its limit, and reads the rest from disk', async () => {
+    const { log, events } = await filledLog(100);
+    expect(log.bytes).toBeLessThanOrEqual(10 * ENTRY_BYTES);
     expect([log.firstIndex(), log.lastIndex(), log.term(0), log.term(1), log.term(100)]).toEqual([
       1, 100, 0, 1, 1,
     ]);
     expect(log.entries(95, 101, ALL)).toEqual(entries(95, 100));
     expect(log.entries(1, 101, ALL)).toBe('on disk');
-    const found = await fetch(log, told, 1, 101);
+    const found = await fetch(log, events, 1, 101);
     expect(found).toEqual(entries(1, found.length));
-    expect(told.failures).toEqual([]);
+    expect(events.failures).toEqual([]);
   });
 
-  it('keeps what is not applied, however large', async () => {
-    const { log } = await grown(0);
+  it('keeps unapplied entries in memory, however large', async () => {
+    const { log } = await filledLog(0);
     log.append(entries(1, 100));
     log.trim(30);
     expect(log.entries(31, 101, ALL)).toEqual(entries(31, 100));
-    expect(log.bytes).toBe(70 * EACH);
+    expect(log.bytes).toBe(70 * ENTRY_BYTES);
   });
 
-  it('gives what was read within the bounds asked for', async () => {
-    const { log, told } = await grown(100);
-    await fetch(log, told, 5, 80);
+  it('returns fetched entries within the requested bounds', async () => {
+    const { log, events } = await filledLog(100);
+    await fetch(log, events, 5, 80);
     expect(log.entries(6, 9, ALL)).toEqual(entries(6, 8));
     expect(log.entries(6, 80, 100)).toEqual(entries(6, 7));
     expect(log.entries(6, 80, 1)).toEqual(entries(6, 6));
   });
 
   it('reads a lagging follower through the whole log, page by page, in bounded memory', async () => {
-    const { log, told } = await grown(2000);
+    const { log, events } = await filledLog(2000);
     const found: Entry[] = [];
-    let questions = 0;
-    for (; found.length < 2000; questions++) {
-      found.push(...(await fetch(log, told, found.length + 1, 2001, 100)));
-      expect(log.bytes).toBeLessThan(10 * EACH + 5 * 4000 * (EACH / 40));
+    let requests = 0;
+    for (; found.length < 2000; requests++) {
+      found.push(...(await fetch(log, events, found.length + 1, 2001, 100)));
+      expect(log.bytes).toBeLessThan(10 * ENTRY_BYTES + 5 * 4000 * (ENTRY_BYTES / 40));
     }
     expect(found).toEqual(entries(1, 2000));
-    // A page answers many of them.
-    expect(told.fetched).toBeLessThan(questions / 10);
+    // One page serves many requests.
+    expect(events.fetched).toBeLessThan(requests / 10);
   });
 
-  it('has two reads under way at most, each place read once', async () => {
-    const { wal } = await grown(100);
-    const asked: number[] = [];
+  it('has at most two reads in progress, and no duplicates', async () => {
+    const { wal } = await filledLog(100);
+    const requested: number[] = [];
     const ends: (() => void)[] = [];
     const slow = {
       firstIndex: 1,
       term: (index: number) => wal.term(index),
       read: (low: number) =>
         new Promise<Entry[]>((resolve) => {
-          asked.push(low);
+          requested.push(low);
           ends.push(() => resolve(entries(low, low)));
         }),
     };
-    const { log, told } = memberLog(slow, { index: 100, term: 1 }, []);
+    const { log, events } = createStorage(slow, { index: 100, term: 1 }, []);
     for (const low of [1, 1, 20, 40, 60]) expect(log.entries(low, 101, ALL)).toBe('on disk');
-    expect(asked).toEqual([1, 20]);
+    expect(requested).toEqual([1, 20]);
     for (const end of ends) end();
-    await expect.poll(() => told.fetched).toBe(2);
+    await expect.poll(() => events.fetched).toBe(2);
     expect(log.entries(1, 101, ALL)).toEqual([entry(1)]);
     expect(log.entries(20, 101, ALL)).toEqual([entry(20)]);
     expect(log.entries(40, 101, ALL)).toBe('on disk');
-    expect(asked).toEqual([1, 20, 40]);
+    expect(requested).toEqual([1, 20, 40]);
   });
 
   it('after a restart reaches back to what the log on disk retains, not to what was applied', async () => {
-    const { disk, wal } = await grown(200);
+    const { disk, wal } = await filledLog(200);
     await wal.close();
     const { wal: again, contents } = await openLog(disk, 190);
-    const { log, told } = memberLog(again, { index: 190, term: 1 }, contents.entries);
+    const { log, events } = createStorage(again, { index: 190, term: 1 }, contents.entries);
     expect([log.firstIndex(), log.lastIndex(), log.term(0)]).toEqual([1, 200, 0]);
-    const found = await fetch(log, told, 3, 201);
+    const found = await fetch(log, events, 3, 201);
     expect(found).toEqual(entries(3, 2 + found.length));
   });
 
   it('after a restart behind released segments begins at an entry whose predecessor has a known term', async () => {
-    const { disk, wal } = await grown(200);
+    const { disk, wal } = await filledLog(200);
     await wal.release(150);
     await wal.close();
     const { wal: again, contents } = await openLog(disk, 200);
-    const { log, told } = memberLog(again, { index: 200, term: 1 }, contents.entries);
+    const { log, events } = createStorage(again, { index: 200, term: 1 }, contents.entries);
     const first = log.firstIndex();
     expect(first).toBe(again.firstIndex + 1);
     expect([log.term(first - 1), log.term(first - 2)]).toEqual([1, undefined]);
     expect(log.entries(first - 1, 201, ALL)).toBe('compacted');
-    expect((await fetch(log, told, first, 201))[0]).toEqual(entry(first));
+    expect((await fetch(log, events, first, 201))[0]).toEqual(entry(first));
   });
 
-  it('what the log on disk releases is cut off, unless it is in memory', async () => {
-    const { wal, log } = await grown(200);
+  it('entries that the WAL releases are unavailable, unless they are in memory', async () => {
+    const { wal, log } = await filledLog(200);
     await wal.release(150);
     expect(log.firstIndex()).toBe(wal.firstIndex);
     expect(log.entries(wal.firstIndex - 1, 201, ALL)).toBe('compacted');
@@ -169,8 +169,8 @@ describe('MemberLog', () => {
     expect(log.entries(191, 201, ALL)).toEqual(entries(191, 200));
   });
 
-  it('begins anew after a snapshot; a read of the log before that ends later does no harm', async () => {
-    const { wal, log, told } = await grown(100);
+  it('restarts after a snapshot; a late read of the earlier log does no harm', async () => {
+    const { wal, log, events } = await filledLog(100);
     expect(log.entries(5, 101, ALL)).toBe('on disk');
     await wal.saveSnapshot({ index: 300, term: 4, confState: undefined });
     log.applySnapshot({ index: 300, term: 4, confState: undefined });
@@ -180,15 +180,15 @@ describe('MemberLog', () => {
       4,
       undefined,
     ]);
-    await expect.poll(() => told.fetched).toBe(1);
+    await expect.poll(() => events.fetched).toBe(1);
     expect(log.entries(5, 101, ALL)).toBe('compacted');
     await wal.append(entries(301, 302, 4), undefined);
     log.append(entries(301, 302, 4));
     expect(log.entries(301, 303, ALL)).toEqual(entries(301, 302, 4));
   });
 
-  it('a read that fails is told, and tried again when raft asks again', async () => {
-    const { wal } = await grown(100);
+  it('a failed read is reported, and retried at raft’s next request', async () => {
+    const { wal } = await filledLog(100);
     let broken = true;
     const flaky = {
       firstIndex: 1,
@@ -196,27 +196,27 @@ describe('MemberLog', () => {
       read: (low: number, high: number, maxBytes: number) =>
         broken ? Promise.reject(new Error('EIO')) : wal.read(low, high, maxBytes),
     };
-    const { log, told } = memberLog(flaky, { index: 100, term: 1 }, []);
+    const { log, events } = createStorage(flaky, { index: 100, term: 1 }, []);
     expect(log.entries(5, 101, ALL)).toBe('on disk');
-    await expect.poll(() => told.failures.map(({ message: text }) => text)).toEqual(['EIO']);
+    await expect.poll(() => events.failures.map(({ message: text }) => text)).toEqual(['EIO']);
     broken = false;
-    expect((await fetch(log, told, 5, 101))[0]).toEqual(entry(5));
+    expect((await fetch(log, events, 5, 101))[0]).toEqual(entry(5));
   });
 
-  it('a read cut off by closing the log is no failure', async () => {
-    const { wal, log, told } = await grown(100);
+  it('a read that is cancelled by closing the WAL is not a failure', async () => {
+    const { wal, log, events } = await filledLog(100);
     await wal.close();
     expect(log.entries(5, 101, ALL)).toBe('on disk');
     await Promise.resolve();
-    expect(told).toEqual({ fetched: 0, failures: [] });
+    expect(events).toEqual({ fetched: 0, failures: [] });
   });
 
-  it('a state of another history than the log is refused', async () => {
-    const { wal } = await grown(10);
-    expect(() => memberLog(wal, { index: 7, term: 9 }, [])).toThrow('not of one data directory');
+  it('rejects a state whose history differs from the log’s', async () => {
+    const { wal } = await filledLog(10);
+    expect(() => createStorage(wal, { index: 7, term: 9 }, [])).toThrow('not from the same data directory');
   });
 
-  it('whatever happens to it, it gives the log or says what is wrong', async () => {
+  it('matches a model under random appends, trims, releases and restarts', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),
@@ -232,37 +232,37 @@ describe('MemberLog', () => {
       fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
         const disk = await machine();
         let wal: Wal = await createLog(disk);
-        let { log, told } = memberLog(wal, { index: 0, term: 0 }, []);
+        let { log, events } = createStorage(wal, { index: 0, term: 0 }, []);
         const model: Entry[] = [entry(0, 0)];
         let term = 1;
         let applied = 0;
-        for (const each of steps) {
+        for (const action of steps) {
           const last = model.length - 1;
-          if (each.kind === 'append') {
-            const from = Math.max(last - each.back, applied) + 1;
+          if (action.kind === 'append') {
+            const from = Math.max(last - action.back, applied) + 1;
             if (from <= last) term++;
-            const added = entries(from, from + each.count - 1, term);
+            const added = entries(from, from + action.count - 1, term);
             await wal.append(added, undefined);
             log.append(added);
             model.length = from;
             model.push(...added);
-          } else if (each.kind === 'apply') {
-            applied = Math.max(applied, last - each.keep);
+          } else if (action.kind === 'apply') {
+            applied = Math.max(applied, last - action.keep);
             log.trim(applied);
-          } else if (each.kind === 'release') {
-            await wal.release(Math.min(applied, last - each.behind));
-          } else if (each.kind === 'restart') {
+          } else if (action.kind === 'release') {
+            await wal.release(Math.min(applied, last - action.behind));
+          } else if (action.kind === 'restart') {
             await wal.close();
             const opened = await openLog(disk, applied);
             wal = opened.wal;
             const base = { index: applied, term: model[applied]?.term ?? 0 };
-            ({ log, told } = memberLog(wal, base, opened.contents.entries));
+            ({ log, events } = createStorage(wal, base, opened.contents.entries));
           } else {
-            const low = Math.max(1, last - each.behind);
+            const low = Math.max(1, last - action.behind);
             if (low > last) continue;
             if (low < log.firstIndex()) expect(log.entries(low, last + 1, ALL)).toBe('compacted');
             else {
-              const found = await fetch(log, told, low, last + 1, each.maxBytes);
+              const found = await fetch(log, events, low, last + 1, action.maxBytes);
               expect(found).toEqual(model.slice(low, low + Math.max(1, found.length)));
             }
           }
@@ -276,7 +276,7 @@ describe('MemberLog', () => {
           }
         }
         await wal.close();
-        expect(told.failures).toEqual([]);
+        expect(events.failures).toEqual([]);
       }),
       { numRuns: 60 },
     );

@@ -3,7 +3,7 @@ import { silentLog } from '../../../../../src/lib/io/log.js';
 import { Prng } from '../../../../../src/lib/prng.js';
 import { Hello, Refusal } from '../../../../../src/proto/generated/peer.js';
 import { LocalState } from '../../../../../src/store/member/directory/local-state.js';
-import { KnownPeers, LOG_VERSION } from '../../../../../src/store/member/peers/admission.js';
+import { LOG_VERSION, PeerAdmission } from '../../../../../src/store/member/peers/admission.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { SimDisk } from '../../../../sim/disk.js';
 
@@ -20,20 +20,23 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
   );
   const removed = new Set<bigint>();
   const members = new Set([2n, 3n]);
-  const cluster = { isAlone: false, isUnknown: false };
+  const cluster = { isSingleMember: false, isUnknown: false };
   const connected = new Set<bigint>();
   const duplicates: bigint[] = [];
   const warnings: string[] = [];
-  const acquaintances = new KnownPeers({
+  const admission = new PeerAdmission({
     hello: hello(1n, 11n),
-    local,
+    localState: local,
     log: { ...silentLog, warn: (_fields, message) => void warnings.push(message) },
-    standing: { isRemoved: (id) => removed.has(id), isMember: (id) => members.has(id) },
-    isAlone: () => cluster.isAlone,
+    cluster: {
+      isRemoved: (id) => removed.has(id),
+      isMember: (id) => members.has(id),
+      isSingleMember: () => cluster.isSingleMember,
+      nameOf: (id) => `m${id}`,
+    },
     knowsNoMembers: () => cluster.isUnknown,
-    nameOf: (id) => `m${id}`,
     isConnected: (id) => Promise.resolve(connected.has(id)),
-    duplicate: ({ memberId }) => duplicates.push(memberId),
+    onDuplicate: ({ memberId }) => duplicates.push(memberId),
   });
   return {
     clock,
@@ -45,13 +48,13 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     connected,
     warnings,
     duplicates,
-    references: () => acquaintances.hello.references,
-    admit: (theirs: Hello) => clock.until(acquaintances.admit(theirs)),
+    references: () => admission.hello.references,
+    admit: (remote: Hello) => clock.until(admission.admit(remote)),
   };
 }
 
 describe('a member is admitted', () => {
-  test('with the data directory that it was first met with, and no other', async () => {
+  test('with the data directory that it was first seen with, and no other', async () => {
     const { admit } = await host();
     expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
     expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
@@ -59,14 +62,14 @@ describe('a member is admitted', () => {
     expect(await admit(hello(3n, 23n))).toBe(Refusal.ADMITTED);
   });
 
-  test('and that is durable when it is admitted: it survives a power loss', async () => {
+  test('only once its record is durable: the record survives a power loss', async () => {
     const first = await host();
     await first.admit(hello(2n, 22n));
     const again = await host(first.clock, first.disk.losePower());
     expect(await again.admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
   });
 
-  test('of two that come with one ID at once, only one', async () => {
+  test('only once if two data directories connect with its ID concurrently', async () => {
     const { admit } = await host();
     const both = Promise.all([admit(hello(2n, 22n)), admit(hello(2n, 23n))]);
     expect(await both).toEqual([Refusal.ADMITTED, Refusal.OTHER_INSTANCE]);
@@ -80,11 +83,11 @@ describe('a member is admitted', () => {
     expect(await admit(hello(1n, 22n))).toBe(Refusal.OTHER_MEMBER);
     expect(await admit(hello(2n, 22n, { protocol: 2 }))).toBe(Refusal.OTHER_PROTOCOL);
     expect(await admit(hello(9n, 22n))).toBe(Refusal.REMOVED);
-    // None of them was taken note of.
+    // None of them was recorded.
     expect(await admit(hello(2n, 24n))).toBe(Refusal.ADMITTED);
   });
 
-  test('unless its version of the log is older, and then it is to be upgraded', async () => {
+  test('unless its log version is older; the warning says to upgrade it', async () => {
     const { admit, warnings } = await host();
     expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION - 1 }))).toBe(Refusal.OLDER_VERSION);
     expect(warnings).toEqual([expect.stringContaining('Upgrade it')]);
@@ -105,7 +108,7 @@ describe('a member is admitted', () => {
     expect(await again.admit(start(0, 0n))).toBe(Refusal.OLDER_COPY);
   });
 
-  test('not while another daemon is connected as the same member; that one is told', async () => {
+  test('not while another daemon is connected as the same member, which is notified', async () => {
     const { admit, connected, duplicates } = await host();
     const [original, clone] = [
       hello(2n, 22n, { boot: 4, bootId: 5n }),
@@ -123,15 +126,15 @@ describe('a member is admitted', () => {
   });
 });
 
-describe('a stranger', () => {
-  test('is refused with an unknown ID or ID 0, and is not recorded', async () => {
+describe('a caller that is not in the member list', () => {
+  test('is rejected with an unknown ID or ID 0, and is not recorded', async () => {
     const { admit, local } = await host();
     expect(await admit(hello(4n, 44n, { references: [0n, 44n] }))).toBe(Refusal.UNKNOWN_MEMBER);
     expect(await admit(hello(0n, 44n, { references: [11n] }))).toBe(Refusal.UNKNOWN_MEMBER);
-    expect(local.metInstances()).toEqual([]);
+    expect(local.knownInstances()).toEqual([]);
   });
 
-  test('is told from a member that was added meanwhile by its references', async () => {
+  test('is admitted if its references show that it was added meanwhile', async () => {
     const first = await host();
     await first.admit(hello(2n, 22n));
     expect(first.references()).toEqual([22n]);
@@ -143,24 +146,24 @@ describe('a stranger', () => {
     expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
   });
 
-  test('cannot be told from the leader by a joining member that knows nobody, until it has met one', async () => {
+  test('is admitted by a joining member that has no member list and knows no peer yet', async () => {
     const { admit, cluster } = await host();
     cluster.isUnknown = true;
     expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
     expect(await admit(hello(5n, 55n))).toBe(Refusal.UNKNOWN_MEMBER);
   });
 
-  test('is everybody to a lone member, which still tells a removed one so', async () => {
+  test('is always rejected by a single-member cluster, which still reports a removal', async () => {
     const { admit, cluster, removed } = await host();
     await admit(hello(2n, 22n));
-    cluster.isAlone = true;
+    cluster.isSingleMember = true;
     removed.add(2n);
     expect(await admit(hello(4n, 44n, { references: [11n, 22n] }))).toBe(Refusal.ALONE);
     expect(await admit(hello(2n, 22n))).toBe(Refusal.REMOVED);
   });
 });
 
-test('a full disk admits nobody new, and forgets nobody', async () => {
+test('with a full disk, no new peer is admitted and no known peer is forgotten', async () => {
   const { admit, local, disk, clock } = await host();
   expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
   const open = disk.open.bind(disk);
@@ -168,22 +171,22 @@ test('a full disk admits nobody new, and forgets nobody', async () => {
   await expect(admit(hello(3n, 33n))).rejects.toThrow('ENOSPC');
   expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
   disk.open = open;
-  expect(local.meetingWith(3n)).toBeUndefined();
+  expect(local.knownPeer(3n)).toBeUndefined();
   expect(await admit(hello(3n, 34n))).toBe(Refusal.ADMITTED);
   expect(await clock.until(local.setCaughtUp().then(() => local.caughtUp))).toBe(true);
 });
 
-test('of a thousand that were met, removed members are forgotten, then strangers, and never a member', async () => {
+test('beyond 1,000 known peers, removed members are evicted first, then non-members, and never a member', async () => {
   const { admit, local, members, removed } = await host();
   members.delete(3n);
   const referred = (id: bigint) => hello(id, 22n, { references: [11n] });
   for (let id = 2n; id < 1_002n; id++) await admit(referred(id));
   for (const id of [500n, 501n]) removed.add(id);
   await admit(referred(2_000n));
-  expect([500n, 501n, 3n].map((id) => local.meetingWith(id)?.instance)).toEqual([undefined, undefined, 22n]);
+  expect([500n, 501n, 3n].map((id) => local.knownPeer(id)?.instance)).toEqual([undefined, undefined, 22n]);
   removed.clear();
   await admit(referred(2_001n));
   await admit(referred(2_002n));
-  expect(local.meetingWith(3n)).toBeUndefined();
+  expect(local.knownPeer(3n)).toBeUndefined();
   expect(await admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
 });

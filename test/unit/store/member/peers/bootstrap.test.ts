@@ -20,10 +20,10 @@ const C = 'http://10.0.0.3:2380';
 const D = 'http://10.0.0.4:2380';
 const THREE = `a=${A},b=${B},c=${C}`;
 const INSTANCE = 77n;
-/** Stands for the refusal of a lone member. */
-const LONE: Partial<Description> = {};
+/** Stands for the rejection by a single-member cluster. */
+const SINGLE_MEMBER: Partial<Description> = {};
 
-function optionsOf(
+function memberOptions(
   name: string,
   initialCluster: string,
   clusterState: 'new' | 'existing' = 'new',
@@ -67,43 +67,44 @@ const member = (id: bigint, name: string, url: string): Member => ({
   isLearner: false,
 });
 
-/** Others on a network: what each URL answers, by the member that is asked about. */
-class Others {
+/** Peers on a fake network: the response of each URL, by the member that the request is about. */
+class FakePeers {
   readonly clock = new VirtualClock();
-  readonly asked: { url: string; request: PeerRequest; atMs: number }[] = [];
-  readonly told: string[] = [];
-  readonly #answers = new Map<string, (about: bigint) => Partial<Description> | PeerResponse>();
+  readonly requests: { url: string; request: PeerRequest; atMs: number }[] = [];
+  readonly logged: string[] = [];
+  readonly #responses = new Map<string, (about: bigint) => Partial<Description> | PeerResponse>();
 
   at(
     url: string,
-    answer: Partial<Description> | PeerResponse | ((about: bigint) => Partial<Description>),
+    respond: Partial<Description> | PeerResponse | ((about: bigint) => Partial<Description>),
   ): this {
-    this.#answers.set(url, typeof answer === 'function' ? answer : () => answer);
+    this.#responses.set(url, typeof respond === 'function' ? respond : () => respond);
     return this;
   }
 
   get log(): Log {
-    const tell = (fields: object, message: string) => {
-      this.told.push(`${message} ${JSON.stringify(fields)}`);
+    const record = (fields: object, message: string) => {
+      this.logged.push(`${message} ${JSON.stringify(fields)}`);
     };
-    return { ...silentLog, info: tell, warn: tell };
+    return { ...silentLog, info: record, warn: record };
   }
 
   bootstrap(options: MemberOptions, instance = INSTANCE) {
     const network = {
       call: async (url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> => {
-        this.asked.push({ url, request, atMs: this.clock.monotonicMs() });
-        const answer = this.#answers.get(url);
-        if (answer === undefined) {
+        this.requests.push({ url, request, atMs: this.clock.monotonicMs() });
+        const respond = this.#responses.get(url);
+        if (respond === undefined) {
           await new Promise<void>((resolve) => {
             this.clock.schedule(timeoutMs, resolve);
           });
-          throw new ConfetdError('unavailable', `nobody answers at ${url}`);
+          throw new ConfetdError('unavailable', `no response from ${url}`);
         }
         const about = request.kind?.$case === 'describe' ? request.kind.value.about : -1n;
-        const given = answer(about);
-        if (given === LONE) throw new ConfetdError('failed_precondition', 'this member has no peers');
-        if ('refusal' in given) return given;
+        const response = respond(about);
+        if (response === SINGLE_MEMBER)
+          throw new ConfetdError('failed_precondition', 'this member has no peers');
+        if ('refusal' in response) return response;
         const value = {
           clusterId: 0n,
           memberId: 1n,
@@ -113,7 +114,7 @@ class Others {
           version: '',
           tokenDigest: tokenDigest('tok'),
           applied: 0,
-          ...given,
+          ...response,
         };
         return { refusal: Refusal.ADMITTED, error: undefined, kind: { $case: 'description', value } };
       },
@@ -121,40 +122,40 @@ class Others {
     return bootstrap(options, { network, clock: this.clock, log: this.log }, instance);
   }
 
-  /** What it fails with. */
-  async refusal(options: MemberOptions): Promise<{ code: string; message: string }> {
+  /** Returns the error with which bootstrapping fails. */
+  async failure(options: MemberOptions): Promise<{ code: string; message: string }> {
     try {
       await this.clock.until(this.bootstrap(options));
     } catch (error) {
       if (error instanceof ConfetdError) return { code: error.code, message: error.message };
       throw error;
     }
-    throw new Error('it was not refused');
+    throw new Error('bootstrapping succeeded');
   }
 }
 
-describe('a first member of a new cluster', () => {
-  test('alone, it asks nobody', async () => {
-    const others = new Others();
-    const founding = await others.clock.until(others.bootstrap(optionsOf('a', `a=${A}`)));
-    expect(founding).toMatchObject({ joined: false, peers: [] });
-    expect(founding.entries).toHaveLength(1);
-    expect(others.asked).toEqual([]);
+describe('an initial member of a new cluster', () => {
+  test('contacts no peer if it is the only member', async () => {
+    const peers = new FakePeers();
+    const result = await peers.clock.until(peers.bootstrap(memberOptions('a', `a=${A}`)));
+    expect(result).toMatchObject({ joined: false, peers: [] });
+    expect(result.entries).toHaveLength(1);
+    expect(peers.requests).toEqual([]);
   });
 
-  test('where nobody answers it begins, after one short wait for all', async () => {
-    const others = new Others();
-    const options = optionsOf('a', THREE);
-    const founding = await others.clock.until(others.bootstrap(options));
-    expect(founding).toMatchObject({
+  test('starts after one short timeout if no peer responds', async () => {
+    const peers = new FakePeers();
+    const options = memberOptions('a', THREE);
+    const result = await peers.clock.until(peers.bootstrap(options));
+    expect(result).toMatchObject({
       joined: false,
       memberId: options.cluster.self.id,
       clusterId: options.cluster.clusterId,
     });
-    expect(founding.entries.map(({ index }) => index)).toEqual([1, 2, 3]);
-    expect(new Set(founding.peers.map(({ peerUrls }) => peerUrls[0]))).toEqual(new Set([B, C]));
-    expect(others.clock.monotonicMs()).toBeLessThanOrEqual(2_000);
-    const [first] = others.asked;
+    expect(result.entries.map(({ index }) => index)).toEqual([1, 2, 3]);
+    expect(new Set(result.peers.map(({ peerUrls }) => peerUrls[0]))).toEqual(new Set([B, C]));
+    expect(peers.clock.monotonicMs()).toBeLessThanOrEqual(2_000);
+    const [first] = peers.requests;
     expect(first?.request).toMatchObject({
       to: 0n,
       hello: { instance: INSTANCE, memberId: options.cluster.self.id, clusterId: options.cluster.clusterId },
@@ -162,51 +163,51 @@ describe('a first member of a new cluster', () => {
     });
   });
 
-  test('who is starting too, or fails, counts as nobody', async () => {
+  test('ignores peers that are starting or failing', async () => {
     const starting: PeerResponse = { refusal: Refusal.STARTING, error: undefined, kind: undefined };
     const broken: PeerResponse = {
       refusal: Refusal.ADMITTED,
       error: { code: 'internal', message: 'broken' },
       kind: undefined,
     };
-    const others = new Others().at(B, starting).at(C, broken);
-    const founding = await others.clock.until(others.bootstrap(optionsOf('a', THREE)));
-    expect(founding.entries).toHaveLength(3);
+    const peers = new FakePeers().at(B, starting).at(C, broken);
+    const result = await peers.clock.until(peers.bootstrap(memberOptions('a', THREE)));
+    expect(result.entries).toHaveLength(3);
   });
 
-  test('others of the same cluster that have not met it are no obstacle', async () => {
-    const options = optionsOf('a', THREE);
+  test('starts if its peers are in the same cluster and do not know it yet', async () => {
+    const options = memberOptions('a', THREE);
     const { clusterId } = options.cluster;
-    const others = new Others().at(B, { clusterId }).at(C, { clusterId });
-    expect((await others.clock.until(others.bootstrap(options))).entries).toHaveLength(3);
+    const peers = new FakePeers().at(B, { clusterId }).at(C, { clusterId });
+    expect((await peers.clock.until(peers.bootstrap(options))).entries).toHaveLength(3);
   });
 
-  test('amnesia: an ID that was met with another directory may not begin again', async () => {
-    const options = optionsOf('a', THREE);
+  test('amnesia: is rejected if its ID is known with another data directory', async () => {
+    const options = memberOptions('a', THREE);
     const { clusterId, self } = options.cluster;
-    const others = new Others().at(C, { clusterId, otherInstance: true });
-    const { code, message } = await others.refusal(options);
+    const peers = new FakePeers().at(C, { clusterId, otherInstance: true });
+    const { code, message } = await peers.failure(options);
     expect(code).toBe('data_dir');
-    expect(message).toContain(`member ${formatId(self.id)} has already been bootstrapped: c has met it`);
+    expect(message).toContain(`member ${formatId(self.id)} has already been bootstrapped: c knows it`);
     expect(message).toContain(`confetctl member remove ${formatId(self.id)}`);
   });
 
-  test('a lone member in --initial-cluster belongs to another cluster', async () => {
-    const { message } = await new Others().at(B, LONE).refusal(optionsOf('a', THREE));
+  test('is rejected if a peer is a single-member cluster', async () => {
+    const { message } = await new FakePeers().at(B, SINGLE_MEMBER).failure(memberOptions('a', THREE));
     expect(message).toContain(`b at ${B} is the only member of a cluster of its own`);
   });
 
-  test('a removed ID may not begin again', async () => {
-    const options = optionsOf('a', THREE);
+  test('is rejected if its ID was removed', async () => {
+    const options = memberOptions('a', THREE);
     const { clusterId } = options.cluster;
-    const { message } = await new Others().at(B, { clusterId, removed: true }).refusal(options);
-    expect(message).toContain('was removed from the cluster, says b');
+    const { message } = await new FakePeers().at(B, { clusterId, removed: true }).failure(options);
+    expect(message).toContain('was removed from the cluster, according to b');
   });
 
-  test('an --initial-cluster or token that disagrees with another member’s', async () => {
-    const options = optionsOf('a', THREE);
-    const { message } = await new Others().at(B, { clusterId: 0xabcn }).refusal(options);
-    expect(message).toContain(`the flags make cluster ${formatId(options.cluster.clusterId)}`);
+  test('is rejected if its --initial-cluster or token differs from a peer’s', async () => {
+    const options = memberOptions('a', THREE);
+    const { message } = await new FakePeers().at(B, { clusterId: 0xabcn }).failure(options);
+    expect(message).toContain(`the flags describe cluster ${formatId(options.cluster.clusterId)}`);
     expect(message).toContain(`b at ${B} belongs to cluster abc`);
     expect(message).toContain('--initial-cluster-token');
   });
@@ -214,15 +215,19 @@ describe('a first member of a new cluster', () => {
 
 describe('a member that joins', () => {
   const members = [member(1n, 'a', A), member(2n, 'b', B), member(3n, 'c', C), member(9n, '', D)];
-  const joiner = (initialCluster = `${THREE},d=${D}`) => optionsOf('d', initialCluster, 'existing', D);
+  const joiner = (initialCluster = `${THREE},d=${D}`) => memberOptions('d', initialCluster, 'existing', D);
 
   test('has the ID that the cluster gave it, no entries, and the others as peers', async () => {
-    const others = new Others().at(B, { clusterId: 0xc1n, members });
-    const founding = await others.clock.until(others.bootstrap(joiner()));
-    expect(founding).toMatchObject({ memberId: 9n, clusterId: 0xc1n, joined: true, entries: [] });
-    expect(founding.peers.map(({ id }) => id)).toEqual([1n, 2n, 3n]);
-    expect(others.asked[0]?.request.hello).toMatchObject({ clusterId: 0n, memberId: 0n, instance: INSTANCE });
-    expect(others.told).toEqual([]);
+    const peers = new FakePeers().at(B, { clusterId: 0xc1n, members });
+    const result = await peers.clock.until(peers.bootstrap(joiner()));
+    expect(result).toMatchObject({ memberId: 9n, clusterId: 0xc1n, joined: true, entries: [] });
+    expect(result.peers.map(({ id }) => id)).toEqual([1n, 2n, 3n]);
+    expect(peers.requests[0]?.request.hello).toMatchObject({
+      clusterId: 0n,
+      memberId: 0n,
+      instance: INSTANCE,
+    });
+    expect(peers.logged).toEqual([]);
   });
 
   test('is found by all of its URLs, in any order', async () => {
@@ -235,119 +240,117 @@ describe('a member that joins', () => {
       advertisePeerUrls: [D, E],
     });
     const options = { ...joiner(), cluster, peerUrls: [D, E] };
-    const others = new Others().at(A, { clusterId: 0xc1n, members: rows });
-    expect((await others.clock.until(others.bootstrap(options))).memberId).toBe(9n);
+    const peers = new FakePeers().at(A, { clusterId: 0xc1n, members: rows });
+    expect((await peers.clock.until(peers.bootstrap(options))).memberId).toBe(9n);
   });
 
-  test('waits for somebody to answer, and says for whom', async () => {
-    const others = new Others();
-    others.clock.schedule(10_000, () => others.at(C, { clusterId: 0xc1n, members }));
-    expect((await others.clock.until(others.bootstrap(joiner()))).memberId).toBe(9n);
-    expect(others.told[0]).toContain('waiting for a member of the cluster');
-    expect(others.told[0]).toContain(`b=${B}`);
+  test('waits for a peer to respond, and logs which ones it tries', async () => {
+    const peers = new FakePeers();
+    peers.clock.schedule(10_000, () => peers.at(C, { clusterId: 0xc1n, members }));
+    expect((await peers.clock.until(peers.bootstrap(joiner()))).memberId).toBe(9n);
+    expect(peers.logged[0]).toContain('waiting for a member of the cluster');
+    expect(peers.logged[0]).toContain(`b=${B}`);
   });
 
-  test('does not wait for ever', async () => {
-    const others = new Others();
-    const { message } = await others.refusal(joiner());
+  test('times out', async () => {
+    const peers = new FakePeers();
+    const { message } = await peers.failure(joiner());
     expect(message).toContain('could not retrieve cluster information from');
     expect(message).toContain(`c=${C}`);
-    expect(others.clock.monotonicMs()).toBeGreaterThan(50_000);
-    expect(others.clock.monotonicMs()).toBeLessThan(70_000);
-    // With pauses that grow, and never all at once.
-    expect(others.asked.length).toBeLessThan(120);
+    expect(peers.clock.monotonicMs()).toBeGreaterThan(50_000);
+    expect(peers.clock.monotonicMs()).toBeLessThan(70_000);
+    // The retries back off.
+    expect(peers.requests.length).toBeLessThan(120);
   });
 
-  test('an answer of a member that knows nobody yet says nothing', async () => {
-    const others = new Others().at(A, { clusterId: 0xc1n }).at(B, { clusterId: 0xc1n, members });
-    expect((await others.clock.until(others.bootstrap(joiner()))).memberId).toBe(9n);
+  test('ignores a peer that has no member list yet', async () => {
+    const peers = new FakePeers().at(A, { clusterId: 0xc1n }).at(B, { clusterId: 0xc1n, members });
+    expect((await peers.clock.until(peers.bootstrap(joiner()))).memberId).toBe(9n);
   });
 
-  test('a member that is behind may still know a former one of these URLs: the newest answer counts', async () => {
+  test('uses the newest response, because a slow peer may still list a removed member with its URLs', async () => {
     const before = [...members.slice(0, 3), member(8n, 'd', D)];
-    const others = new Others()
+    const peers = new FakePeers()
       .at(A, { clusterId: 0xc1n, members: before, applied: 40 })
       .at(B, { clusterId: 0xc1n, members, applied: 50 })
       .at(C, { clusterId: 0xc1n, members: before, applied: 45 });
-    expect((await others.clock.until(others.bootstrap(joiner()))).memberId).toBe(9n);
+    expect((await peers.clock.until(peers.bootstrap(joiner()))).memberId).toBe(9n);
     // Removed there, and not added again yet.
-    others.at(B, { clusterId: 0xc1n, members: members.slice(0, 3), applied: 50 });
-    expect((await others.refusal(joiner())).message).toContain('b lists a=');
+    peers.at(B, { clusterId: 0xc1n, members: members.slice(0, 3), applied: 50 });
+    expect((await peers.failure(joiner())).message).toContain('b lists a=');
   });
 
-  test('members that are behind get time to hear of it', async () => {
-    const others = new Others().at(B, { clusterId: 0xc1n, members: members.slice(0, 3) });
-    others.clock.schedule(3_000, () => others.at(B, { clusterId: 0xc1n, members }));
-    expect((await others.clock.until(others.bootstrap(joiner()))).memberId).toBe(9n);
-    expect(others.told[0]).toContain('waiting until the cluster knows of this member');
+  test('gives slow peers time to apply its addition', async () => {
+    const peers = new FakePeers().at(B, { clusterId: 0xc1n, members: members.slice(0, 3) });
+    peers.clock.schedule(3_000, () => peers.at(B, { clusterId: 0xc1n, members }));
+    expect((await peers.clock.until(peers.bootstrap(joiner()))).memberId).toBe(9n);
+    expect(peers.logged[0]).toContain('waiting until the cluster knows of this member');
   });
 
-  test('that was not added is told how', async () => {
-    const others = new Others().at(B, { clusterId: 0xc1n, members: members.slice(0, 3) });
-    const { code, message } = await others.refusal(joiner());
+  test('fails with instructions if it was not added', async () => {
+    const peers = new FakePeers().at(B, { clusterId: 0xc1n, members: members.slice(0, 3) });
+    const { code, message } = await peers.failure(joiner());
     // A supervisor tries again, until it is added.
     expect(code).toBe('unavailable');
     expect(message).toContain('member count is unequal: --initial-cluster names 4, the cluster has 3');
     expect(message).toContain(`confetctl member add d --peer-urls=${D}`);
-    expect(others.clock.monotonicMs()).toBeLessThan(10_000);
+    expect(peers.clock.monotonicMs()).toBeLessThan(10_000);
   });
 
-  test('that was not added to a lone member is told how', async () => {
-    const { message } = await new Others().at(A, LONE).refusal(joiner(`a=${A},d=${D}`));
+  test('fails with instructions if it was not added to a single-member cluster', async () => {
+    const { message } = await new FakePeers().at(A, SINGLE_MEMBER).failure(joiner(`a=${A},d=${D}`));
     expect(message).toContain('a is the only member of its cluster; add this member first');
   });
 
-  test('that was added with another URL is told what the cluster knows', async () => {
+  test('fails with the member list if it was added with another URL', async () => {
     const rows = [...members.slice(0, 3), member(9n, '', 'http://10.0.0.44:2380')];
-    const { message } = await new Others().at(A, { clusterId: 0xc1n, members: rows }).refusal(joiner());
+    const { message } = await new FakePeers().at(A, { clusterId: 0xc1n, members: rows }).failure(joiner());
     expect(message).toContain('unmatched member while checking PeerURLs');
     expect(message).toContain('9=http://10.0.0.44:2380');
   });
 
-  test('needs not know the cluster’s token', async () => {
-    const theirs = tokenDigest('another');
-    const others = new Others().at(B, { clusterId: 0xc1n, members, tokenDigest: theirs });
-    expect(await others.clock.until(others.bootstrap(joiner()))).toMatchObject({
+  test('does not need the cluster’s token', async () => {
+    const clusterDigest = tokenDigest('another');
+    const peers = new FakePeers().at(B, { clusterId: 0xc1n, members, tokenDigest: clusterDigest });
+    expect(await peers.clock.until(peers.bootstrap(joiner()))).toMatchObject({
       memberId: 9n,
-      tokenDigest: theirs,
+      tokenDigest: clusterDigest,
     });
   });
 
-  test('that takes another member’s URL is refused', async () => {
+  test('is rejected if it uses another member’s URL', async () => {
     const rows = [member(1n, 'a', A), member(9n, 'old', D)];
-    const { message } = await new Others().at(A, { clusterId: 0xc1n, members: rows }).refusal(joiner());
+    const { message } = await new FakePeers().at(A, { clusterId: 0xc1n, members: rows }).failure(joiner());
     expect(message).toContain(`${D} belongs to member old (9) of the cluster, but this one is --name d`);
   });
 
-  test('amnesia: one whose directory was lost is refused here too', async () => {
-    const others = new Others()
+  test('amnesia: is rejected if its data directory was lost', async () => {
+    const peers = new FakePeers()
       .at(A, { clusterId: 0xc1n, members })
       .at(C, (about) => ({ clusterId: 0xc1n, members, otherInstance: about === 9n }));
-    const { message } = await others.refusal(joiner());
-    expect(message).toContain('member 9 has already been bootstrapped: c has met it');
+    const { message } = await peers.failure(joiner());
+    expect(message).toContain('member 9 has already been bootstrapped: c knows it');
   });
 
-  test('whose flags name members of two clusters is refused with both', async () => {
-    const others = new Others().at(A, { clusterId: 0xc1n, members }).at(B, { clusterId: 0xc2n, members });
-    const { message } = await others.refusal(joiner());
+  test('is rejected if its flags name members of two clusters', async () => {
+    const peers = new FakePeers().at(A, { clusterId: 0xc1n, members }).at(B, { clusterId: 0xc2n, members });
+    const { message } = await peers.failure(joiner());
     expect(message).toContain('members of different clusters');
     expect(message).toMatch(/\ba (belongs )?to c1\b/);
     expect(message).toMatch(/\bb (belongs )?to c2\b/);
   });
 
-  test('whose --initial-cluster is out of date goes on, and says so', async () => {
-    const others = new Others().at(B, { clusterId: 0xc1n, members });
-    const founding = await others.clock.until(
-      others.bootstrap(joiner(`b=${B},old=http://10.0.0.7:2380,d=${D}`)),
-    );
-    expect(founding.memberId).toBe(9n);
-    expect(founding.peers.map(({ id }) => id)).toEqual([1n, 2n, 3n]);
-    expect(others.told[0]).toContain('--initial-cluster differs from the members');
+  test('warns and continues if its --initial-cluster is out of date', async () => {
+    const peers = new FakePeers().at(B, { clusterId: 0xc1n, members });
+    const result = await peers.clock.until(peers.bootstrap(joiner(`b=${B},old=http://10.0.0.7:2380,d=${D}`)));
+    expect(result.memberId).toBe(9n);
+    expect(result.peers.map(({ id }) => id)).toEqual([1n, 2n, 3n]);
+    expect(peers.logged[0]).toContain('--initial-cluster differs from the members');
   });
 
-  test('that names nobody else can ask nobody', async () => {
-    const { code, message } = await new Others().refusal(joiner(`d=${D}`));
+  test('fails if --initial-cluster names no other member', async () => {
+    const { code, message } = await new FakePeers().failure(joiner(`d=${D}`));
     expect(code).toBe('usage');
-    expect(message).toContain('--initial-cluster names nobody except d');
+    expect(message).toContain('--initial-cluster names no member except d');
   });
 });

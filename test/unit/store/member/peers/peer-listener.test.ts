@@ -7,7 +7,7 @@ import { started } from '../single-member.js';
 const NO_LISTENER = { peerListener: 'none' } as const;
 const LEARNER = { peerURLs: ['http://10.0.0.2:2380'], isLearner: true };
 
-test('a lone member without a peer listener starts again, and refuses `member add`', async () => {
+test('a single-member cluster without a peer listener restarts, and rejects `member add`', async () => {
   const { clock, host } = await started(1, NO_LISTENER);
   host.crashProcess();
   const member = await clock.until(host.start(NO_LISTENER));

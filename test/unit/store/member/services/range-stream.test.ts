@@ -22,21 +22,21 @@ async function started(keys: number, valueBytes: number) {
   );
   await clock.until(Promise.all(puts));
   const all = { key: bytes('k'), rangeEnd: bytes('l') };
-  const read = async (fields: Partial<RangeRequest>, between?: (part: number) => Thenable<unknown>) => {
-    const parts: RangeResponse[] = [];
-    for await (const part of member.rangeStream(RangeRequest.fromPartial({ ...all, ...fields }))) {
-      parts.push(part);
-      await between?.(parts.length);
+  const read = async (fields: Partial<RangeRequest>, between?: (chunk: number) => Thenable<unknown>) => {
+    const chunks: RangeResponse[] = [];
+    for await (const chunk of member.rangeStream(RangeRequest.fromPartial({ ...all, ...fields }))) {
+      chunks.push(chunk);
+      await between?.(chunks.length);
     }
-    return parts;
+    return chunks;
   };
   return { clock, member, all, read };
 }
 
-/** What protobuf makes of several messages that are merged. */
-function merged(parts: readonly RangeResponse[]): RangeResponse {
-  const last = parts.at(-1) as RangeResponse;
-  return { ...last, kvs: parts.flatMap(({ kvs }) => kvs) };
+/** Merges several messages as protobuf does. */
+function merged(chunks: readonly RangeResponse[]): RangeResponse {
+  const last = chunks.at(-1) as RangeResponse;
+  return { ...last, kvs: chunks.flatMap(({ kvs }) => kvs) };
 }
 
 test.each([
@@ -51,31 +51,31 @@ test.each([
   { revision: 100, limit: 10 },
   { rangeEnd: bytes('') },
   { key: bytes('none'), rangeEnd: bytes('') },
-])('the parts are together what Range returns: %o', async (fields) => {
+])('the chunks add up to the response of Range: %o', async (fields) => {
   const { clock, member, all, read } = await started(300, 1_000);
   const whole = await clock.until(member.range(RangeRequest.fromPartial({ ...all, ...fields })));
-  const parts = await clock.until(read(fields));
-  expect(merged(parts)).toEqual(whole);
+  const chunks = await clock.until(read(fields));
+  expect(merged(chunks)).toEqual(whole);
   expect(
-    parts.slice(0, -1).every(({ header, more, count }) => header === undefined && !more && count === 0),
+    chunks.slice(0, -1).every(({ header, more, count }) => header === undefined && !more && count === 0),
   ).toBe(true);
 });
 
-test('parts are small, and all of one revision, whatever is written meanwhile', async () => {
+test('chunks are small, and all from one revision, whatever is written meanwhile', async () => {
   const { clock, member, all, read } = await started(300, 1_000);
-  const parts = await clock.until(
+  const chunks = await clock.until(
     read({}, () => member.deleteRange(DeleteRangeRequest.fromPartial({ ...all, key: bytes('k0100') }))),
   );
-  expect(parts.length).toBeGreaterThan(4);
-  for (const { kvs } of parts) expect(kvs.length).toBeLessThan(70);
-  expect(merged(parts)).toMatchObject({ count: 300, more: false, header: { revision: 301 } });
-  expect(merged(parts).kvs).toHaveLength(300);
+  expect(chunks.length).toBeGreaterThan(4);
+  for (const { kvs } of chunks) expect(kvs.length).toBeLessThan(70);
+  expect(merged(chunks)).toMatchObject({ count: 300, more: false, header: { revision: 301 } });
+  expect(merged(chunks).kvs).toHaveLength(300);
 });
 
 test('a revision that is compacted meanwhile is an error, not a result with gaps', async () => {
   const { clock, member, read } = await started(300, 1_000);
-  const reading = read({}, async (part) => {
-    if (part !== 1) return;
+  const reading = read({}, async (chunk) => {
+    if (chunk !== 1) return;
     await member.put(PutRequest.fromPartial({ key: bytes('other') }));
     await member.compact(CompactionRequest.fromPartial({ revision: 302 }));
   });

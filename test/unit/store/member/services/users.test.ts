@@ -2,12 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { NodeRandom } from '../../../../../src/lib/node/random.js';
 import { MemberAuthenticator } from '../../../../../src/store/auth/authenticator.js';
-import { Users, type UsersParts } from '../../../../../src/store/member/services/users.js';
+import { Users, type UsersDeps } from '../../../../../src/store/member/services/users.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { quickLogins } from '../../../../support/logins.js';
 import { Cluster } from '../../auth/harness.js';
 
-test('a surplus of wrong log-ins is refused without asking the cluster, and those who logged in before are not', async () => {
+test('excess failed logins are rejected without a read index, but a client that has logged in before is not', async () => {
   const clock = new VirtualClock();
   const cluster = new Cluster(quickLogins(clock, new NodeRandom()));
   cluster.addUser('u', 'secret');
@@ -23,16 +23,16 @@ test('a surplus of wrong log-ins is refused without asking the cluster, and thos
     loop: { readIndex: async () => void reads++ },
     store: cluster.store,
     headers: { complete: (response: unknown) => response },
-  } as unknown as UsersParts);
+  } as unknown as UsersDeps);
   const logIn = async (password: string) => await users.authenticate({ name: 'u', password }, '10.0.0.1');
   expect((await logIn('secret')).token).toMatch(/^[A-Za-z]{16}\.\d+$/);
-  const answers: string[] = [];
+  const errors: string[] = [];
   for (let guess = 0; guess < 100; guess++) {
-    logIn(`guess${guess}`).catch(({ message }) => answers.push(message));
+    logIn(`guess${guess}`).catch(({ message }) => errors.push(message));
     await setImmediate();
   }
   await clock.advance(100);
-  expect(answers.filter((answer) => answer.includes('too many requests')).length).toBeGreaterThan(90);
+  expect(errors.filter((error) => error.includes('too many requests')).length).toBeGreaterThan(90);
   expect(reads).toBeLessThan(10);
   expect((await logIn('secret')).token).toMatch(/^[A-Za-z]{16}\.\d+$/);
 });

@@ -35,7 +35,7 @@ test('v2 and v3 share their keys, but v3 sees no lease behind a TTL', async () =
   expect(showEvent(read)).toBe('get /a/b=2 2/3 @3');
 });
 
-test('a path that isn’t clean is refused', async () => {
+test('a path that isn’t clean is rejected', async () => {
   const clock = new VirtualClock();
   const member = await clock.until(new SimHost(clock, 1).start());
   for (const path of ['a', '/a/', '/a//b', '/a/../b']) {
@@ -60,7 +60,7 @@ test('while the state is full, v2 can only delete', async () => {
 
 const SECOND_MS = 1_000;
 
-test('a node is deleted when its TTL is over, unless it was changed', async () => {
+test('a node is deleted when its TTL expires, unless it was changed', async () => {
   const clock = new VirtualClock();
   const host = new SimHost(clock, 1);
   const member = await clock.until(host.start());
@@ -126,15 +126,15 @@ test('a TTL ends when v3 overwrites or deletes its key', async () => {
   const member = await clock.until(host.start());
   const key = bytes('/a');
   const end = bytes('/b');
-  const one = DeleteRangeRequest.fromPartial({ key });
+  const single = DeleteRangeRequest.fromPartial({ key });
   const range = DeleteRangeRequest.fromPartial({ key, rangeEnd: end });
   const inTxn = (request: RequestOp['request']) =>
     member.txn(TxnRequest.fromPartial({ success: [{ request }] }));
   const changes: readonly (() => Thenable<unknown>)[] = [
     () => member.put(PutRequest.fromPartial({ key, value: bytes('2') })),
-    () => member.deleteRange(one),
+    () => member.deleteRange(single),
     () => member.deleteRange(range),
-    () => inTxn({ $case: 'requestDeleteRange', value: one }),
+    () => inTxn({ $case: 'requestDeleteRange', value: single }),
     () => inTxn({ $case: 'requestDeleteRange', value: range }),
   ];
   for (const change of changes) {

@@ -7,13 +7,15 @@ import {
   AlarmType,
   type HashKVResponse,
 } from '../../../../../src/proto/generated/etcd_rpc.js';
-import type { Serving } from '../../../../../src/store/member/serving.js';
-import { HashCheck } from '../../../../../src/store/member/tasks/corruption-checker.js';
+import {
+  CorruptionChecker,
+  type CorruptionCheckerDeps,
+} from '../../../../../src/store/member/tasks/corruption-checker.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 
 const HOUR = 3_600_000;
 
-/** What a member holds: all members whose `content` is equal are. */
+/** A member's state. Two states with the same `content` have the same keys. */
 interface State {
   revision: number;
   compacted: number;
@@ -34,15 +36,15 @@ function stateHash({ revision, compacted, content }: State, at: number): HashKVR
 }
 
 /** Three members with their states, as member 1 sees them. */
-class Scene {
+class FakeCluster {
   readonly clock = new VirtualClock();
   intervalMs = HOUR;
-  leading = 1n;
+  leader = 1n;
   corrupt = false;
-  refusals = 0;
+  readFailures = 0;
   readonly raised: bigint[] = [];
-  readonly asked: { member: bigint; atMs: number }[] = [];
-  underWay = 0;
+  readonly requests: { member: bigint; atMs: number }[] = [];
+  inFlight = 0;
   readonly states = new Map<bigint, State>(
     [1n, 2n, 3n].map((id) => [id, { revision: 10, compacted: 3, content: 5 }]),
   );
@@ -58,21 +60,21 @@ class Scene {
   }
 
   async linearizable(): Promise<void> {
-    if (this.refusals-- > 0) throw etcdError('noLeader');
+    if (this.readFailures-- > 0) throw etcdError('noLeader');
   }
 
   async hash(revision: number): Promise<HashKVResponse> {
     return stateHash(this.state(1n), revision);
   }
 
-  async ask(member: bigint, revision: number): Promise<HashKVResponse> {
-    this.asked.push({ member, atMs: this.clock.monotonicMs() });
-    this.underWay++;
-    expect(this.underWay).toBe(1);
+  async remoteHash(member: bigint, revision: number): Promise<HashKVResponse> {
+    this.requests.push({ member, atMs: this.clock.monotonicMs() });
+    this.inFlight++;
+    expect(this.inFlight).toBe(1);
     await new Promise<void>((resolve) => {
       this.clock.schedule(50, resolve);
     });
-    this.underWay--;
+    this.inFlight--;
     return stateHash(this.state(member), revision);
   }
 
@@ -82,207 +84,206 @@ class Scene {
   }
 
   /** Starts, and lets time pass. */
-  async run(ms: number): Promise<HashCheck> {
-    const check = new HashCheck(partsOf(this));
+  async run(ms: number): Promise<CorruptionChecker> {
+    const check = new CorruptionChecker(createDeps(this));
     check.start();
     await this.clock.advance(ms);
     return check;
   }
 }
 
-/** The parts of a member, as far as they are needed here. */
-function partsOf(scene: Scene): Serving {
+function createDeps(fake: FakeCluster): CorruptionCheckerDeps {
   return {
     self: 1n,
-    clock: scene.clock,
+    clock: fake.clock,
     log: silentLog,
-    nameOf: (member: bigint) => `m${member}`,
+    cluster: { nameOf: (member: bigint) => `m${member}` },
     options: {
       get hashCheckMs() {
-        return scene.intervalMs;
+        return fake.intervalMs;
       },
     },
     raft: {
       get status() {
-        return { leader: scene.leading, confState: { voters: [1n, ...scene.others()], learners: [] } };
+        return { leader: fake.leader, confState: { voters: [1n, ...fake.others()], learners: [] } };
       },
     },
-    alarms: { isRaised: (alarm: AlarmType) => alarm === AlarmType.Corrupt && scene.corrupt },
-    loop: { readIndex: () => scene.linearizable() },
+    alarms: { isRaised: (alarm: AlarmType) => alarm === AlarmType.Corrupt && fake.corrupt },
+    loop: { readIndex: () => fake.linearizable() },
     store: {
       hash: async (revision: number) => {
-        const { hash, hashRevision, compactRevision } = await scene.hash(revision);
+        const { hash, hashRevision, compactRevision } = await fake.hash(revision);
         return { hash, revision: hashRevision, compactedRevision: compactRevision };
       },
     },
-    leaderCalls: { askHash: (member: bigint, revision: number) => scene.ask(member, revision) },
+    peerClient: { hashKv: (member: bigint, revision: number) => fake.remoteHash(member, revision) },
     proposer: {
       propose: ({ value }: { value: AlarmRequest }) => {
         expect(value).toMatchObject({
           action: AlarmRequest_AlarmAction.Activate,
           alarm: AlarmType.Corrupt,
         });
-        return scene.raise(value.memberID);
+        return fake.raise(value.memberID);
       },
     },
-  } as unknown as Serving;
+  } as unknown as CorruptionCheckerDeps;
 }
 
 describe('a member that starts', () => {
   test('compares itself with the leader, and finds nothing', async () => {
-    const scene = new Scene();
-    scene.leading = 2n;
-    await scene.run(60_000);
-    expect(scene.asked.map(({ member }) => member)).toEqual([2n]);
-    expect(scene.raised).toEqual([]);
+    const fake = new FakeCluster();
+    fake.leader = 2n;
+    await fake.run(60_000);
+    expect(fake.requests.map(({ member }) => member)).toEqual([2n]);
+    expect(fake.raised).toEqual([]);
   });
 
-  test('that differs raises the alarm for itself', async () => {
-    const scene = new Scene();
-    scene.leading = 2n;
-    scene.state(1n).content = 6;
-    await scene.run(60_000);
-    expect(scene.raised).toEqual([1n]);
+  test('raises the alarm for itself if it differs', async () => {
+    const fake = new FakeCluster();
+    fake.leader = 2n;
+    fake.state(1n).content = 6;
+    await fake.run(60_000);
+    expect(fake.raised).toEqual([1n]);
   });
 
   test('waits for a leader', async () => {
-    const scene = new Scene();
-    scene.leading = 2n;
-    scene.refusals = 5;
-    scene.state(1n).content = 6;
-    await scene.run(10_000);
-    expect(scene.asked).toEqual([]);
-    await scene.clock.advance(60_000);
-    expect(scene.raised).toEqual([1n]);
+    const fake = new FakeCluster();
+    fake.leader = 2n;
+    fake.readFailures = 5;
+    fake.state(1n).content = 6;
+    await fake.run(10_000);
+    expect(fake.requests).toEqual([]);
+    await fake.clock.advance(60_000);
+    expect(fake.raised).toEqual([1n]);
   });
 
-  test('that leads compares the others later', async () => {
-    const scene = new Scene();
-    await scene.run(HOUR - 1);
-    expect(scene.asked).toEqual([]);
-    await scene.clock.advance(60_000);
-    expect(scene.asked.map(({ member }) => member)).toEqual([2n, 3n]);
+  test('compares the others later if it is the leader', async () => {
+    const fake = new FakeCluster();
+    await fake.run(HOUR - 1);
+    expect(fake.requests).toEqual([]);
+    await fake.clock.advance(60_000);
+    expect(fake.requests.map(({ member }) => member)).toEqual([2n, 3n]);
   });
 });
 
 describe('a leader', () => {
   test('compares with each of the others, one after the other, once an interval', async () => {
-    const scene = new Scene();
-    const check = await scene.run(3 * HOUR + 60_000);
-    expect(scene.asked.map(({ member }) => member)).toEqual([2n, 3n, 2n, 3n, 2n, 3n]);
-    const [first, second] = scene.asked;
+    const fake = new FakeCluster();
+    const check = await fake.run(3 * HOUR + 60_000);
+    expect(fake.requests.map(({ member }) => member)).toEqual([2n, 3n, 2n, 3n, 2n, 3n]);
+    const [first, second] = fake.requests;
     expect((second?.atMs ?? 0) - (first?.atMs ?? 0)).toBeGreaterThanOrEqual(1_000);
-    expect(scene.raised).toEqual([]);
+    expect(fake.raised).toEqual([]);
     check.stop();
-    await scene.clock.advance(5 * HOUR);
-    expect(scene.asked).toHaveLength(6);
+    await fake.clock.advance(5 * HOUR);
+    expect(fake.requests).toHaveLength(6);
   });
 
   test('raises the alarm for the member that differs', async () => {
-    const scene = new Scene();
-    scene.state(3n).content = 6;
-    await scene.run(HOUR + 60_000);
-    expect(scene.raised).toEqual([3n]);
+    const fake = new FakeCluster();
+    fake.state(3n).content = 6;
+    await fake.run(HOUR + 60_000);
+    expect(fake.raised).toEqual([3n]);
     // Raised once: there is nothing more to find out.
-    await scene.clock.advance(3 * HOUR);
-    expect(scene.raised).toEqual([3n]);
+    await fake.clock.advance(3 * HOUR);
+    expect(fake.raised).toEqual([3n]);
   });
 
-  test('from which most others differ raises it for itself', async () => {
-    const scene = new Scene();
-    scene.state(1n).content = 6;
-    await scene.run(HOUR + 60_000);
-    expect(scene.raised).toEqual([1n]);
+  test('raises the alarm for itself if most others differ', async () => {
+    const fake = new FakeCluster();
+    fake.state(1n).content = 6;
+    await fake.run(HOUR + 60_000);
+    expect(fake.raised).toEqual([1n]);
   });
 
-  test('of two members takes the other for the wrong one', async () => {
-    const scene = new Scene();
-    scene.others = () => [2n];
-    scene.state(2n).content = 6;
-    await scene.run(HOUR + 60_000);
-    expect(scene.raised).toEqual([2n]);
+  test('of two members raises the alarm for the other one', async () => {
+    const fake = new FakeCluster();
+    fake.others = () => [2n];
+    fake.state(2n).content = 6;
+    await fake.run(HOUR + 60_000);
+    expect(fake.raised).toEqual([2n]);
   });
 
   test('waits for a member that is behind', async () => {
-    const scene = new Scene();
-    const behind = scene.state(2n);
+    const fake = new FakeCluster();
+    const behind = fake.state(2n);
     behind.revision = 4;
     behind.content = 6;
-    await scene.run(HOUR + 2_000);
-    expect(scene.raised).toEqual([]);
+    await fake.run(HOUR + 2_000);
+    expect(fake.raised).toEqual([]);
     behind.revision = 12;
-    await scene.clock.advance(120_000);
-    expect(scene.raised).toEqual([2n]);
+    await fake.clock.advance(120_000);
+    expect(fake.raised).toEqual([2n]);
   });
 
-  test('never takes another compaction for a difference', async () => {
-    const scene = new Scene();
-    scene.state(2n).compacted = 4;
-    scene.state(2n).content = 6;
-    await scene.run(HOUR + 300_000);
-    expect(scene.raised).toEqual([]);
-    // It has tried some times, then gone on to the next.
-    expect(scene.asked.filter(({ member }) => member === 2n)).toHaveLength(6);
-    expect(scene.asked.at(-1)?.member).toBe(3n);
-    scene.state(1n).compacted = 4;
-    scene.state(3n).compacted = 4;
-    await scene.clock.advance(HOUR + 60_000);
-    expect(scene.raised).toEqual([2n]);
+  test('does not mistake a different compaction for corruption', async () => {
+    const fake = new FakeCluster();
+    fake.state(2n).compacted = 4;
+    fake.state(2n).content = 6;
+    await fake.run(HOUR + 300_000);
+    expect(fake.raised).toEqual([]);
+    // It has retried a few times, and then moved on to the next member.
+    expect(fake.requests.filter(({ member }) => member === 2n)).toHaveLength(6);
+    expect(fake.requests.at(-1)?.member).toBe(3n);
+    fake.state(1n).compacted = 4;
+    fake.state(3n).compacted = 4;
+    await fake.clock.advance(HOUR + 60_000);
+    expect(fake.raised).toEqual([2n]);
   });
 
-  test('believes a difference only when it sees it twice', async () => {
-    const scene = new Scene();
-    const ask = scene.ask.bind(scene);
-    let answers = 0;
-    scene.ask = async (member, revision) => {
-      const answer = await ask(member, revision);
-      return ++answers === 1 ? { ...answer, hash: 1 } : answer;
+  test('raises the alarm only if it finds a difference twice', async () => {
+    const fake = new FakeCluster();
+    const remoteHash = fake.remoteHash.bind(fake);
+    let responses = 0;
+    fake.remoteHash = async (member, revision) => {
+      const response = await remoteHash(member, revision);
+      return ++responses === 1 ? { ...response, hash: 1 } : response;
     };
-    await scene.run(HOUR + 60_000);
-    expect(answers).toBe(3);
-    expect(scene.raised).toEqual([]);
+    await fake.run(HOUR + 60_000);
+    expect(responses).toBe(3);
+    expect(fake.raised).toEqual([]);
   });
 
-  test('passes over a member that does not answer', async () => {
-    const scene = new Scene();
-    const ask = scene.ask.bind(scene);
-    scene.ask = async (member, revision) => {
+  test('skips a member that does not respond', async () => {
+    const fake = new FakeCluster();
+    const remoteHash = fake.remoteHash.bind(fake);
+    fake.remoteHash = async (member, revision) => {
       if (member === 2n) throw etcdError('timedOut');
-      return ask(member, revision);
+      return remoteHash(member, revision);
     };
-    scene.state(3n).content = 6;
-    await scene.run(HOUR + 60_000);
-    expect(scene.raised).toEqual([3n]);
+    fake.state(3n).content = 6;
+    await fake.run(HOUR + 60_000);
+    expect(fake.raised).toEqual([3n]);
   });
 
-  test('that leads no more, or knows of an alarm, compares nothing', async () => {
-    const scene = new Scene();
-    await scene.run(HOUR / 2);
-    scene.leading = 2n;
-    await scene.clock.advance(HOUR);
-    scene.leading = 1n;
-    scene.corrupt = true;
-    await scene.clock.advance(HOUR);
-    expect(scene.asked).toEqual([]);
-    scene.corrupt = false;
-    await scene.clock.advance(HOUR);
-    expect(scene.asked).not.toEqual([]);
+  test('compares nothing after it has lost leadership, or while the alarm is raised', async () => {
+    const fake = new FakeCluster();
+    await fake.run(HOUR / 2);
+    fake.leader = 2n;
+    await fake.clock.advance(HOUR);
+    fake.leader = 1n;
+    fake.corrupt = true;
+    await fake.clock.advance(HOUR);
+    expect(fake.requests).toEqual([]);
+    fake.corrupt = false;
+    await fake.clock.advance(HOUR);
+    expect(fake.requests).not.toEqual([]);
   });
 
-  test('is not to compare at all with an interval of 0', async () => {
-    const scene = new Scene();
-    scene.intervalMs = 0;
-    scene.leading = 2n;
-    await scene.run(10 * HOUR);
-    expect(scene.asked).toEqual([]);
+  test('compares nothing with an interval of 0', async () => {
+    const fake = new FakeCluster();
+    fake.intervalMs = 0;
+    fake.leader = 2n;
+    await fake.run(10 * HOUR);
+    expect(fake.requests).toEqual([]);
   });
 
-  test('that stops while it waits leaves no timer: the process can end', async () => {
-    const scene = new Scene();
-    scene.leading = 2n;
+  test('leaves no timer when it is stopped, so that the process can exit', async () => {
+    const fake = new FakeCluster();
+    fake.leader = 2n;
     const due = new Set<object>();
-    const schedule = scene.clock.schedule.bind(scene.clock);
-    scene.clock.schedule = (ms, run) => {
+    const schedule = fake.clock.schedule.bind(fake.clock);
+    fake.clock.schedule = (ms, run) => {
       const timer = schedule(ms, () => {
         due.delete(timer);
         run();
@@ -290,11 +291,11 @@ describe('a leader', () => {
       due.add(timer);
       return { cancel: () => void (due.delete(timer) && timer.cancel()) };
     };
-    const check = await scene.run(1_000);
+    const check = await fake.run(1_000);
     expect(due.size).toBe(1);
     check.stop();
-    await scene.clock.advance(0);
+    await fake.clock.advance(0);
     expect(due.size).toBe(0);
-    expect(scene.asked).toEqual([]);
+    expect(fake.requests).toEqual([]);
   });
 });

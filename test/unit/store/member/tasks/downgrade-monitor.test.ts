@@ -9,7 +9,7 @@ import { put, started } from '../single-member.js';
 const ENABLE = { action: Action.Enable, version: '3.5.0' };
 const SETTLE_MS = 10_000;
 
-test('of two downgrades that are enabled at once, the second is refused', async () => {
+test('of two downgrades that are enabled concurrently, the second is rejected', async () => {
   const { clock, member } = await started();
   const both = [member.downgrade(ENABLE), member.downgrade({ ...ENABLE, version: '3.4.0' })];
   expect(await clock.until(Promise.allSettled(both))).toMatchObject([
@@ -19,7 +19,7 @@ test('of two downgrades that are enabled at once, the second is refused', async 
   expect(member.downgradeTarget).toBe('3.5.0');
 });
 
-test('a downgrade survives snapshots and crashes, and ends only when all members answer with its version', async () => {
+test('a downgrade survives snapshots and crashes, and ends only when all members report its version', async () => {
   const trace: string[] = [];
   const world = new World(1, { profile: 'snapshots', print: (line) => trace.push(line) });
   world.faulty = false;

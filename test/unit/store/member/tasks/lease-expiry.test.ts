@@ -5,7 +5,7 @@ import { bytes, put, started, textAt } from '../single-member.js';
 
 const TTL = 10;
 
-/** A lone member with a leased key and a key with a v2 TTL, which nobody renews. */
+/** A single-member cluster with a leased key and a key with a v2 TTL, neither of which is renewed. */
 async function withLeases() {
   const { clock, host, member } = await started();
   const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL }));
@@ -56,7 +56,7 @@ test('the time for which writes wait for a full disk does not count', async () =
   expect(await values()).toEqual(GONE);
 });
 
-test('after a stall, the client of a lease that was almost over has time to reconnect', async () => {
+test('after a stall, the client of a lease that had almost expired has time to reconnect', async () => {
   const { clock, member, ID, suspend } = await withLeases();
   await clock.advance(9_000);
   await suspend(5_000);

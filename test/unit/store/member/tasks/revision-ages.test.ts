@@ -5,7 +5,7 @@ import { RevisionAges } from '../../../../../src/store/member/tasks/revision-age
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 
-test('a revision is old when it has been the newest so long ago', () => {
+test('a revision is old once the retention has passed since it was the newest', () => {
   const ages = new RevisionAges(HOUR, 5_000, []);
   for (let minute = 0; minute < 60; minute++) ages.mark(5_000 + minute * MINUTE, 100 + minute);
   expect(ages.oldRevision(5_000 + HOUR - 1)).toBeUndefined();
@@ -14,7 +14,7 @@ test('a revision is old when it has been the newest so long ago', () => {
   expect(ages.oldRevision(5_000 + HOUR + 11 * MINUTE)).toBe(106);
 });
 
-test('another process goes on from the last mark, by its own clock', () => {
+test('a restarted process continues from the last mark, by its own clock', () => {
   const first = new RevisionAges(HOUR, 0, []);
   for (let minute = 0; minute <= 30; minute++) first.mark(minute * MINUTE, 100 + minute);
   const second = new RevisionAges(HOUR, 777 * HOUR, first.marks);
@@ -22,7 +22,7 @@ test('another process goes on from the last mark, by its own clock', () => {
   expect(second.oldRevision(777 * HOUR + 30 * MINUTE)).toBe(100);
 });
 
-test('marks are bounded, and never call a revision older than it is', () => {
+test('marks are bounded, and never overestimate the age of a revision', () => {
   const steps = fc.array(fc.record({ ms: fc.integer({ min: 1, max: 3 * HOUR }), puts: fc.nat(5) }), {
     maxLength: 3_000,
     size: 'max',
@@ -39,7 +39,7 @@ test('marks are bounded, and never call a revision older than it is', () => {
         newest.push({ ms, revision });
         ages.mark(ms, revision);
       }
-      const old = newest.findLast((one) => one.ms <= ms - ageMs)?.revision;
+      const old = newest.findLast((sample) => sample.ms <= ms - ageMs)?.revision;
       const found = ages.oldRevision(ms);
       expect(ages.marks.length).toBeLessThanOrEqual(1_002);
       if (found !== undefined) expect(found).toBeLessThanOrEqual(old ?? 0);

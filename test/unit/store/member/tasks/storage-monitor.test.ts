@@ -10,23 +10,23 @@ import {
 import { bytes, put, started, textAt } from '../single-member.js';
 
 describe('quota', () => {
-  test('reached, it raises NOSPACE: puts are refused, deletes and compaction are not, until it is disarmed', async () => {
+  test('raises NOSPACE when it is reached: until that is disarmed, puts are rejected, but deletes and compactions are not', async () => {
     const { clock, host, member } = await started(1, { quotaBytes: 20_000 });
     const value = 'x'.repeat(2_000);
-    let refused: unknown;
-    for (let at = 0; at < 30 && refused === undefined; at++) {
+    let rejection: unknown;
+    for (let at = 0; at < 30 && rejection === undefined; at++) {
       await clock.until(member.put(put(`/k/${at}`, value))).catch((error: unknown) => {
-        refused = error;
+        rejection = error;
       });
     }
-    expect(refused).toMatchObject({
+    expect(rejection).toMatchObject({
       code: 'resource_exhausted',
       message: 'etcdserver: mvcc: database space exceeded',
     });
     await clock.advance(100);
     const memberID = member.identity.memberId;
     expect(member.status().errors).toEqual([`memberID:${memberID} alarm:NOSPACE `]);
-    // Replicated: it outlives the process, and so does what it refuses.
+    // The alarm is replicated, so it survives a restart and still blocks puts.
     host.crashProcess();
     const again = await clock.until(host.start({ quotaBytes: 2 ** 31 }));
     await expect(clock.until(again.put(put('/a', '1')))).rejects.toThrow('database space exceeded');
@@ -46,7 +46,7 @@ describe('quota', () => {
     expect(again.status().errors).toEqual([]);
   });
 
-  test('deleting, compacting and disarming makes room at once, one after the other', async () => {
+  test('puts succeed immediately after deleting, compacting and disarming', async () => {
     const { clock, member } = await started(1, { quotaBytes: 20_000 });
     const value = 'x'.repeat(2_000);
     const fill = async () => {
@@ -70,7 +70,7 @@ describe('quota', () => {
 describe('automatic compaction', () => {
   const WEEK_MS = 7 * 24 * 3_600_000;
 
-  test('history that takes too much of the quota is compacted before puts are refused', async () => {
+  test('history that takes too much of the quota is compacted before puts are rejected', async () => {
     const { clock, member } = await started(1, {
       quotaBytes: 40_000,
       autoCompaction: { mode: 'periodic', retentionMs: WEEK_MS, maxBytes: 10_000 },
@@ -87,7 +87,7 @@ describe('automatic compaction', () => {
     expect((await clock.until(member.range(before))).kvs[0]?.value.toString()).toMatch(/^98x/);
   });
 
-  test('old history is compacted, and a restart does not make it young again', async () => {
+  test('old history is compacted, and a restart does not reset its age', async () => {
     const autoCompaction = { mode: 'periodic', retentionMs: 20 * 60_000 } as const;
     const { clock, host, member } = await started(1, { autoCompaction });
     await clock.until(member.put(put('/a', 'old')));
@@ -109,7 +109,7 @@ describe('automatic compaction', () => {
 });
 
 describe('defragmentation', () => {
-  test('writes go on meanwhile, and none is lost', async () => {
+  test('writes continue meanwhile, and none is lost', async () => {
     const { clock, host, member } = await started(3);
     const puts = async (from: number) => {
       for (let at = from; at < from + 200; at++) await member.put(put(`/k/${at}`, `${at}`));

@@ -46,9 +46,9 @@ const buckets = fc
     { maxKeys: 4 },
   )
   .map(
-    (drawn) =>
+    (generated) =>
       new Map(
-        Object.entries(drawn).map(([name, [keys, keyBytes, valueBytes]]) => [
+        Object.entries(generated).map(([name, [keys, keyBytes, valueBytes]]) => [
           name,
           [...keys]
             .map((key) => key + 'k'.repeat(keyBytes))
@@ -58,7 +58,7 @@ const buckets = fc
       ),
   );
 
-test('what was written is read', async () => {
+test('the reader returns what the writer has written', async () => {
   await fc.assert(
     fc.asyncProperty(buckets, async (contents) => {
       const found = await read(await write(contents));
@@ -69,7 +69,7 @@ test('what was written is read', async () => {
   );
 });
 
-test('a damaged file is read to an end, or refused with a reason', async () => {
+test('reading a corrupt file terminates, or fails with data_loss', async () => {
   const pairs = Array.from(
     { length: 2_000 },
     (_, at) => [String(at).padStart(6, '0'), 'v'.repeat(at % 90)] as const,
@@ -82,24 +82,24 @@ test('a damaged file is read to an end, or refused with a reason', async () => {
     inHead: fc.boolean(),
     cut: fc.option(fc.nat(whole.length), { freq: 5 }),
   });
-  let refused = 0;
+  let rejected = 0;
   await fc.assert(
     fc.asyncProperty(damage, async ({ at, bytes, inHead, cut }) => {
       const file = new MemoryFile();
       file.bytes = Buffer.from(whole.subarray(0, cut ?? whole.length));
-      const place = inHead ? at - (at % 4096) + (at % 64) : at;
-      Buffer.from(bytes).copy(file.bytes, Math.min(place, file.bytes.length));
+      const offset = inHead ? at - (at % 4096) + (at % 64) : at;
+      Buffer.from(bytes).copy(file.bytes, Math.min(offset, file.bytes.length));
       await read(file).catch((error: unknown) => {
         expect(error).toMatchObject({ code: 'data_loss' });
-        refused++;
+        rejected++;
       });
     }),
     { numRuns: 500 },
   );
-  expect(refused).toBeGreaterThan(50);
+  expect(rejected).toBeGreaterThan(50);
 });
 
-test('random bytes are no database', async () => {
+test('arbitrary bytes are rejected', async () => {
   const file = new MemoryFile();
   file.bytes = Buffer.from('not a database at all');
   await expect(BoltReader.open(file, file.bytes.length)).rejects.toMatchObject({ code: 'data_loss' });

@@ -1,7 +1,10 @@
 import { messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
+import type { Store } from '../../mvcc/index.js';
 import type { AppliedCompaction } from '../apply/apply.js';
-import type { Serving } from '../serving.js';
+import type { Proposer } from '../consensus/proposer.js';
+import type { LocalState } from '../directory/local-state.js';
 import { RevisionAges } from './revision-ages.js';
 
 /** Interval of compactions in revision mode, as in etcd. */
@@ -11,43 +14,65 @@ const SAVE_INTERVAL_MS = 60_000;
 /** With a small quota and many puts, history is compacted several times a second; not all of that is logged. */
 const LOG_INTERVAL_MS = 60_000;
 
+/** The policy by which the leader compacts the history automatically. */
+export type CompactionPolicy =
+  | { readonly mode: 'off' }
+  /** Keeps only the newest revisions. */
+  | { readonly mode: 'revision'; readonly revisions: number }
+  /**
+   * Removes history older than `retentionMs`, and the older half of the history while it takes more than `maxBytes`.
+   */
+  | { readonly mode: 'periodic'; readonly retentionMs: number; readonly maxBytes?: number };
+
+export interface AutoCompactorDeps {
+  readonly options: { readonly autoCompaction: CompactionPolicy };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly store: Pick<Store, 'compactedRevision' | 'revision'>;
+  readonly localState: Pick<LocalState, 'revisionMarks' | 'setRevisionMarks'>;
+  readonly proposer: Pick<Proposer, 'proposeAsLeader'>;
+}
+
 /**
  * Compacts history automatically: the leader proposes ordinary compactions. Every member records the age of revisions,
  * so that it knows them when it becomes the leader.
  */
-export class AutoCompaction {
-  readonly #parts: Serving;
+export class AutoCompactor {
+  readonly #deps: AutoCompactorDeps;
   readonly #ages: RevisionAges | undefined;
   #nextSaveMs = 0;
-  #nextMs: number;
+  #nextCompactionMs: number;
   #nextLogMs = 0;
   #running = false;
 
-  constructor(parts: Serving) {
-    this.#parts = parts;
-    const { options, clock, local } = parts;
+  constructor(deps: AutoCompactorDeps) {
+    this.#deps = deps;
+    const { options, clock, localState } = deps;
     const policy = options.autoCompaction;
     const nowMs = clock.monotonicMs();
-    this.#nextMs = nowMs + REVISION_INTERVAL_MS;
+    this.#nextCompactionMs = nowMs + REVISION_INTERVAL_MS;
     if (policy.mode === 'periodic')
-      this.#ages = new RevisionAges(policy.retentionMs, nowMs, local.revisionMarks);
+      this.#ages = new RevisionAges(policy.retentionMs, nowMs, localState.revisionMarks);
   }
 
   /** Must be called regularly, with the size of the history in bytes. */
-  check(nowMs: number, leads: boolean, historyBytes: number): void {
-    const { options, store } = this.#parts;
+  check(nowMs: number, isLeader: boolean, historyBytes: number): void {
+    const { options, store } = this.#deps;
     const policy = options.autoCompaction;
     this.#mark(nowMs);
-    if (!leads || this.#running) return;
+    if (!isLeader || this.#running) return;
     if (policy.mode === 'revision') {
-      if (nowMs < this.#nextMs) return;
-      this.#nextMs = nowMs + REVISION_INTERVAL_MS;
+      if (nowMs < this.#nextCompactionMs) return;
+      this.#nextCompactionMs = nowMs + REVISION_INTERVAL_MS;
       this.#compact(store.revision - policy.revisions, `all but ${policy.revisions} revisions`);
     } else if (policy.mode === 'periodic') {
       const { maxBytes = Number.POSITIVE_INFINITY } = policy;
       if (historyBytes > maxBytes) {
-        const half = Math.ceil((store.compactedRevision + store.revision) / 2);
-        this.#compact(half, `history takes ${humanBytes(historyBytes)}, more than ${humanBytes(maxBytes)}`);
+        const midpoint = Math.ceil((store.compactedRevision + store.revision) / 2);
+        this.#compact(
+          midpoint,
+          `history takes ${humanBytes(historyBytes)}, more than ${humanBytes(maxBytes)}`,
+        );
       } else {
         this.#compact(this.#ages?.oldRevision(nowMs) ?? 0, 'older than the retention');
       }
@@ -55,16 +80,16 @@ export class AutoCompaction {
   }
 
   #mark(nowMs: number): void {
-    const { store, local, log } = this.#parts;
+    const { store, localState, log } = this.#deps;
     if (this.#ages?.mark(nowMs, store.revision) !== true || nowMs < this.#nextSaveMs) return;
     this.#nextSaveMs = nowMs + SAVE_INTERVAL_MS;
-    local.setRevisionMarks(this.#ages.marks).catch((error) => {
+    localState.setRevisionMarks(this.#ages.marks).catch((error) => {
       log.warn({}, `could not save the age of revisions, so history is kept longer: ${messageOf(error)}`);
     });
   }
 
   #compact(revision: number, reason: string): void {
-    const { store, log, clock } = this.#parts;
+    const { store, log, clock } = this.#deps;
     if (revision <= store.compactedRevision || revision > store.revision) return;
     this.#running = true;
     const nowMs = clock.monotonicMs();
@@ -82,7 +107,7 @@ export class AutoCompaction {
   /** Compacts through the log. Resolves when the space is free. */
   async #propose(revision: number): Promise<void> {
     const kind = { $case: 'compaction', value: { revision, physical: false } } as const;
-    const { physical } = await this.#parts.proposer.proposeAsLeader<AppliedCompaction>(kind);
+    const { physical } = await this.#deps.proposer.proposeAsLeader<AppliedCompaction>(kind);
     await physical;
   }
 }

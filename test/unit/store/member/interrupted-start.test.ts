@@ -9,7 +9,7 @@ const key = Buffer.from('/k');
 const put = { ...PutRequest.decode(none), key, value: Buffer.from('v') };
 const get = { ...RangeRequest.decode(none), key };
 
-/** A start that is killed at a step of the disk, a life that writes, a loss of power. False: the start ended before. */
+/** Kills a start at a disk operation, restarts, writes and loses power. Returns false if the start completed first. */
 async function survives(step: number, seed: number): Promise<boolean> {
   const clock = new VirtualClock();
   const host = new SimHost(clock, seed);
@@ -27,7 +27,7 @@ async function survives(step: number, seed: number): Promise<boolean> {
   return true;
 }
 
-test('what a killed start has left counts as durable only once it is: the next life makes it so', async () => {
+test('a restart syncs what a killed start has left, so that a power loss cannot undo it', async () => {
   for (let step = 1; ; step++) {
     for (let seed = 1; seed <= repeats(8); seed++) {
       if (await survives(step, seed)) continue;

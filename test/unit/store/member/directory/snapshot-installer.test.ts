@@ -4,15 +4,17 @@ import { NodeRandom } from '../../../../../src/lib/node/random.js';
 import { AuthState } from '../../../../../src/store/auth/state.js';
 import { Lessor } from '../../../../../src/store/lease/lessor.js';
 import { Alarms } from '../../../../../src/store/member/apply/alarms.js';
-import type { Core } from '../../../../../src/store/member/core.js';
-import { SnapshotInstall } from '../../../../../src/store/member/directory/snapshot-install.js';
+import {
+  SnapshotInstaller,
+  type SnapshotInstallerDeps,
+} from '../../../../../src/store/member/directory/snapshot-installer.js';
 import { currentPair } from '../../../../support/current-pair.js';
 import { quickLogins } from '../../../../support/logins.js';
 import { MemoryBackend } from '../../../../support/memory-backend.js';
 import { Cluster } from '../../auth/harness.js';
 import { openStore, put } from '../../mvcc/harness.js';
 
-test('the permissions of a received state count as soon as its keys can be read', async () => {
+test('the permissions of a snapshot apply as soon as its keys can be read', async () => {
   const leader = new Cluster();
   leader.enable();
   put(leader.store, 'secret', '1');
@@ -30,15 +32,15 @@ test('the permissions of a received state count as soon as its keys can be read'
   };
   const { index, term } = leader.store.applied;
   const staged = { index, term, confState: undefined };
-  const install = new SnapshotInstall({
+  const installer = new SnapshotInstaller({
     raft: { pendingSnapshot: index },
-    states: { stage: async () => staged, accept: () => {}, install: async () => received },
+    stateDirectory: { stage: async () => staged, accept: () => {}, install: async () => received },
     store,
     lessor: new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 }),
     alarms: new Alarms(store.table('alarms')),
     auth,
-  } as unknown as Core);
-  await install.stage(copy.chunks(), () => {});
-  await install.install({ index, term, confState: undefined });
+  } as unknown as SnapshotInstallerDeps);
+  await installer.stage(copy.chunks(), () => {});
+  await installer.install({ index, term, confState: undefined });
   expect(seen).toEqual([['1', true]]);
 });

@@ -1,0 +1,50 @@
+import type { Log } from '../../../lib/io/index.js';
+import type { Store } from '../../mvcc/index.js';
+import type { StateDirectory } from './state-directory.js';
+
+export interface DefragmenterDeps {
+  readonly log: Log;
+  readonly store: Pick<Store, 'replaceBackend' | 'size'>;
+  readonly stateDirectory: Pick<StateDirectory, 'defragment' | 'isUncertain' | 'removePrevious'>;
+  halt(error: unknown): void;
+}
+
+/**
+ * Returns free space in the state's file to the disk by switching to a compact copy. The member keeps running
+ * meanwhile.
+ */
+export class Defragmenter {
+  readonly #deps: DefragmenterDeps;
+  #running: Promise<void> | undefined;
+
+  constructor(deps: DefragmenterDeps) {
+    this.#deps = deps;
+  }
+
+  /** A call during a defragmentation waits for the one in progress. */
+  run(): Promise<void> {
+    this.#running ??= this.#run().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { store, stateDirectory, log } = this.#deps;
+    const before = store.size().total;
+    await store.replaceBackend(() => this.#copy());
+    await stateDirectory.removePrevious();
+    log.info({ before, after: store.size().total }, 'defragmented the state');
+  }
+
+  async #copy() {
+    const { stateDirectory, halt } = this.#deps;
+    try {
+      return await stateDirectory.defragment();
+    } catch (error) {
+      // It is unknown which state is the live one.
+      if (stateDirectory.isUncertain) halt(error);
+      throw error;
+    }
+  }
+}
