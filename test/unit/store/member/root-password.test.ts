@@ -24,7 +24,7 @@ async function timesSet(identify: Authenticator['identify']): Promise<number> {
   return times;
 }
 
-test('the password of root is set only if he has another one', async () => {
+test('the password of root is set only if it differs from the current one', async () => {
   expect(await timesSet(() => Promise.reject(etcdError('authFailed')))).toBe(1);
   expect(await timesSet(() => ANONYMOUS)).toBe(1);
   expect(await timesSet(({ login }) => ({ ...ANONYMOUS, user: login?.user ?? '' }))).toBe(0);
