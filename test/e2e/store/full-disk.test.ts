@@ -59,7 +59,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
       { timeoutMs: 30_000, what: () => `no write was taken:\n${daemon.process.output}` },
     );
     // The log may find room first; the state is tried again within five seconds.
-    await daemon.process.printed(/there is room for the state again/);
+    await daemon.process.printed(/there is space for the state again/);
     await holdsAll(rpc);
     rpc.close();
 
