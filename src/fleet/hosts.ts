@@ -7,20 +7,20 @@ export interface FleetHost {
   readonly name: string;
   /** Whether its confetd runs and reaches the store. */
   readonly isAlive: boolean;
-  /** Its last report; undefined if this version can't read it. */
+  /** The last report; undefined if this version can't parse it. */
   readonly report: HostReport | undefined;
-  /** The paths of its files; all of them, unless there are very many. */
+  /** The paths of the host's files, truncated if there are very many. */
   readonly files: readonly string[];
 }
 
-/** Finds the hosts in the values of the keys below the reserved directory, sorted by name. */
+/** Parses the hosts from the keys and values below the reserved directory, and sorts them by name. */
 export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetHost[] {
-  const order = new Intl.Collator('en', { numeric: true });
-  // Many hosts have the same files, and then the same array.
-  const lists = new Map<string, readonly string[]>();
-  const listOf = (text = ''): readonly string[] => {
-    const list = lists.get(text) ?? parseFiles(text);
-    lists.set(text, list);
+  const collator = new Intl.Collator('en', { numeric: true });
+  // Many hosts have the same files, so they share one array.
+  const fileLists = new Map<string, readonly string[]>();
+  const parseFilesCached = (text = ''): readonly string[] => {
+    const list = fileLists.get(text) ?? parseFiles(text);
+    fileLists.set(text, list);
     return list;
   };
   return [...values]
@@ -31,18 +31,18 @@ export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetH
         name,
         isAlive: values.has(ALIVE_PREFIX + name),
         report: parseReport(value),
-        files: listOf(values.get(FILES_PREFIX + name)),
+        files: parseFilesCached(values.get(FILES_PREFIX + name)),
       };
     })
-    .sort((a, b) => order.compare(a.name, b.name));
+    .sort((a, b) => collator.compare(a.name, b.name));
 }
 
-/** How far a host has come with a change. */
+/** A host's state with respect to one change. */
 export type Progress = 'up to date' | 'failed' | 'pending' | 'offline';
 
 /**
- * `newest` is the revision of the newest change that affects the host's files, and `behind` has those that failed to take
- * their own newest change.
+ * `newest` is the revision of the newest change that affects the host's files. `behind` lists the files that have
+ * failed to apply their newest change.
  */
 export function hostProgress(
   { isAlive, report }: FleetHost,
@@ -52,11 +52,11 @@ export function hostProgress(
   if (!isAlive) return 'offline';
   if (report === undefined || report.revision < newest) return 'pending';
   if (report.errors.length > 0 || behind.length > 0) return 'failed';
-  // A file that was held, and waits for its turn now, is older than its report.
+  // A file that was blocked and now waits for a rollout slot is older than the report's revision.
   return report.waiting.some(({ revision }) => revision < newest) ? 'pending' : 'up to date';
 }
 
-/** The same trouble of a file, or the same error, on one or more hosts. */
+/** A problem of a file, or an error, that one or more hosts have in common. */
 export interface FleetProblem {
   /** Undefined if the error is that of the host's configuration or source. */
   readonly dest: string | undefined;
@@ -65,31 +65,33 @@ export interface FleetProblem {
   /** The change that caused it, if the first host knows it. */
   readonly cause: ProblemFile['cause'];
   readonly hosts: readonly string[];
-  /** Hosts on which the file, if it exists there, matches the keys. */
+  /** Number of hosts that report no problem with this file. */
   readonly others: number;
 }
 
-/** Everything that is wrong or waits on the hosts, with those together that have the same problem. */
+/**
+ * Lists the errors and the failed, blocked and pending files of all hosts, grouping hosts that have the same problem.
+ */
 export function groupProblems(hosts: readonly FleetHost[]): readonly FleetProblem[] {
-  const found = new Map<string, Omit<FleetProblem, 'hosts' | 'others'> & { readonly hosts: string[] }>();
+  const problems = new Map<string, Omit<FleetProblem, 'hosts' | 'others'> & { readonly hosts: string[] }>();
   for (const { name, report } of hosts) {
     if (report === undefined) continue;
-    const own: readonly (Pick<FleetProblem, 'state' | 'reason'> & Partial<FleetProblem>)[] = [
+    const hostProblems: readonly (Pick<FleetProblem, 'state' | 'reason'> & Partial<FleetProblem>)[] = [
       ...report.errors.map((reason) => ({ state: 'failed' as const, reason })),
       ...report.files,
       ...report.waiting.map((file) => ({ ...file, state: 'waiting' as const })),
     ];
-    for (const { dest, state, reason, cause } of own) {
+    for (const { dest, state, reason, cause } of hostProblems) {
       const key = JSON.stringify([dest, state, withoutVolatile(reason)]);
-      const trouble = found.get(key) ?? { dest, state, reason, cause, hosts: [] };
-      trouble.hosts.push(name);
-      found.set(key, trouble);
+      const problem = problems.get(key) ?? { dest, state, reason, cause, hosts: [] };
+      problem.hosts.push(name);
+      problems.set(key, problem);
     }
   }
-  return [...found.values()].map((trouble) => {
+  return [...problems.values()].map((problem) => {
     const others = hosts.filter(
-      ({ report }) => report !== undefined && !report.files.some(({ dest }) => dest === trouble.dest),
+      ({ report }) => report !== undefined && !report.files.some(({ dest }) => dest === problem.dest),
     );
-    return { ...trouble, others: others.length };
+    return { ...problem, others: others.length };
   });
 }

@@ -1,4 +1,13 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
+ *
+ * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files, at most once a second.
+ * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
+ * - Registration (`registration/`): a key that exists as long as a service passes its health check.
+ *
+ * Hosts never call each other, and whatever another host has written is validated before use. `keys.ts` and
+ * `rollout/record.ts` define the keys; start there. `daemon/` connects the three parts to the daemon's store.
+ */
 
 export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
@@ -14,12 +23,12 @@ export {
 } from './hosts.js';
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
 export { NewestChanges } from './newest-change.js';
+export type { HealthCheck } from './registration/health.js';
 export { checks } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
-export type { HealthCheck } from './registration/types.js';
 export {
   buildReport,
   type ChangeSummary,

@@ -3,14 +3,17 @@ import { type KeyRange, toBytes, withoutReserved } from '../lib/index.js';
 import { ChangesRequest, HistoryService } from '../proto/generated/history.js';
 import { keyRanges } from '../render/backends/index.js';
 
-/** Finds out which change a host must have seen to be up to date with a revision. */
+/**
+ * Finds the newest change that a host must have applied to be up to date at a revision. Results are cached by key
+ * range.
+ */
 export class NewestChanges {
   readonly #client: Pick<Client, 'call'>;
   readonly #revision: number;
   readonly #since: number;
-  readonly #found = new Map<string, Promise<number>>();
+  readonly #cache = new Map<string, Promise<number>>();
 
-  /** Changes before `since` don't matter. */
+  /** Changes before the revision `since` are ignored. */
   constructor(client: Pick<Client, 'call'>, revision: number, since = 0) {
     this.#client = client;
     this.#revision = revision;
@@ -19,14 +22,14 @@ export class NewestChanges {
 
   /** The newest revision, from `since` to `revision`, that changed a key in the subtrees; 0 if there is none. */
   async in(subtrees: readonly string[]): Promise<number> {
-    // The reports themselves change no host's files.
+    // The reserved keys, such as the reports themselves, affect no host's files.
     const revisions = keyRanges(subtrees)
       .flatMap(withoutReserved)
       .map((range) => {
-        const name = JSON.stringify(range);
-        const found = this.#found.get(name) ?? this.#newest(range);
-        this.#found.set(name, found);
-        return found;
+        const cacheKey = JSON.stringify(range);
+        const cached = this.#cache.get(cacheKey) ?? this.#newest(range);
+        this.#cache.set(cacheKey, cached);
+        return cached;
       });
     const newest = Math.max(0, ...(await Promise.all(revisions)));
     return newest < this.#since ? 0 : newest;

@@ -1,17 +1,19 @@
+import type { Backoff } from '../lib/index.js';
 import { backoffMs, ConfetdError } from '../lib/index.js';
 import type { Clock, Log, Random, Timer } from '../lib/io/index.js';
 import type { RenderStatusResponse } from '../proto/generated/render.js';
-import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX, NEEDED_PERMISSION } from './keys.js';
+import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX, PERMISSION_HINT } from './keys.js';
 import type { ProcessLeases } from './registration/process-leases.js';
 import { Registration } from './registration/registration.js';
-import type { RegistrationState, RegistrationStore } from './registration/types.js';
+import type { RegistrationState } from './registration/state.js';
+import type { RegistrationStore } from './registration/store.js';
 import { buildReport, fingerprint, listFiles } from './report.js';
 
 export interface ReporterPorts {
   readonly store: RegistrationStore;
-  /** What the host's renderer has done. */
+  /** Returns the status of the host's renderer. */
   readonly status: () => Promise<RenderStatusResponse>;
-  /** Whether there is no other host that could ask for reports. */
+  /** Whether this is the only host, so that reports are unnecessary. */
   readonly isAlone: () => Promise<boolean>;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
@@ -25,40 +27,40 @@ const INTERVAL_MS = 1_000;
  * Delay of the first report. If the store was restored from a backup, its revision must not grow before the renderers have
  * compared it with that of their files.
  */
-const FIRST_MS = 5_000;
-/** How often to look whether other hosts have joined. */
-const ALONE_MS = 10_000;
-const MAX_RETRY_MS = 60_000;
-/** Seconds until a host that has crashed is shown as silent. */
-const TTL = 15;
-/** Longer than the key of a host that has crashed remains. */
-const TAKEN_MS = 20_000;
-const STOP_MS = 1_000;
+const INITIAL_DELAY_MS = 5_000;
+/** How often to check whether other hosts have joined. */
+const ALONE_POLL_MS = 10_000;
+const RETRY_BACKOFF: Backoff = { initialMs: INTERVAL_MS, maxMs: 60_000 };
+/** Time until a host that has crashed is shown as offline. */
+const ALIVE_TTL_SECONDS = 15;
+/** Longer than the TTL, so that a host doesn't mistake its own key from before a crash for a name collision. */
+const RENAME_AFTER_MS = 20_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 const NO_LEASE = 0n;
-/** What distinguishes a host from another one of the same name. */
-const NUMBER = /~\d+$/;
+/** The suffix that distinguishes hosts of the same name, as in `web~2`. */
+const NAME_SUFFIX = /~\d+$/;
 
 /** Writes what this host has applied into the store, so that `confetctl fleet` can show it on any host. */
 export class FleetReporter {
   #name: string;
-  /** Number of hosts that are known to have the same name. */
-  #namesakes = 0;
+  /** Number of other hosts that are known to have the same name. */
+  #nameCollisions = 0;
   readonly #ports: ReporterPorts;
   /** The value of the `alive` key. It is random, because a registration takes over a key that has its own value. */
   readonly #instanceId: string;
   /** Clock.monotonicMs() of the first report. */
   readonly #startMs: number;
   #presence: Registration | undefined;
-  /** The newest revision up to which everything is settled. */
+  /** The newest revision up to which every change has been applied or has failed. */
   #revision = 0;
-  /** The gist of what was written last, by key. */
-  readonly #written = new Map<string, string>();
-  /** Something has happened since the last report. */
-  #isDue = false;
-  #running: Promise<void> | undefined;
+  /** The fingerprint of the last value written, by key. */
+  readonly #fingerprints = new Map<string, string>();
+  /** Whether the status has changed since the last report. */
+  #isDirty = false;
+  #inFlight: Promise<void> | undefined;
   #timer: Timer | undefined;
-  #warning: Timer | undefined;
-  #expected: Timer | undefined;
+  #renameTimer: Timer | undefined;
+  #expectedChangeTimer: Timer | undefined;
   #failures = 0;
   #closed = false;
 
@@ -66,7 +68,7 @@ export class FleetReporter {
     this.#name = name;
     this.#ports = ports;
     this.#instanceId = String(ports.random.uint32());
-    this.#startMs = ports.clock.monotonicMs() + FIRST_MS;
+    this.#startMs = ports.clock.monotonicMs() + INITIAL_DELAY_MS;
   }
 
   /** Unique in the cluster. */
@@ -74,52 +76,52 @@ export class FleetReporter {
     return this.#name;
   }
 
-  /** The name, or '' while this host doesn't hold it: the report under it may then be that of another host. */
+  /** The name, or '' while this host doesn't own it, in which case the report under that name may be another host's. */
   get reportedAs(): string {
     return this.#presence?.state.status === 'registered' ? this.#name : '';
   }
 
-  /** Called when the state of the host's files has changed, or when a newer revision is settled. */
+  /** Called when the state of the host's files has changed, or when a newer revision has been processed. */
   changed(revision = this.#revision): void {
     this.#revision = revision;
-    this.#isDue = true;
-    this.#expected?.cancel();
-    if (this.#timer === undefined && this.#running === undefined)
-      this.#next(this.#startMs - this.#ports.clock.monotonicMs());
+    this.#isDirty = true;
+    this.#expectedChangeTimer?.cancel();
+    if (this.#timer === undefined && this.#inFlight === undefined)
+      this.#schedule(this.#startMs - this.#ports.clock.monotonicMs());
   }
 
-  /** Called when files begin to change. Most are done at once, and a report now would delay the one that says so. */
+  /**
+   * Called when files start to change. Most changes finish at once, and a report now would delay the one with the
+   * result.
+   */
   expectChange(): void {
-    this.#expected?.cancel();
-    if (!this.#closed) this.#expected = this.#ports.clock.schedule(INTERVAL_MS, () => this.changed());
+    this.#expectedChangeTimer?.cancel();
+    if (!this.#closed)
+      this.#expectedChangeTimer = this.#ports.clock.schedule(INTERVAL_MS, () => this.changed());
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
-    this.#warning?.cancel();
-    this.#expected?.cancel();
-    await this.#running;
-    await this.#presence?.remove(STOP_MS);
+    this.#renameTimer?.cancel();
+    this.#expectedChangeTimer?.cancel();
+    await this.#inFlight;
+    await this.#presence?.remove(CLOSE_TIMEOUT_MS);
   }
 
-  #next(delayMs: number): void {
+  #schedule(delayMs: number): void {
     if (this.#closed) return;
     this.#timer = this.#ports.clock.schedule(delayMs, () => {
       this.#timer = undefined;
-      if (!this.#isDue) return;
-      this.#running = this.#report()
+      if (!this.#isDirty) return;
+      this.#inFlight = this.#report()
         .catch(() => {
-          this.#isDue = true;
-          return backoffMs(
-            this.#failures++,
-            { initialMs: INTERVAL_MS, maxMs: MAX_RETRY_MS },
-            this.#ports.random,
-          );
+          this.#isDirty = true;
+          return backoffMs(this.#failures++, RETRY_BACKOFF, this.#ports.random);
         })
-        .then((restMs) => {
-          this.#running = undefined;
-          this.#next(restMs);
+        .then((nextDelayMs) => {
+          this.#inFlight = undefined;
+          this.#schedule(nextDelayMs);
         });
     });
   }
@@ -127,66 +129,66 @@ export class FleetReporter {
   /** Returns the time until the next report. */
   async #report(): Promise<number> {
     const { isAlone, status, store, clock, random, leases } = this.#ports;
-    if (await isAlone()) return ALONE_MS;
+    if (await isAlone()) return ALONE_POLL_MS;
     this.#presence ??= new Registration(
       {
         key: ALIVE_PREFIX + this.#name,
         value: this.#instanceId,
-        ttl: TTL,
+        ttl: ALIVE_TTL_SECONDS,
         check: undefined,
         checkIntervalMs: 0,
       },
       { store, leases, clock, random, onChange: (state) => this.#presenceChanged(state) },
     );
     if (this.#presence.state.status !== 'registered') return INTERVAL_MS;
-    this.#isDue = false;
+    this.#isDirty = false;
     const current = await status();
     const files = JSON.stringify(listFiles(current));
     await this.#write(FILES_PREFIX + this.#name, files, files);
     const report = buildReport(current, this.#revision);
     await this.#write(HOSTS_PREFIX + this.#name, JSON.stringify(report), fingerprint(report));
-    // No event tells when a file waits for something else, or no longer.
-    this.#isDue ||= report.pending > 0;
+    // Keep polling while files are pending: there is no event when the reason for that changes.
+    this.#isDirty ||= report.pending > 0;
     this.#failures = 0;
     return INTERVAL_MS;
   }
 
-  /** `gist`: the part of the value whose changes are news. */
-  async #write(key: string, value: string, gist: string): Promise<void> {
+  /** Writes a key, unless its fingerprint is the same as at the last write. */
+  async #write(key: string, value: string, newFingerprint: string): Promise<void> {
     const { store } = this.#ports;
-    if (this.#written.get(key) === gist) return;
+    if (this.#fingerprints.get(key) === newFingerprint) return;
     const stored = await store.read(key);
     const isSame = stored?.value.toString() === value;
     if (!isSame && !(await store.put(key, value, NO_LEASE, stored?.modRevision ?? 0)))
-      throw new ConfetdError('unavailable', `${key} was changed at the same time`);
-    this.#written.set(key, gist);
+      throw new ConfetdError('unavailable', `${key} was changed concurrently`);
+    this.#fingerprints.set(key, newFingerprint);
   }
 
   #presenceChanged({ status, reason }: RegistrationState): void {
     const { log, clock } = this.#ports;
     const host = this.#name;
     if (status === 'registered') {
-      // An operator may have removed this host from the list while it was cut off.
-      this.#written.clear();
+      // An operator may have removed this host from the list while it was disconnected.
+      this.#fingerprints.clear();
       this.changed();
     }
     // Until its lease has expired, the key may be that of this host before a crash.
     else if (status === 'conflict') {
-      this.#warning?.cancel();
-      this.#warning = clock.schedule(TAKEN_MS, () => this.#rename());
+      this.#renameTimer?.cancel();
+      this.#renameTimer = clock.schedule(RENAME_AFTER_MS, () => this.#rename());
     }
     // A store that can't be reached is reported by whatever else needs it.
     else if (status === 'rejected')
-      log.warn({ host }, `\`confetctl fleet\` can't show this host: ${reason}; ${NEEDED_PERMISSION}`);
+      log.warn({ host }, `\`confetctl fleet\` can't show this host: ${reason}; ${PERMISSION_HINT}`);
   }
 
-  /** Reports under a name of its own, so that the host isn't missing from the list. */
+  /** Switches to a name with a suffix, so that this host isn't missing from the list. */
   #rename(): void {
     if (this.#presence?.state.status !== 'conflict') return;
     const host = this.#name;
     void this.#presence.remove(0);
     this.#presence = undefined;
-    this.#name = `${host.replace(NUMBER, '')}~${++this.#namesakes + 1}`;
+    this.#name = `${host.replace(NAME_SUFFIX, '')}~${++this.#nameCollisions + 1}`;
     this.#ports.log.warn(
       { host },
       `another confetd reports to the cluster as ${host}, so this one is shown as ${this.#name}: give one of them another --name`,

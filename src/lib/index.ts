@@ -26,7 +26,7 @@ export {
 } from './bytes.js';
 export { Mutex, mapConcurrently } from './concurrency.js';
 export { crc32c } from './crc32c.js';
-export { formatDuration, parseDuration } from './duration.js';
+export { formatDuration, formatSeconds, parseDuration } from './duration.js';
 export {
   ConfetdError,
   codeOf,

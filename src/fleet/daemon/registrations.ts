@@ -46,7 +46,7 @@ export class Registrations {
 
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#running?.close(this.#options.runsService ? 'remove' : 'leave');
+    await this.#running?.close(this.#options.runsService ? 'remove' : 'detach');
   }
 
   async #open(): Promise<void> {

@@ -1,33 +1,37 @@
 import { type Clock, sleep } from '../../lib/io/index.js';
-import type { HealthCheck } from './types.js';
+
+/** Checks the service once. Resolves with undefined if it is healthy, and otherwise with an error message. */
+export type HealthCheck = () => Promise<string | undefined>;
 
 /** Number of failed checks in a row after which a service is considered unhealthy. */
-const FAILED_CHECKS = 3;
-/** Maximum time between checks after a failed one, so that a service is soon removed, and soon back. */
-const FAILED_INTERVAL_MS = 1_000;
+const FAILURE_THRESHOLD = 3;
+/** Maximum interval after a failed check, so that both the removal and the recovery are prompt. */
+const INTERVAL_AFTER_FAILURE_MS = 1_000;
 
-export interface HealthOptions {
+interface HealthOptions {
   readonly check: HealthCheck;
   readonly intervalMs: number;
   readonly clock: Clock;
-  /** Called with undefined when the service is well, and otherwise with what is wrong; only when that has changed. */
-  readonly onChange: (fault: string | undefined) => void;
+  /** Called when the health changes: with undefined if the service is healthy, and otherwise with the error. */
+  readonly onChange: (error: string | undefined) => void;
 }
 
-/** Checks a service until the signal aborts. One success makes it healthy, and only several failures unhealthy. */
+/**
+ * Checks a service until the signal aborts. One success makes it healthy; FAILURE_THRESHOLD failures make it unhealthy.
+ */
 export async function watchHealth(options: HealthOptions, signal: AbortSignal): Promise<void> {
   const { check, intervalMs, clock, onChange } = options;
-  let told: string | undefined = '';
+  let lastReported: string | undefined = '';
   for (let failures = 0; !signal.aborted; ) {
     const startMs = clock.monotonicMs();
-    const fault = await check();
+    const error = await check();
     if (signal.aborted) return;
-    failures = fault === undefined ? 0 : failures + 1;
-    if (fault !== told && (fault === undefined || failures >= FAILED_CHECKS)) {
-      told = fault;
-      onChange(fault);
+    failures = error === undefined ? 0 : failures + 1;
+    if (error !== lastReported && (error === undefined || failures >= FAILURE_THRESHOLD)) {
+      lastReported = error;
+      onChange(error);
     }
-    const restMs = failures === 0 ? intervalMs : Math.min(intervalMs, FAILED_INTERVAL_MS);
-    await sleep(clock, Math.max(0, startMs + restMs - clock.monotonicMs()), signal);
+    const delayMs = failures === 0 ? intervalMs : Math.min(intervalMs, INTERVAL_AFTER_FAILURE_MS);
+    await sleep(clock, Math.max(0, startMs + delayMs - clock.monotonicMs()), signal);
   }
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../lib/io/index.js';
 import type { Probe } from '../../render/service/index.js';
 import { linuxHost, probe } from '../../render/service/index.js';
-import type { HealthCheck } from './types.js';
+import type { HealthCheck } from './health.js';
 
 /** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
 export function checks(clock: Clock): (spec: Probe) => HealthCheck {

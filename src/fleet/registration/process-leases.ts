@@ -3,7 +3,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { systemCode } from '../../lib/index.js';
 
-/** Linux has no higher process IDs than 2^22. */
+/** PID_MAX_LIMIT of Linux is 2^22. */
 const PID_BITS = 22n;
 const COUNTER_BITS = 17n;
 const HOST_BYTES = 3;
@@ -11,26 +11,27 @@ const HOST_BYTES = 3;
 const PID_MASK = (1n << PID_BITS) - 1n;
 const COUNTER_MASK = (1n << COUNTER_BITS) - 1n;
 
-/** A process, and which others it can see. */
+/** Identifies a process and its PID namespace. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Equal for all processes that see each other's IDs; 24 bits. */
+  /** A 24-bit hash that is the same for all processes in one PID namespace, until the host reboots. */
   readonly host: number;
   readonly isRunning: (pid: number) => boolean;
 }
 
 /**
- * IDs for leases that tell which process holds them. So a registration that starts again after a crash can take its key
- * back at once: it sees that the key's previous holder has ended, and needn't wait until the lease expires.
+ * Generates lease IDs that encode their holder: 24 bits for the host, 22 for the PID and 17 for a counter. After a
+ * crash, a registration can thus see that the key's previous holder has exited, and reclaim the key without waiting for
+ * the lease to expire.
  */
 export class ProcessLeases {
   readonly #process: ProcessIdentity;
   #counter: bigint;
 
-  /** `first` is random, so that a later process with the same ID uses other IDs for its leases. */
-  constructor(process: ProcessIdentity, first: number) {
+  /** `initialCounter` should be random, so that a later process with the same PID generates different IDs. */
+  constructor(process: ProcessIdentity, initialCounter: number) {
     this.#process = process;
-    this.#counter = BigInt(first);
+    this.#counter = BigInt(initialCounter);
   }
 
   /** Returns a new ID, which is positive. */
@@ -40,7 +41,7 @@ export class ProcessLeases {
     return (((BigInt(host) << PID_BITS) | (BigInt(pid) & PID_MASK)) << COUNTER_BITS) | this.#counter;
   }
 
-  /** Describes the holder of a lease; undefined if it is this process, or one that has ended. */
+  /** Describes the holder of a lease; undefined if it is this process, or one that has exited. */
   holder(lease: bigint): string | undefined {
     const { host, pid, isRunning } = this.#process;
     if (lease >> (PID_BITS + COUNTER_BITS) !== BigInt(host)) return 'another host or program';
@@ -49,9 +50,9 @@ export class ProcessLeases {
   }
 }
 
-/** This process. */
+/** The identity of the current process. */
 export function currentProcess(): ProcessIdentity {
-  const digest = createHash('sha256').update(processSpace()).digest();
+  const digest = createHash('sha256').update(pidNamespaceId()).digest();
   return {
     pid: process.pid,
     host: digest.readUIntBE(0, HOST_BYTES),
@@ -66,8 +67,8 @@ export function currentProcess(): ProcessIdentity {
   };
 }
 
-/** Process IDs mean something only until the host is started again, and only within their namespace. */
-function processSpace(): string {
+/** A PID is only meaningful within its namespace, and until the next reboot. */
+function pidNamespaceId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8') + readlinkSync('/proc/self/ns/pid');
   } catch {

@@ -1,85 +1,88 @@
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../../lib/index.js';
+import { Mutex, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { Register } from '../../render/confdir/index.js';
 import type { Probe } from '../../render/service/index.js';
+import type { HealthCheck } from './health.js';
 import { Registration, type RegistrationPorts } from './registration.js';
+import type { RegistrationState } from './state.js';
 import { describeFailedRemoval, describeRegistration } from './state.js';
-import type { HealthCheck, RegistrationState } from './types.js';
 
 export interface RegistrationSetPorts extends Omit<RegistrationPorts, 'onChange'> {
   readonly log: Log;
   readonly check: (probe: Probe) => HealthCheck;
 }
 
-interface Running {
+interface ActiveRegistration {
   readonly register: Register;
   readonly registration: Registration;
 }
 
-/** Time limits for the store to answer when a registration ends. */
-const REMOVAL_MS = 5_000;
-const RENEWAL_MS = 1_000;
+/** Timeouts for the store's response when a registration is closed. */
+const REMOVE_TIMEOUT_MS = 5_000;
+const DETACH_TIMEOUT_MS = 1_000;
 
-/** The daemon's `[[register]]`s. */
+/** The registrations for the `[[register]]` tables of conf.d. */
 export class RegistrationSet {
   readonly #ports: RegistrationSetPorts;
   /** By key. */
-  readonly #running = new Map<string, Running>();
-  /** Serializes the replacements. */
-  #exchange: Promise<void> = Promise.resolve();
+  readonly #active = new Map<string, ActiveRegistration>();
+  readonly #mutex = new Mutex();
 
   constructor(ports: RegistrationSetPorts) {
     this.#ports = ports;
   }
 
-  /** Replaces the registrations. Unchanged ones go on, and a key whose value has changed is replaced without a gap. */
+  /**
+   * Replaces the registrations. Unchanged ones keep running, and a key whose value has changed is updated without a
+   * gap.
+   */
   set(registers: readonly Register[]): void {
-    this.#exchange = this.#exchange
-      .then(() => this.#replace(registers))
+    this.#mutex
+      .run(() => this.#replace(registers))
       .catch((error) => this.#ports.log.error({}, `registrations: ${messageOf(error)}`));
   }
 
   states(): readonly (RegistrationState & Pick<Register, 'key'>)[] {
-    return [...this.#running].map(([key, { registration }]) => ({ key, ...registration.state }));
+    return [...this.#active].map(([key, { registration }]) => ({ key, ...registration.state }));
   }
 
   /**
-   * Ends all registrations. `leave` keeps the keys of healthy services in the store, so that the next start of this
-   * daemon can take them over.
+   * Closes all registrations. `detach` leaves the keys of healthy services in the store, so that this daemon can take
+   * them over after a restart.
    */
-  async close(end: 'leave' | 'remove'): Promise<void> {
-    await this.#exchange;
-    const running = [...this.#running];
-    this.#running.clear();
+  async close(mode: 'detach' | 'remove'): Promise<void> {
+    await this.#mutex.idle();
+    const active = [...this.#active];
+    this.#active.clear();
     await Promise.all(
-      running.map(([key, { registration }]) =>
-        end === 'leave'
-          ? registration.leave(RENEWAL_MS)
-          : this.#remove(key, registration, 'removed, because its service ends with this daemon'),
+      active.map(([key, { registration }]) =>
+        mode === 'detach'
+          ? registration.detach(DETACH_TIMEOUT_MS)
+          : this.#remove(key, registration, 'removed, because its service exits with this daemon'),
       ),
     );
   }
 
   async #remove(key: string, registration: Registration, message: string): Promise<void> {
     const { log } = this.#ports;
-    if ((await registration.remove(REMOVAL_MS)) !== undefined) log.info({ key }, message);
+    if ((await registration.remove(REMOVE_TIMEOUT_MS)) !== undefined) log.info({ key }, message);
     else log.warn({ key }, describeFailedRemoval(registration.state));
   }
 
   async #replace(registers: readonly Register[]): Promise<void> {
     const wanted = new Map(registers.map((register) => [register.key, register]));
     await Promise.all(
-      [...this.#running].map(async ([key, { register, registration }]) => {
+      [...this.#active].map(async ([key, { register, registration }]) => {
         const next = wanted.get(key);
-        if (next !== undefined && isSame(register, next)) return;
-        this.#running.delete(key);
-        if (next !== undefined) await registration.leave(RENEWAL_MS);
+        if (next !== undefined && haveSameSettings(register, next)) return;
+        this.#active.delete(key);
+        if (next !== undefined) await registration.detach(DETACH_TIMEOUT_MS);
         else await this.#remove(key, registration, 'removed, because conf.d no longer registers it');
       }),
     );
     for (const [key, register] of wanted) {
-      if (!this.#running.has(key)) this.#running.set(key, { register, registration: this.#start(register) });
+      if (!this.#active.has(key)) this.#active.set(key, { register, registration: this.#start(register) });
     }
   }
 
@@ -95,9 +98,9 @@ export class RegistrationSet {
   }
 }
 
-/** Whether only the place in conf.d differs, if anything does. */
-function isSame(a: Register, b: Register): boolean {
-  const { name: _a, position: _b, ...one } = a;
-  const { name: _c, position: _d, ...other } = b;
-  return isDeepStrictEqual(one, other);
+/** Compares two tables, ignoring their names and positions in conf.d. */
+function haveSameSettings(a: Register, b: Register): boolean {
+  const { name: _a, position: _b, ...settingsOfA } = a;
+  const { name: _c, position: _d, ...settingsOfB } = b;
+  return isDeepStrictEqual(settingsOfA, settingsOfB);
 }

@@ -1,18 +1,21 @@
+import type { Backoff } from '../../lib/index.js';
 import { backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
+import type { HealthCheck } from './health.js';
 import { watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
-import type { HealthCheck, RegistrationState, RegistrationStore, StoredKey } from './types.js';
+import type { RegistrationState } from './state.js';
+import type { RegistrationStore, StoredKey } from './store.js';
 
-/** What is registered: a key that exists as long as its service is well. */
+/** A key that exists as long as its service is healthy. */
 export interface RegistrationOptions {
   readonly key: string;
   readonly value: string;
   /** Seconds after which the key disappears if this process or its host does. */
   readonly ttl: number;
-  /** Without a check, the service counts as well. */
+  /** Without a check, the service counts as healthy. */
   readonly check: HealthCheck | undefined;
   readonly checkIntervalMs: number;
 }
@@ -22,19 +25,20 @@ export interface RegistrationPorts {
   readonly leases: ProcessLeases;
   readonly clock: Clock;
   readonly random: Random;
-  /** Called when the state has changed, but not when the same fault is only worded differently. */
+  /** Called when the state changes, but not when only the wording of an error does. */
   readonly onChange?: (state: RegistrationState) => void;
 }
 
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 1_000;
-/** How often to look whether a key that belongs to somebody else is free. */
-const TAKEN_MS = 1_000;
+const RETRY_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
+/** Delay after a put that lost against a concurrent write. */
+const CONTENTION_RETRY_MS = 100;
+/** How often to check whether a key with another owner has become free. */
+const CONFLICT_POLL_MS = 1_000;
 
 /**
- * Keeps a key in the store as long as its service is well. The key has a lease, which is renewed after each third of
- * its TTL; the key is read each time, and put again if somebody has deleted it. A lost lease is replaced by a new one.
- * If the store doesn't answer, it is asked again forever, at least once a second.
+ * Keeps a key in the store as long as its service is healthy. The key's lease is renewed after each third of its TTL.
+ * The key is read each time, and put again if it has been deleted. A lost lease is replaced by a new one. Failed
+ * requests are retried forever, at least once a second.
  */
 export class Registration {
   readonly #options: RegistrationOptions;
@@ -42,17 +46,17 @@ export class Registration {
   readonly #checks = new AbortController();
   /** Whether the key should exist. */
   #isWanted: boolean;
-  /** What happens to the key at the end; undefined until then. */
-  #end: 'remove' | 'leave' | undefined;
+  /** What to do with the key on closing; undefined until the registration is closed. */
+  #closeMode: 'remove' | 'detach' | undefined;
   #lease: bigint | undefined;
-  /** Whether the key has been this registration's own at any time. */
-  #hasHeld = false;
-  /** Whether it may have been put, also if the answer to that was lost. */
+  /** Whether this registration has ever owned the key. */
+  #hasOwnedKey = false;
+  /** Whether the key may have been put, even if the response was lost. */
   #mayExist = false;
   /** The revision in which the key was removed; 0 if there was none. */
-  #removedAt = 0;
-  /** What is wrong with the service. */
-  #fault = '';
+  #removalRevision = 0;
+  /** The error of the health check; '' if the service is healthy. */
+  #healthError = '';
   #state: RegistrationState = { status: 'starting', reason: '' };
   #wake = (): void => undefined;
   readonly #done: Promise<void>;
@@ -63,7 +67,7 @@ export class Registration {
     const { check, checkIntervalMs: intervalMs } = options;
     this.#isWanted = check === undefined;
     if (check !== undefined) {
-      const onChange = (fault: string | undefined): void => this.#healthChanged(fault);
+      const onChange = (error: string | undefined): void => this.#healthChanged(error);
       void watchHealth({ check, intervalMs, clock: ports.clock, onChange }, this.#checks.signal);
     }
     this.#done = this.#run();
@@ -74,76 +78,76 @@ export class Registration {
   }
 
   /**
-   * Removes the key. Resolves with the revision in which this happened, or 0 if there was no key; with undefined if the
-   * store doesn't answer within this time, so that the key expires instead.
+   * Removes the key. Resolves with the revision of the removal, or 0 if there was no key. Resolves with undefined if
+   * the store doesn't respond in time; the key then expires with its lease.
    */
-  async remove(withinMs: number): Promise<number | undefined> {
-    return (await this.#finish('remove', withinMs)) ? this.#removedAt : undefined;
+  async remove(timeoutMs: number): Promise<number | undefined> {
+    return (await this.#close('remove', timeoutMs)) ? this.#removalRevision : undefined;
   }
 
   /** Leaves the key of a healthy service in the store for its full TTL, so that a successor can take it over. */
-  async leave(withinMs: number): Promise<void> {
-    await this.#finish(this.#isWanted ? 'leave' : 'remove', withinMs);
+  async detach(timeoutMs: number): Promise<void> {
+    await this.#close(this.#isWanted ? 'detach' : 'remove', timeoutMs);
   }
 
-  async #finish(end: 'remove' | 'leave', withinMs: number): Promise<boolean> {
-    this.#end ??= end;
+  async #close(mode: 'remove' | 'detach', timeoutMs: number): Promise<boolean> {
+    this.#closeMode ??= mode;
     this.#isWanted = false;
     this.#checks.abort();
     this.#wake();
     const isDone = this.#done.then(() => true);
-    if (await withTimeout(this.#ports.clock, withinMs, isDone)) return true;
+    if (await withTimeout(this.#ports.clock, timeoutMs, isDone)) return true;
     // Without a lease there is nothing left to do.
     this.#lease = undefined;
     this.#wake();
     return false;
   }
 
-  #healthChanged(fault = ''): void {
+  #healthChanged(error = ''): void {
     const wasWanted = this.#isWanted;
-    this.#fault = fault;
-    this.#isWanted = fault === '';
+    this.#healthError = error;
+    this.#isWanted = error === '';
     if (this.#isWanted !== wasWanted) this.#wake();
-    else if (this.#lease === undefined) this.#tellFault();
+    else if (this.#lease === undefined) this.#setUnhealthy();
   }
 
   async #run(): Promise<void> {
     const { random, store } = this.#ports;
     for (let failures = 0; ; ) {
       const isWanted = this.#isWanted;
-      let restMs: number;
+      let delayMs: number;
       try {
-        if (this.#end === 'leave') {
+        if (this.#closeMode === 'detach') {
           if (this.#lease !== undefined) await store.renew(this.#lease);
           return;
         }
-        restMs = isWanted ? await this.#keep() : await this.#remove();
+        delayMs = isWanted ? await this.#keepAlive() : await this.#remove();
         failures = 0;
       } catch (error) {
-        if (this.#end === 'leave') return;
+        if (this.#closeMode === 'detach') return;
         const reason = messageOf(error);
-        if (this.#fault !== '' && this.#lease !== undefined && this.#end === undefined)
-          this.#tell({ status: 'removing', reason: `${this.#fault}; ${reason}` });
-        else this.#tell({ status: isSilence(error) ? 'unreachable' : 'rejected', reason });
-        restMs = backoffMs(failures++, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, random);
+        if (this.#healthError !== '' && this.#lease !== undefined && this.#closeMode === undefined)
+          this.#setState({ status: 'removing', reason: `${this.#healthError}; ${reason}` });
+        else this.#setState({ status: isUnreachable(error) ? 'unreachable' : 'rejected', reason });
+        delayMs = backoffMs(failures++, RETRY_BACKOFF, random);
       }
-      if (this.#end !== undefined && this.#lease === undefined) return;
-      if (this.#isWanted === isWanted) await this.#rest(restMs);
+      if (this.#closeMode !== undefined && this.#lease === undefined) return;
+      if (this.#isWanted === isWanted) await this.#sleep(delayMs);
     }
   }
 
-  /** Renews the lease, and puts the key if it isn't there. Returns when to do this again. */
-  async #keep(): Promise<number> {
+  /** Renews the lease, and puts the key if it is missing. Returns the delay until the next renewal. */
+  async #keepAlive(): Promise<number> {
     const { store, clock, leases } = this.#ports;
     const { key, ttl } = this.#options;
     const startMs = clock.monotonicMs();
     if (this.#lease !== undefined && !(await store.renew(this.#lease))) this.#lease = undefined;
     const stored = await store.read(key);
     if (stored === undefined || stored.lease !== this.#lease) {
-      const obstacle = stored && this.#obstacle(stored);
-      if (obstacle !== undefined) {
-        this.#tell({ status: 'conflict', reason: obstacle });
-        return TAKEN_MS;
+      const conflict = stored && this.#findConflict(stored);
+      if (conflict !== undefined) {
+        this.#setState({ status: 'conflict', reason: conflict });
+        return CONFLICT_POLL_MS;
       }
       // The lease comes first, so that the key never exists without one.
       if (this.#lease === undefined) {
@@ -152,10 +156,10 @@ export class Registration {
         this.#lease = lease;
       }
       if (!this.#isWanted) return 0;
-      if (!(await this.#put(this.#lease, stored?.modRevision ?? 0))) return FIRST_RETRY_MS;
+      if (!(await this.#put(this.#lease, stored?.modRevision ?? 0))) return CONTENTION_RETRY_MS;
     }
-    this.#hasHeld = true;
-    this.#tell({ status: 'registered', reason: '' });
+    this.#hasOwnedKey = true;
+    this.#setState({ status: 'registered', reason: '' });
     return Math.max(0, startMs + (ttl * 1_000) / 3 - clock.monotonicMs());
   }
 
@@ -166,7 +170,7 @@ export class Registration {
       this.#mayExist ||= isPut;
       return isPut;
     } catch (error) {
-      this.#mayExist ||= isSilence(error);
+      this.#mayExist ||= isUnreachable(error);
       throw error;
     }
   }
@@ -175,18 +179,18 @@ export class Registration {
     if (this.#lease !== undefined) {
       try {
         const revision = await this.#ports.store.revoke(this.#lease);
-        if (this.#mayExist) this.#removedAt = revision;
+        if (this.#mayExist) this.#removalRevision = revision;
       } catch (error) {
         if (codeOf(error) !== 'not_found') throw error;
       }
       this.#lease = undefined;
     }
-    if (this.#fault !== '') this.#tellFault();
+    if (this.#healthError !== '') this.#setUnhealthy();
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Says why the stored key must not be replaced; undefined if it may be. */
-  #obstacle({ value, lease }: StoredKey): string | undefined {
+  /** Returns why the stored key must not be replaced, or undefined if it may be. */
+  #findConflict({ value, lease }: StoredKey): string | undefined {
     const isSame = value.equals(bytesOf(this.#options.value));
     const text = JSON.stringify(wellFormed(byteText(value)));
     if (lease === 0n) {
@@ -194,26 +198,28 @@ export class Registration {
       return `the key has the value ${text} without a lease, so it doesn't belong to a registration: delete it to register this service`;
     }
     const holder = this.#ports.leases.holder(lease);
-    // The same address is the same service, whose previous registration may have been on a host that crashed. But two
-    // registrations that run at the same time must not take the key from each other forever: the later one keeps it.
-    if (holder === undefined || (isSame && !this.#hasHeld)) return undefined;
+    // An equal value means the same service, whose previous registration may have been on a host that crashed. But two
+    // live registrations must not take the key from each other forever, so the later one keeps it.
+    if (holder === undefined || (isSame && !this.#hasOwnedKey)) return undefined;
     return `the key is registered by ${holder}, with the value ${text}`;
   }
 
-  #tellFault(): void {
-    this.#tell({ status: this.#hasHeld ? 'unhealthy' : 'starting', reason: this.#fault });
+  #setUnhealthy(): void {
+    this.#setState({ status: this.#hasOwnedKey ? 'unhealthy' : 'starting', reason: this.#healthError });
   }
 
-  #tell(state: RegistrationState): void {
+  #setState(state: RegistrationState): void {
     const { status, reason } = this.#state;
     this.#state = state;
-    // A fault may be worded differently each time, but another answer of the store is news.
-    const isNews = reason === '' || state.status === 'conflict' || state.status === 'rejected';
-    if (state.status !== status || (isNews && state.reason !== reason)) this.#ports.onChange?.(state);
+    // Errors of checks and connections may be worded differently each time, but a different response of the store
+    // matters.
+    const isReasonSignificant = reason === '' || state.status === 'conflict' || state.status === 'rejected';
+    if (state.status !== status || (isReasonSignificant && state.reason !== reason))
+      this.#ports.onChange?.(state);
   }
 
   /** Ends early if {@link #wake} is called. */
-  #rest(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = ms === Number.POSITIVE_INFINITY ? undefined : this.#ports.clock.schedule(ms, resolve);
       this.#wake = () => {
@@ -224,7 +230,7 @@ export class Registration {
   }
 }
 
-/** Whether nobody has answered, as opposed to an answer such as "permission denied". */
-function isSilence(error: unknown): boolean {
+/** Whether the request got no response, as opposed to an error such as "permission denied". */
+function isUnreachable(error: unknown): boolean {
   return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
 }

@@ -1,19 +1,41 @@
 import { printableLine } from '../../lib/text/index.js';
-import type { RegistrationState } from './types.js';
+
+type RegistrationStatus =
+  /** The service hasn't passed its check yet. */
+  | 'starting'
+  | 'registered'
+  /** The check has failed, so the key is removed. */
+  | 'unhealthy'
+  /** The check has failed, but the store hasn't removed the key yet. */
+  | 'removing'
+  /** The key belongs to another registration or client. */
+  | 'conflict'
+  /** The store doesn't respond; the request is retried. */
+  | 'unreachable'
+  /** The store has rejected the request, which is retried. */
+  | 'rejected';
+
+export interface RegistrationState {
+  readonly status: RegistrationStatus;
+  /** Why the key isn't registered; empty if it is. */
+  readonly reason: string;
+}
 
 /** Describes the state of a registration for operators. */
 export function describeRegistration(state: RegistrationState): string {
-  return printableLine(textOf(state));
+  return printableLine(statusText(state));
 }
 
-/** Why a registration that has ended couldn't remove its key. */
+/** Explains why a registration couldn't remove its key when it was closed. */
 export function describeFailedRemoval({ status, reason }: RegistrationState): string {
   return status === 'rejected'
-    ? printableLine(`the store refuses to remove the key, which remains until its lease expires: ${reason}`)
-    : "the store doesn't answer, so the key remains until its lease expires";
+    ? printableLine(
+        `the store rejects the removal of the key, which remains until its lease expires: ${reason}`,
+      )
+    : "the store doesn't respond, so the key remains until its lease expires";
 }
 
-function textOf({ status, reason }: RegistrationState): string {
+function statusText({ status, reason }: RegistrationState): string {
   switch (status) {
     case 'registered':
       return 'registered';
@@ -26,8 +48,8 @@ function textOf({ status, reason }: RegistrationState): string {
     case 'conflict':
       return `not registered: ${reason}`;
     case 'unreachable':
-      return `the store doesn't answer, trying again: ${reason}`;
+      return `the store doesn't respond, retrying: ${reason}`;
     case 'rejected':
-      return `the store refuses the registration, trying again: ${reason}`;
+      return `the store rejects the registration, retrying: ${reason}`;
   }
 }

@@ -10,19 +10,45 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { RegistrationStore } from './types.js';
 
-/** The calls of etcd's API that a registration needs. Both a client and this process's own member have them. */
+/** A key's value and metadata in the store. */
+export interface StoredKey {
+  readonly value: Buffer;
+  /** 0 if the key has no lease. */
+  readonly lease: bigint;
+  readonly modRevision: number;
+}
+
+/** The store operations that a registration needs. Each call rejects if the store can't be reached in time. */
+export interface RegistrationStore {
+  read(key: string): Promise<StoredKey | undefined>;
+  /** Creates a lease. Fails with `failed_precondition` if it exists already. */
+  grant(lease: bigint, ttl: number): Promise<void>;
+  /** Returns false if there is no such lease. */
+  renew(lease: bigint): Promise<boolean>;
+  /**
+   * Revokes a lease, which deletes its keys, and returns the revision. Fails with `not_found` if there is no such
+   * lease.
+   */
+  revoke(lease: bigint): Promise<number>;
+  /**
+   * Compare-and-swap: puts the key if it still has the given `modRevision`, where 0 means that it must not exist.
+   * Returns false if it has changed. `lease` is 0 for no lease. Fails with `not_found` if there is no such lease.
+   */
+  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean>;
+}
+
+/** The subset of etcd's KV and Lease APIs that both a client and this process's own member implement. */
 export interface KeysAndLeases {
   range(request: RangeRequest): Promise<RangeResponse>;
   txn(request: TxnRequest): Promise<TxnResponse>;
   leaseGrant(request: { readonly ID: bigint; readonly TTL: number }): Promise<unknown>;
   leaseRevoke(request: { readonly ID: bigint }): Promise<{ readonly header: ResponseHeader | undefined }>;
-  /** Returns 0 if there is no such lease. */
+  /** Renews a lease. Returns a positive number, or 0 if there is no such lease. */
   leaseKeepAlive(id: bigint): Promise<number>;
 }
 
-/** A store with etcd's API. */
+/** Implements a {@link RegistrationStore} with etcd's API. */
 export function registrationStore(api: KeysAndLeases): RegistrationStore {
   return {
     async read(key) {
@@ -58,7 +84,7 @@ export function registrationStore(api: KeysAndLeases): RegistrationStore {
   };
 }
 
-/** A remote cluster. */
+/** Adapts the client of a remote cluster. */
 export function remoteKeys(client: Client): KeysAndLeases {
   return {
     range: (request) => client.range(request),

@@ -1,47 +1,42 @@
+import * as v from 'valibot';
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
 
-/** The state of a rollout, which all hosts share. */
-export interface RolloutRecord {
-  /** The revision of the newest change that is rolled out. A newer one replaces it. */
-  readonly revision: number;
+const CoercedString = v.pipe(v.unknown(), v.transform(String));
+
+// Records are written by other hosts, so they are untrusted.
+const RolloutRecordSchema = v.object({
+  /** The revision of the change that is being rolled out. A newer change supersedes it. */
+  revision: v.number(),
   /**
-   * `halted`: a host refused the change, so the others keep their files. `paused`: an operator wants no host to begin.
-   * `open`: no host has to wait for its turn with this revision.
+   * - `halted`: the change failed on a host, so the others keep their files.
+   * - `paused`: an operator has stopped hosts from starting the change.
+   * - `open`: hosts need no slot for this revision.
    */
-  readonly state: 'running' | 'halted' | 'paused' | 'open';
-  /** Why it is halted. */
-  readonly reason: string;
-  /** The host that refused the change, and may try again; empty if an operator has halted the rollout. */
-  readonly failed: string;
-  /** The hosts that have their turn. A host whose turn key is gone has lost it. */
-  readonly holders: readonly string[];
-  /** Number of turns so far, which tells the record from earlier ones. */
-  readonly turns: number;
-}
+  state: v.picklist(['running', 'halted', 'paused', 'open']),
+  /** Why the rollout is halted. */
+  reason: v.string(),
+  /** The host on which the change failed, which may retry it; empty if an operator has halted the rollout. */
+  failed: v.optional(CoercedString, ''),
+  /** The hosts that hold a slot. A host whose slot key has expired no longer counts. */
+  holders: v.pipe(v.array(CoercedString), v.readonly()),
+  /** Number of slots granted so far, which distinguishes this record from earlier ones that are otherwise equal. */
+  turns: v.optional(v.pipe(v.unknown(), v.transform(Number)), 0),
+});
+/** The state of a rollout, which all hosts share under `rollouts/NAME`. */
+export type RolloutRecord = Readonly<v.InferOutput<typeof RolloutRecordSchema>>;
 
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;
-const TURNS = `${RESERVED_DIRECTORY}turns/`;
+const SLOTS_PREFIX = `${RESERVED_DIRECTORY}turns/`;
 
-/** The key with the lease that limits the time of a host's turn. */
+/** The key that exists while a host holds a slot. Its lease limits how long that can be. */
 export function slotKey(rollout: string, host: string): string {
-  return `${TURNS}${rollout}/${host}`;
+  return `${SLOTS_PREFIX}${rollout}/${host}`;
 }
 
+/** Returns undefined if the text isn't a valid record. */
 export function parseRollout(text: string): RolloutRecord | undefined {
   try {
-    const record = JSON.parse(text) as Partial<RolloutRecord>;
-    const { revision, state, reason, failed = '', holders, turns = 0 } = record;
-    if (typeof revision !== 'number' || typeof reason !== 'string' || !Array.isArray(holders))
-      return undefined;
-    if (state !== 'running' && state !== 'halted' && state !== 'paused' && state !== 'open') return undefined;
-    return {
-      revision,
-      state,
-      reason,
-      failed: String(failed),
-      holders: holders.map(String),
-      turns: Number(turns),
-    };
+    return v.parse(RolloutRecordSchema, JSON.parse(text), { abortEarly: true });
   } catch {
     return undefined;
   }
@@ -51,7 +46,10 @@ export interface Rollout extends RolloutRecord {
   readonly name: string;
 }
 
-/** Finds the rollouts in the values of the keys below the reserved directory, each with the hosts that change now. */
+/**
+ * Parses the rollouts from the keys and values below the reserved directory. Holders whose slots have expired are
+ * omitted.
+ */
 export function parseRollouts(values: ReadonlyMap<string, string>): readonly Rollout[] {
   return [...values].flatMap(([key, value]) => {
     const record = key.startsWith(ROLLOUTS_PREFIX) ? parseRollout(value) : undefined;
@@ -61,8 +59,8 @@ export function parseRollouts(values: ReadonlyMap<string, string>): readonly Rol
   });
 }
 
-/** What an operator can do with a rollout. */
-export const ROLLOUT_ACTIONS = {
+/** The actions of an operator, and how each changes the record. */
+const ROLLOUT_ACTIONS = {
   pause: { state: 'paused', reason: '' },
   resume: { state: 'running', reason: '' },
   abort: { state: 'halted', reason: 'an operator has aborted it' },
@@ -71,23 +69,23 @@ export const ROLLOUT_ACTIONS = {
 
 export type RolloutAction = keyof typeof ROLLOUT_ACTIONS;
 
-/** The part of a store that changes of a rollout need; a RegisterStore has it. */
+/** The subset of `RegistrationStore` that is needed to update a rollout. */
 export interface RolloutStore {
   read(key: string): Promise<{ readonly value: Buffer | string; readonly modRevision: number } | undefined>;
   /** Returns false if the key has another `modRevision`; 0 means that it must not exist. */
   put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean>;
 }
 
-/** Resolves with the record afterwards; undefined if there is no such rollout. */
+/** Applies an operator's action. Resolves with the new record, or undefined if there is no such rollout. */
 export function controlRollout(
   store: RolloutStore,
   name: string,
-  order: RolloutAction,
+  action: RolloutAction,
 ): Promise<RolloutRecord | undefined> {
   return updateRollout(
     store,
     name,
-    (record) => record && { ...record, failed: '', ...ROLLOUT_ACTIONS[order] },
+    (record) => record && { ...record, failed: '', ...ROLLOUT_ACTIONS[action] },
   );
 }
 
@@ -95,8 +93,8 @@ const NO_LEASE = 0n;
 const MAX_ATTEMPTS = 20;
 
 /**
- * Changes a rollout. `change` returns the new record, or undefined to leave it as it is; it is called again if another
- * host was faster. Resolves with the record that is in the store afterwards.
+ * Updates a rollout by compare-and-swap. `change` returns the new record, or undefined to leave it unchanged; it is
+ * called again after a concurrent write. Resolves with the resulting record, and rejects after MAX_ATTEMPTS conflicts.
  */
 export async function updateRollout(
   store: RolloutStore,
@@ -111,5 +109,5 @@ export async function updateRollout(
     if (next === undefined) return record;
     if (await store.put(key, JSON.stringify(next), NO_LEASE, stored?.modRevision ?? 0)) return next;
   }
-  throw new Error(`${key} changes all the time`);
+  throw new Error(`${key} keeps being changed concurrently`);
 }

@@ -1,12 +1,13 @@
+import type { Backoff } from '../../lib/index.js';
 import { backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
-import { ALIVE_PREFIX, NEEDED_PERMISSION } from '../keys.js';
+import { ALIVE_PREFIX, PERMISSION_HINT } from '../keys.js';
 import type { ProcessLeases } from '../registration/process-leases.js';
 import { type RolloutRecord, slotKey, updateRollout } from './record.js';
 import type { SlotStore } from './slot-store.js';
-import { Waiting } from './slot-watcher.js';
+import { SlotWatcher } from './slot-watcher.js';
 
 export interface SlotPorts {
   readonly store: SlotStore;
@@ -16,101 +17,109 @@ export interface SlotPorts {
 }
 
 const RETRY_MS = 1_000;
-/** How often to ask although the rollout is watched: the watch may be broken, or a host may have died in its turn. */
-const WATCHED_MS = 15_000;
-const MAX_RETRY_MS = 10_000;
-const MAX_REASON = 1_000;
-const STOP_MS = 1_000;
+/**
+ * Retry interval while the rollout is watched. The watch may be broken, or a host may have died while holding a slot.
+ */
+const WATCHED_RETRY_MS = 15_000;
+const RELEASE_BACKOFF: Backoff = { initialMs: RETRY_MS, maxMs: 10_000 };
+const MAX_REASON_LENGTH = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
-/** A turn of a host. */
-interface Turn {
-  /** The host's name when it began. */
+/** A slot that a host holds. */
+interface Slot {
+  /** The host's name when the slot was granted. */
   readonly host: string;
   readonly lease: bigint;
-  /** The revision of the rollout that it belongs to. */
+  /** The revision of the rollout that the slot belongs to. */
   readonly revision: number;
 }
 
 /**
- * Lets hosts change one after another, all to the keys of one revision, and none any more after the first failure.
+ * Coordinates rollouts through the store: at most `parallel` hosts change at a time, all to the keys of one revision,
+ * and no further host starts after the first failure.
  *
- * A turn has a lease that outlives it, and isn't renewed: a host that is cut off from the store can't change its files
- * at a time when it is somebody else's turn. If a host dies, the others wait until the lease expires.
+ * A slot's lease is longer than the change can take, and isn't renewed. So a host that is partitioned from the store
+ * can't change its files after its slot has passed to another host. If a host dies, the others wait for its lease to
+ * expire.
  */
 export class SlotCoordinator implements RolloutSlots {
   readonly #name: () => string;
   readonly #ports: SlotPorts;
-  readonly #waiting: Waiting;
+  readonly #watcher: SlotWatcher;
   /** By rollout. */
-  readonly #turns = new Map<string, Turn>();
-  /** Turns whose end isn't in the store yet, by rollout. */
-  readonly #ending = new Map<string, Promise<void>>();
+  readonly #slots = new Map<string, Slot>();
+  /** Releases that aren't yet recorded in the store, by rollout. */
+  readonly #releasing = new Map<string, Promise<void>>();
   readonly #closing = new AbortController();
 
-  /** `name`: this host's name, which may change when another host turns out to have the same. */
+  /** `name` returns this host's name, which changes after a name collision. */
   constructor(name: () => string, ports: SlotPorts) {
     this.#name = name;
     this.#ports = ports;
-    this.#waiting = new Waiting(ports);
+    this.#watcher = new SlotWatcher(ports);
   }
 
   onAvailable(listener: (rollout: string) => void): void {
-    this.#waiting.onAvailable = listener;
+    this.#watcher.onAvailable = listener;
   }
 
-  /** Waits a moment for the ends of turns that are being recorded, so that the next host needn't wait for the lease. */
+  /** Waits briefly for pending releases, so that the next host doesn't have to wait for a lease to expire. */
   async close(): Promise<void> {
-    this.#waiting.close();
+    this.#watcher.close();
     this.#closing.abort();
-    await withTimeout(this.#ports.clock, STOP_MS, Promise.all(this.#ending.values()));
+    await withTimeout(this.#ports.clock, CLOSE_TIMEOUT_MS, Promise.all(this.#releasing.values()));
   }
 
   async acquire(request: SlotRequest): Promise<SlotDecision> {
-    this.#waiting.end(request.rollout);
+    this.#watcher.endWait(request.rollout);
     try {
-      return await this.#ask(request);
+      return await this.#acquire(request);
     } catch (error) {
-      const remedy = codeOf(error) === 'permission_denied' ? `; ${NEEDED_PERMISSION}` : '';
-      return this.#retry(
-        `the store doesn't say whether it is this host's turn: ${messageOf(error)}${remedy}`,
-      );
+      const hint = codeOf(error) === 'permission_denied' ? `; ${PERMISSION_HINT}` : '';
+      return this.#retry(`can't request a rollout slot from the store: ${messageOf(error)}${hint}`);
     }
   }
 
-  async #ask(request: SlotRequest): Promise<SlotDecision> {
+  async #acquire(request: SlotRequest): Promise<SlotDecision> {
     const { rollout, revision, parallel } = request;
     const { store } = this.#ports;
     const host = this.#name();
-    const isWatched = this.#waiting.open();
-    // Recorded later, that end would be taken for the end of the new turn.
-    if (this.#ending.has(rollout)) return this.#retry("the end of this host's last turn isn't recorded yet");
+    const isWatched = this.#watcher.open();
+    // If the pending release were recorded later, it would release the new slot.
+    if (this.#releasing.has(rollout))
+      return this.#retry("the release of this host's last rollout slot isn't recorded yet");
     const record = await updateRollout(store, rollout, (before) =>
-      before !== undefined && revision <= before.revision ? undefined : replaced(before, newestOf(request)),
+      before !== undefined && revision <= before.revision
+        ? undefined
+        : supersede(before, rolloutRevision(request)),
     );
     if (record === undefined) return this.#retry('the rollout was deleted');
     const wait = (status: 'pending' | 'blocked', reason: string): SlotDecision => {
-      this.#waiting.begin(rollout, parallel, record.state);
-      return { status, reason, retryMs: this.#upToTwice(isWatched ? WATCHED_MS : RETRY_MS) };
+      this.#watcher.beginWait(rollout, parallel, record.state);
+      return { status, reason, retryMs: this.#withJitter(isWatched ? WATCHED_RETRY_MS : RETRY_MS) };
     };
-    const release = `\`confetctl rollout resume ${rollout}\` continues it`;
-    // The host that has failed asks again only with other files, or if their failure may have been temporary.
-    if (record.state === 'halted' && (record.failed !== host || (await this.#hasNamesake(host)))) {
-      // Without the output of the host's service: it changes with each attempt, and all hosts would report it again.
-      const why = record.failed === '' ? `: ${record.reason}` : ` at ${record.failed}`;
-      return wait('blocked', `the rollout was halted${why}; ${release}`);
+    const resumeHint = `\`confetctl rollout resume ${rollout}\` continues it`;
+    // The failed host may retry: it only does so with different files, or if the failure may have been transient.
+    if (record.state === 'halted' && (record.failed !== host || (await this.#hasNameCollision(host)))) {
+      // Omits the failed service's output: it changes with each attempt, and would make every host write a new report.
+      const cause = record.failed === '' ? `: ${record.reason}` : ` at ${record.failed}`;
+      return wait('blocked', `the rollout was halted${cause}; ${resumeHint}`);
     }
-    if (record.state === 'paused') return wait('blocked', `the rollout is paused; ${release}`);
+    if (record.state === 'paused') return wait('blocked', `the rollout is paused; ${resumeHint}`);
     if (record.state === 'open') return { status: 'granted', revision: 0 };
-    const holders = await this.#othersOf(host, rollout, record.holders);
+    const holders = await this.#otherSlots(host, rollout, record.holders);
     const others = holders.map((other) => other.host);
-    // Two changes never mix: the next one begins when all turns of the previous one have ended.
+    // Two changes never overlap: the next one starts when all slots of the previous one have been released.
     if (others.length >= parallel || holders.some(({ revision: earlier }) => earlier !== record.revision))
-      return wait('pending', notYet(rollout));
-    return (await this.#obstacle(request, record)) ?? (await this.#take(request, record, host, others));
+      return wait('pending', waitingReason(rollout));
+    return (await this.#checkKeys(request, record)) ?? (await this.#claim(request, record, host, others));
   }
 
-  /** Why files that were made from the host's newest keys aren't those of the rollout; undefined if they are. */
-  async #obstacle(
+  /**
+   * Returns undefined if the host's files were rendered from the keys of the rollout's revision, and otherwise a
+   * decision to retry. A host whose keys are newer supersedes the rollout.
+   */
+  async #checkKeys(
     { rollout, observedRevision, watchedSince, subtrees, keyCount, hasKeyChange }: SlotRequest,
     record: RolloutRecord,
   ): Promise<SlotDecision | undefined> {
@@ -129,18 +138,18 @@ export class SlotCoordinator implements RolloutSlots {
     if (isBehind) return this.#retry('a newer change is on its way');
     const halted = {
       state: 'halted',
-      reason: `its revision ${revision} was compacted before ${this.#name()} had changed, so it can only go on with the newest keys`,
+      reason: `its revision ${revision} was compacted before ${this.#name()} had changed, so it can only continue with the newest keys`,
     } as const;
-    await updateRollout(store, rollout, (now) =>
-      isSame(now, record)
-        ? { ...replaced(record, observedRevision), ...(isCompacted && hasKeyChange ? halted : {}) }
+    await updateRollout(store, rollout, (current) =>
+      isSameRecord(current, record)
+        ? { ...supersede(record, observedRevision), ...(isCompacted && hasKeyChange ? halted : {}) }
         : undefined,
     );
     return this.#retry('a rollout of the newest keys replaces this one');
   }
 
-  /** Takes this host's turn, unless another host is faster. */
-  async #take(
+  /** Claims a slot, unless another host is faster. */
+  async #claim(
     { rollout, limitMs }: SlotRequest,
     record: RolloutRecord,
     host: string,
@@ -148,25 +157,25 @@ export class SlotCoordinator implements RolloutSlots {
   ): Promise<SlotDecision> {
     const { store, leases } = this.#ports;
     const key = slotKey(rollout, host);
-    const mine = await store.read(key);
-    if (mine !== undefined && leases.holder(mine.lease) !== undefined)
+    const stored = await store.read(key);
+    if (stored !== undefined && leases.holder(stored.lease) !== undefined)
       return this.#retry(
-        `waits for the turn of another host named ${host}, or of this one before it was restarted`,
+        `waits for the rollout slot of another host named ${host}, or of this one before it was restarted`,
       );
     const { revision } = record;
     const lease = leases.next();
     await store.grant(lease, Math.ceil(limitMs / 1_000));
     try {
-      if (!(await store.put(key, String(revision), lease, mine?.modRevision ?? 0)))
+      if (!(await store.put(key, String(revision), lease, stored?.modRevision ?? 0)))
         throw new Error(`another host is named ${host} too`);
-      let isMine = false;
-      await updateRollout(store, rollout, (now) => {
-        // Whoever was faster may have taken the turn, or replaced the rollout.
-        isMine = isSame(now, record);
-        return isMine ? { ...record, holders: [...others, host], turns: record.turns + 1 } : undefined;
+      let isClaimed = false;
+      await updateRollout(store, rollout, (current) => {
+        // Another host may have claimed the slot, or superseded the rollout.
+        isClaimed = isSameRecord(current, record);
+        return isClaimed ? { ...record, holders: [...others, host], turns: record.turns + 1 } : undefined;
       });
-      if (isMine) {
-        this.#turns.set(rollout, { host, lease, revision });
+      if (isClaimed) {
+        this.#slots.set(rollout, { host, lease, revision });
         return { status: 'granted', revision };
       }
     } catch (error) {
@@ -174,52 +183,52 @@ export class SlotCoordinator implements RolloutSlots {
       throw error;
     }
     await store.revoke(lease);
-    return this.#retry(notYet(rollout));
+    return this.#retry(waitingReason(rollout));
   }
 
   /**
-   * If the change has failed, the rollout is halted before the next host can have its turn. Retried until it succeeds.
-   * The turn may be one that confetd was granted before it was started again.
+   * Retries until the release is recorded. After a failure, the same write halts the rollout, so that no other host
+   * gets the slot. The slot may have been granted before confetd was restarted.
    */
   async release(rollout: string, failure: string | undefined): Promise<void> {
-    if (this.#ending.has(rollout)) return;
-    const ending = this.#end(rollout, failure);
-    this.#ending.set(rollout, ending);
-    await ending;
-    this.#ending.delete(rollout);
+    if (this.#releasing.has(rollout)) return;
+    const releasing = this.#release(rollout, failure);
+    this.#releasing.set(rollout, releasing);
+    await releasing;
+    this.#releasing.delete(rollout);
   }
 
-  async #end(rollout: string, failure: string | undefined): Promise<void> {
+  async #release(rollout: string, failure: string | undefined): Promise<void> {
     const { store, clock, random } = this.#ports;
-    const granted = this.#turns.get(rollout);
-    this.#turns.delete(rollout);
+    const granted = this.#slots.get(rollout);
+    this.#slots.delete(rollout);
     for (let failures = 0; !this.#closing.signal.aborted; failures++) {
       try {
-        const turn = granted ?? (await this.#earlierTurn(rollout));
-        if (turn === undefined) return;
-        await updateRollout(store, rollout, (record) => record && this.#ended(record, turn, failure));
-        await store.revoke(turn.lease).catch(() => undefined);
+        const slot = granted ?? (await this.#slotFromPreviousRun(rollout));
+        if (slot === undefined) return;
+        await updateRollout(
+          store,
+          rollout,
+          (record) => record && this.#recordAfterRelease(record, slot, failure),
+        );
+        await store.revoke(slot.lease).catch(() => undefined);
         return;
       } catch {
-        await sleep(
-          clock,
-          backoffMs(failures, { initialMs: RETRY_MS, maxMs: MAX_RETRY_MS }, random),
-          this.#closing.signal,
-        );
+        await sleep(clock, backoffMs(failures, RELEASE_BACKOFF, random), this.#closing.signal);
       }
     }
   }
 
-  /** The record after a turn; undefined if it remains the same. */
-  #ended(
+  /** Returns undefined if the record doesn't change. */
+  #recordAfterRelease(
     record: RolloutRecord,
-    { host, revision }: Turn,
+    { host, revision }: Slot,
     failure: string | undefined,
   ): RolloutRecord | undefined {
     const next = { ...record, holders: record.holders.filter((holder) => holder !== host) };
     const isCurrent = record.revision === revision;
     if (isCurrent && failure !== undefined && failure !== '') {
-      const reason = `${host}: ${failure}`.slice(0, MAX_REASON);
+      const reason = `${host}: ${failure}`.slice(0, MAX_REASON_LENGTH);
       return { ...next, state: record.state === 'paused' ? 'paused' : 'halted', reason, failed: host };
     }
     if (isCurrent && failure === '' && record.state === 'halted' && record.failed === host)
@@ -227,61 +236,64 @@ export class SlotCoordinator implements RolloutSlots {
     return next.holders.length === record.holders.length ? undefined : next;
   }
 
-  /** A turn from before confetd was started. Fails as long as it may be that of another host. */
-  async #earlierTurn(rollout: string): Promise<Turn | undefined> {
+  /**
+   * Finds a slot from before confetd was restarted. Rejects as long as it could belong to another host of the same
+   * name.
+   */
+  async #slotFromPreviousRun(rollout: string): Promise<Slot | undefined> {
     const host = this.#name();
-    const turn = await this.#turnOf(host, rollout);
-    if (turn !== undefined && (await this.#hasNamesake(host)))
+    const slot = await this.#readSlot(host, rollout);
+    if (slot !== undefined && (await this.#hasNameCollision(host)))
       throw new Error(`another host is named ${host} too`);
-    return turn;
+    return slot;
   }
 
-  async #turnOf(host: string, rollout: string): Promise<Turn | undefined> {
+  async #readSlot(host: string, rollout: string): Promise<Slot | undefined> {
     const key = await this.#ports.store.read(slotKey(rollout, host));
     return key && { host, lease: key.lease, revision: Number(key.value.toString()) };
   }
 
-  /** Whether another host reports under this name. Until it is known which one has it, none of them acts for both. */
-  async #hasNamesake(host: string): Promise<boolean> {
+  /** Whether another host reports under this name. Until one of them is renamed, neither may act for the other. */
+  async #hasNameCollision(host: string): Promise<boolean> {
     const { store, leases } = this.#ports;
     const alive = await store.read(ALIVE_PREFIX + host);
     return alive !== undefined && leases.holder(alive.lease) !== undefined;
   }
 
-  /** The other hosts that have their turn now, and with which revision. */
-  async #othersOf(own: string, rollout: string, holders: readonly string[]): Promise<readonly Turn[]> {
-    const others = holders.filter((host) => host !== own);
-    const turns = await Promise.all(others.map((host) => this.#turnOf(host, rollout)));
-    return turns.filter((turn) => turn !== undefined);
+  /** The slots of other hosts that haven't expired. */
+  async #otherSlots(self: string, rollout: string, holders: readonly string[]): Promise<readonly Slot[]> {
+    const others = holders.filter((host) => host !== self);
+    const slots = await Promise.all(others.map((host) => this.#readSlot(host, rollout)));
+    return slots.filter((slot) => slot !== undefined);
   }
 
-  /** The host has to ask again soon, because nobody tells it when this has changed. */
+  /** A decision with a short retry delay, for conditions whose end the watch doesn't show. */
   #retry(reason: string): SlotDecision {
-    return { status: 'pending', reason, retryMs: this.#upToTwice(RETRY_MS) };
+    return { status: 'pending', reason, retryMs: this.#withJitter(RETRY_MS) };
   }
 
-  /** Random, so that many waiting hosts don't ask at the same time. */
-  #upToTwice(ms: number): number {
+  /** Returns between one and two times `ms`, so that waiting hosts don't retry at the same time. */
+  #withJitter(ms: number): number {
     return ms * (1 + this.#ports.random.float());
   }
 }
 
-/** Without the hosts that are changing: all others would report again after each turn. */
-function notYet(rollout: string): string {
-  return `waits for its turn in the rollout of ${rollout}`;
+/** Doesn't name the current holders, which would make every waiting host write a new report after each slot. */
+function waitingReason(rollout: string): string {
+  return `waits for a slot in the rollout of ${rollout}`;
 }
 
 /** The revision of a new rollout: that of the newest change, unless a later one may have been missed. */
-function newestOf({ revision, watchedSince, observedRevision }: SlotRequest): number {
+function rolloutRevision({ revision, watchedSince, observedRevision }: SlotRequest): number {
   return watchedSince <= revision ? revision : observedRevision;
 }
 
-function isSame(now: RolloutRecord | undefined, before: RolloutRecord): boolean {
-  return JSON.stringify(now) === JSON.stringify(before);
+function isSameRecord(current: RolloutRecord | undefined, before: RolloutRecord): boolean {
+  return JSON.stringify(current) === JSON.stringify(before);
 }
 
-/** A newer change replaces a rollout, also one that was halted. A pause remains until it is ended. */
-function replaced(before: RolloutRecord | undefined, revision: number): RolloutRecord {
+/** A newer change supersedes a rollout, even a halted one. A pause lasts until it is resumed. */
+function supersede(before: RolloutRecord | undefined, revision: number): RolloutRecord {
   const state = before?.state === 'paused' ? 'paused' : 'running';
   return {
     revision,

@@ -2,70 +2,72 @@ import type { Clock, Random, Timer } from '../../lib/io/index.js';
 import { parseRollout, ROLLOUTS_PREFIX, type RolloutRecord } from './record.js';
 import type { SlotStore } from './slot-store.js';
 
-export interface WaitingPorts {
+interface SlotWatcherPorts {
   readonly store: Pick<SlotStore, 'watch'>;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** Hosts that wait for the same turn ask for it within this time, and most of them see that another one was faster. */
-const SPREAD_MS = 500;
+/** Hosts that wait for the same slot spread their requests over this time, so that most of them see that it is gone. */
+const JITTER_MS = 500;
 
 interface Wait {
   readonly parallel: number;
-  /** The state in which the host was told to wait. */
+  /** The state of the rollout when the wait began. */
   readonly state: RolloutRecord['state'];
   timer: Timer | undefined;
-  /** Whether asking again may give another answer. */
-  isWorthwhile: boolean;
+  /** Whether another request might get a different decision. */
+  mayBeAvailable: boolean;
 }
 
-/** The rollouts in which this host waits for its turn. Watches them all, with a single watch. */
-export class Waiting {
-  readonly #ports: WaitingPorts;
+/**
+ * Detects when a slot may have become available in a rollout that this host waits for. One watch covers all rollouts.
+ */
+export class SlotWatcher {
+  readonly #ports: SlotWatcherPorts;
   readonly #waits = new Map<string, Wait>();
-  #watching: { close(): void } | undefined;
-  /** Called when asking again may give another answer. */
+  #watch: { close(): void } | undefined;
+  /** Called when another request might get a different decision. */
   onAvailable: (rollout: string) => void = () => {};
 
-  constructor(ports: WaitingPorts) {
+  constructor(ports: SlotWatcherPorts) {
     this.#ports = ports;
   }
 
-  /** Begins to watch the rollouts. Returns false if they weren't watched before, so that a change may be missed. */
+  /** Starts the watch if necessary. Returns false if it has only just started, so that a change may still be missed. */
   open(): boolean {
-    if (this.#watching !== undefined) return true;
-    this.#watching = this.#ports.store.watch(ROLLOUTS_PREFIX, (key, value) =>
-      this.#changed(key.slice(ROLLOUTS_PREFIX.length), parseRollout(value)),
+    if (this.#watch !== undefined) return true;
+    this.#watch = this.#ports.store.watch(ROLLOUTS_PREFIX, (key, value) =>
+      this.#onRecord(key.slice(ROLLOUTS_PREFIX.length), parseRollout(value)),
     );
     return false;
   }
 
-  begin(rollout: string, parallel: number, state: RolloutRecord['state']): void {
-    this.end(rollout);
-    this.#waits.set(rollout, { parallel, state, timer: undefined, isWorthwhile: false });
+  beginWait(rollout: string, parallel: number, state: RolloutRecord['state']): void {
+    this.endWait(rollout);
+    this.#waits.set(rollout, { parallel, state, timer: undefined, mayBeAvailable: false });
   }
 
-  end(rollout: string): void {
+  endWait(rollout: string): void {
     this.#waits.get(rollout)?.timer?.cancel();
     this.#waits.delete(rollout);
   }
 
   close(): void {
-    this.#watching?.close();
-    for (const rollout of [...this.#waits.keys()]) this.end(rollout);
+    this.#watch?.close();
+    for (const rollout of [...this.#waits.keys()]) this.endWait(rollout);
   }
 
-  #changed(rollout: string, record: RolloutRecord | undefined): void {
+  #onRecord(rollout: string, record: RolloutRecord | undefined): void {
     const wait = this.#waits.get(rollout);
     if (wait === undefined || record === undefined) return;
     const { state, holders } = record;
-    wait.isWorthwhile = state !== wait.state || (state === 'running' && holders.length < wait.parallel);
-    if (!wait.isWorthwhile || wait.timer !== undefined) return;
-    wait.timer = this.#ports.clock.schedule(this.#ports.random.float() * SPREAD_MS, () => {
+    wait.mayBeAvailable = state !== wait.state || (state === 'running' && holders.length < wait.parallel);
+    if (!wait.mayBeAvailable || wait.timer !== undefined) return;
+    wait.timer = this.#ports.clock.schedule(this.#ports.random.float() * JITTER_MS, () => {
       wait.timer = undefined;
-      if (!wait.isWorthwhile) return;
-      this.end(rollout);
+      if (!wait.mayBeAvailable) return;
+      this.endWait(rollout);
       this.onAvailable(rollout);
     });
   }

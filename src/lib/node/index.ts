@@ -15,7 +15,7 @@ export { type ConnectingTls, exchange, httpClient } from './http.js';
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
-export type { Account } from './name-service.js';
+export { type Account, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { NodeRandom } from './random.js';
 export { readToEnd } from './read-to-end.js';

@@ -1,5 +1,7 @@
+import { createRequire } from 'node:module';
+import { constants } from 'node:os';
 import { getSystemErrorName, promisify } from 'node:util';
-import koffi from 'koffi';
+import type Koffi from 'koffi';
 import { systemError } from '../errors.js';
 
 /** An account as the host's name service (NSS) knows it, which may ask LDAP or the like. */
@@ -15,44 +17,110 @@ const BUFFER_BYTES = [4 * 1024, 256 * 1024, 16 * 1024 * 1024];
 const MAX_GROUPS = 65_536;
 /** More than struct passwd and struct group need. Both begin with pointers to the name and the password, then the IDs. */
 const ENTRY_BYTES = 128;
-const IDS_OFFSET = 2 * koffi.sizeof('void *');
 
-const libc = koffi.load(null);
-/** The function runs in the thread pool, because a name service may take seconds. */
-const inThreadPool = (prototype: string): ((...args: unknown[]) => Promise<number>) =>
-  promisify(libc.func(prototype).async) as (...args: unknown[]) => Promise<number>;
-const getpwuid = inThreadPool('int getpwuid_r(uint32_t, void *, void *, size_t, void *)');
-const getgrnam = inThreadPool('int getgrnam_r(const char *, void *, void *, size_t, void *)');
-const getgrouplist = inThreadPool('int getgrouplist(const char *, uint32_t, void *, void *)');
+type Lookup = 'getpwuid' | 'getpwnam' | 'getgrgid' | 'getgrnam';
+
+/** The output of a lookup. The pointers in `entry` lead into `strings`, and `result` is null if nothing was found. */
+interface Buffers {
+  readonly entry: Buffer;
+  readonly strings: Buffer;
+  readonly result: BigUint64Array;
+}
 
 /** Undefined if no account has this ID. Rejects if the name service fails. Only for Linux. */
 export async function findAccount(uid: number): Promise<Account | undefined> {
-  const found = await findEntry(getpwuid, uid);
+  const found = await findEntry('getpwuid', uid);
   if (found === undefined) return undefined;
-  const name: string = koffi.decode(found.entry, 'const char *');
-  const primary: number = koffi.decode(found.entry, IDS_OFFSET + 4, 'uint32_t');
+  const name = decodeName(found);
   const [groups, count] = [new Uint32Array(MAX_GROUPS), Int32Array.of(MAX_GROUPS)];
-  await getgrouplist(name, primary, groups, count);
+  await callAsync(libc().getgrouplist, name, decodeId(found, 1), groups, count);
   return { name, groups: [...groups.subarray(0, count[0])] };
 }
 
-/** The ID of a group; undefined if none has this name. Rejects if the name service fails. Only for Linux. */
-export async function findGroup(name: string): Promise<number | undefined> {
-  const found = await findEntry(getgrnam, name);
-  return found && koffi.decode(found.entry, IDS_OFFSET, 'uint32_t');
+/** The ID of a user; undefined if none has this name. Rejects if the name service fails. */
+export async function findUser(name: string): Promise<number | undefined> {
+  const found = await findEntry('getpwnam', name);
+  return found && decodeId(found, 0);
 }
 
-/** The pointers in `entry` lead into `strings`. */
-async function findEntry(
-  get: typeof getpwuid,
-  key: number | string,
-): Promise<{ readonly entry: Buffer; readonly strings: Buffer } | undefined> {
+/** The ID of a group; undefined if none has this name. Rejects if the name service fails. */
+export async function findGroup(name: string): Promise<number | undefined> {
+  const found = await findEntry('getgrnam', name);
+  return found && decodeId(found, 0);
+}
+
+/** The name of a user; undefined if it can't be found. Blocks the thread, so it is only for error messages. */
+export function userName(uid: number): string | undefined {
+  return findNameSync('getpwuid', uid);
+}
+
+/** The name of a group; undefined if it can't be found. Blocks the thread, so it is only for error messages. */
+export function groupName(gid: number): string | undefined {
+  return findNameSync('getgrgid', gid);
+}
+
+async function findEntry(lookup: Lookup, key: number | string): Promise<Buffers | undefined> {
+  // libc would look up only the part before the NUL.
+  if (typeof key === 'string' && key.includes('\0')) return undefined;
   let errno = 0;
   for (const bytes of BUFFER_BYTES) {
-    const [entry, strings, result] = [Buffer.alloc(ENTRY_BYTES), Buffer.alloc(bytes), BigUint64Array.of(0n)];
-    errno = await get(key, entry, strings, bytes, result);
-    if (errno === 0) return result[0] === 0n ? undefined : { entry, strings };
-    if (errno !== koffi.os.errno.ERANGE) break;
+    const buffers = allocate(bytes);
+    errno = await callAsync(libc()[lookup], key, buffers.entry, buffers.strings, bytes, buffers.result);
+    if (errno === 0) return buffers.result[0] === 0n ? undefined : buffers;
+    if (errno !== constants.errno.ERANGE) break;
   }
   throw systemError(getSystemErrorName(-errno), `the name service can't look up ${key}`);
+}
+
+function findNameSync(lookup: Lookup, id: number): string | undefined {
+  for (const bytes of BUFFER_BYTES) {
+    const buffers = allocate(bytes);
+    const errno: number = libc()[lookup](id, buffers.entry, buffers.strings, bytes, buffers.result);
+    if (errno !== constants.errno.ERANGE) return buffers.result[0] === 0n ? undefined : decodeName(buffers);
+  }
+  return undefined;
+}
+
+function allocate(stringBytes: number): Buffers {
+  return {
+    entry: Buffer.alloc(ENTRY_BYTES),
+    strings: Buffer.alloc(stringBytes),
+    result: BigUint64Array.of(0n),
+  };
+}
+
+function decodeName({ entry }: Buffers): string {
+  return libc().koffi.decode(entry, 'const char *');
+}
+
+/** ID 0 is that of the user or group itself; ID 1 is a user's primary group. */
+function decodeId({ entry }: Buffers, index: 0 | 1): number {
+  const { koffi } = libc();
+  return koffi.decode(entry, 2 * koffi.sizeof('void *') + 4 * index, 'uint32_t');
+}
+
+/** Runs the function in the thread pool, because a name service may take seconds. */
+function callAsync(func: ReturnType<typeof load>[Lookup], ...args: unknown[]): Promise<number> {
+  return (promisify(func.async) as (...args: unknown[]) => Promise<number>)(...args);
+}
+
+let loaded: ReturnType<typeof load> | undefined;
+
+/** Loaded on first use, because most runs resolve no name. */
+function libc(): ReturnType<typeof load> {
+  loaded ??= load();
+  return loaded;
+}
+
+function load() {
+  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const library = koffi.load(null);
+  return {
+    koffi,
+    getpwuid: library.func('int getpwuid_r(uint32_t, void *, void *, size_t, void *)'),
+    getpwnam: library.func('int getpwnam_r(const char *, void *, void *, size_t, void *)'),
+    getgrgid: library.func('int getgrgid_r(uint32_t, void *, void *, size_t, void *)'),
+    getgrnam: library.func('int getgrnam_r(const char *, void *, void *, size_t, void *)'),
+    getgrouplist: library.func('int getgrouplist(const char *, uint32_t, void *, void *)'),
+  };
 }

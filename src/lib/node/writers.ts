@@ -1,4 +1,5 @@
-import { readFileSync, type Stats } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { groupName, userName } from './name-service.js';
 import { hasAcl } from './xattr.js';
 
 // Which other accounts can change what a name in a directory refers to. Root and the process's own user aren't others.
@@ -81,22 +82,12 @@ export function describeWriter(writer: Writer): string {
     case 'user':
       return describeUser(writer.uid);
     case 'group':
-      return `group ${nameIn('/etc/group', writer.gid)} or an account in the ACL of ${writer.directory}`;
+      return `group ${groupName(writer.gid) ?? writer.gid} or an account in the ACL of ${writer.directory}`;
     case 'everybody':
       return 'any user';
   }
 }
 
 export function describeUser(uid: number): string {
-  return `user ${nameIn('/etc/passwd', uid)}`;
-}
-
-function nameIn(database: string, id: number): string {
-  try {
-    return (
-      new RegExp(`^([^:\\n]+):[^:\\n]*:${id}:`, 'm').exec(readFileSync(database, 'utf8'))?.[1] ?? `${id}`
-    );
-  } catch {
-    return `${id}`;
-  }
+  return `user ${userName(uid) ?? uid}`;
 }

@@ -14,7 +14,7 @@ const DEFAULT_KILL_GRACE_MS = 2_000;
 
 type Exit = { readonly exitCode: number | null; readonly signal: string | null };
 type StopReason = 'timeout' | 'cancelled';
-type Outcome = Pick<CommandResult, 'outcome' | 'exitCode'>;
+type Outcome = Pick<CommandResult, 'outcome' | 'exitCode' | 'isUnavailable'>;
 
 /**
  * The real {@link RunCommand}. The child leads its own process group, so that a timeout also kills the processes that it
@@ -29,11 +29,11 @@ export function commandRunner(clock: Clock): RunCommand {
       output.push(chunk);
       options.onOutput?.(chunk);
     };
-    const { outcome, exitCode } = await run(spec, options, onOutput, clock).catch((error: unknown) =>
-      withoutExitCode(spawnFailure(spec, error)),
+    const result = await run(spec, options, onOutput, clock).catch((error: unknown) =>
+      spawnFailure(spec, error),
     );
     const durationMs = clock.monotonicMs() - start;
-    return { ok: exitCode === 0, outcome, exitCode, output: output.text(), durationMs };
+    return { ok: result.exitCode === 0, ...result, output: output.text(), durationMs };
   };
 }
 
@@ -97,13 +97,13 @@ async function stopOrExit(
   return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
-function spawnFailure(spec: CommandSpec, error: unknown): string {
+function spawnFailure(spec: CommandSpec, error: unknown): Outcome {
   const code = systemCode(error);
   const program = typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
-  if (code === 'ENOENT') return `not found: ${program}`;
-  if (code === 'EACCES') return `not executable: ${program}`;
-  if (code === 'E2BIG') return `too many bytes of arguments and environment for ${program}`;
-  return `can't run ${program}: ${messageOf(error)}`;
+  if (code === 'ENOENT') return { ...withoutExitCode(`not found: ${program}`), isUnavailable: true };
+  if (code === 'EACCES') return { ...withoutExitCode(`not executable: ${program}`), isUnavailable: true };
+  if (code === 'E2BIG') return withoutExitCode(`too many bytes of arguments and environment for ${program}`);
+  return withoutExitCode(`can't run ${program}: ${messageOf(error)}`);
 }
 
 function seconds(ms: number): string {

@@ -23,6 +23,8 @@ export interface CommandResult {
    */
   readonly outcome: string;
   readonly exitCode: number | undefined;
+  /** Set if the command didn't start because its program is missing or isn't executable. */
+  readonly isUnavailable?: true;
   /** Interleaved standard output and standard error, truncated to the last 64 KiB. */
   readonly output: string;
   readonly durationMs: number;

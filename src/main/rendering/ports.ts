@@ -2,7 +2,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { NodeDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderPorts } from '../../render/index.js';
-import { fileAccounts, isWorldReadable, NodeRenderFiles } from '../../render/index.js';
+import { hostAccounts, isWorldReadable, NodeRenderFiles } from '../../render/index.js';
 import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
@@ -17,7 +17,7 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     log,
     files,
     isWorldReadable,
-    accounts: fileAccounts,
+    accounts: hostAccounts,
     resolver: nodeResolver,
     run,
     services: createServices(linuxHost(clock)),

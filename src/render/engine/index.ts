@@ -1,4 +1,15 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * The reconciler for files. When a key, a template or conf.d changes, it renders the files that depend on it, and takes
+ * each one that differs through the same steps: stage, check, swap, verify, reload.
+ *
+ * A file whose check fails is never swapped in. One that fails verification, or that its service rejects, is rolled
+ * back. Each swap is recorded in the state directory first, so a crash can cause one reload too many, but never one too
+ * few. Guards keep the old file when its keys seem to have been lost.
+ *
+ * Start with `renderer.ts` (the daemon) or `onetime.ts` (a single run), then read `pass/pipeline.ts`, which lists the
+ * steps. `schedule/` decides when they run, `target/` holds each file's state, and `ports/` declares what the engine
+ * needs from the outside.
+ */
 
 export { type Expanded, Expansion } from './config/expansion.js';
 export { Templates } from './config/templates.js';
@@ -9,7 +20,7 @@ export { createContext, type PassContext, type PassOptions } from './pass/contex
 export { examine } from './pass/examine.js';
 export type { Activity } from './pass/facts.js';
 export { Hold } from './pass/hold.js';
-export { fileAccounts } from './ports/accounts.js';
+export { hostAccounts } from './ports/accounts.js';
 export type { RenderFiles } from './ports/files.js';
 export { NodeRenderFiles } from './ports/node-files.js';
 export type { RenderPorts } from './ports/ports.js';

@@ -1,6 +1,6 @@
 import type { HookBatch, HookEvent, HookInput } from './input.js';
 
-export interface PendingLimits {
+export interface QueueLimits {
   /**
    * Limits for the events, and for the bytes of their keys and values, that are kept individually. Above either one,
    * only the last event of each key is kept.
@@ -11,11 +11,14 @@ export interface PendingLimits {
   readonly maxKeys: number;
 }
 
-const DEFAULT_LIMITS: PendingLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
+const DEFAULT_LIMITS: QueueLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
 
-/** Pending changes for the next run, in order and with bounded memory. */
-export class Pending {
-  readonly #limits: PendingLimits;
+/** Limit for the keys and values after compaction, as a multiple of `maxBytes`. */
+const MAX_BYTES_FACTOR = 8;
+
+/** The events that wait for a hook's next run, in order and with bounded memory. */
+export class EventQueue {
+  readonly #limits: QueueLimits;
   #events: HookEvent[] = [];
   #bytes = 0;
   #count = 0;
@@ -28,18 +31,18 @@ export class Pending {
   #compactAt: number;
   #compactAtBytes: number;
 
-  constructor(limits: PendingLimits = DEFAULT_LIMITS) {
+  constructor(limits: QueueLimits = DEFAULT_LIMITS) {
     this.#limits = limits;
     this.#compactAt = limits.maxEvents;
     this.#compactAtBytes = limits.maxBytes;
   }
 
-  get empty(): boolean {
+  get isEmpty(): boolean {
     return this.#count === 0;
   }
 
-  /** Whether events are being merged by key. */
-  get merged(): boolean {
+  /** Whether some events have been replaced by later ones of the same key. */
+  get isCoalesced(): boolean {
     return this.#count > this.#events.length;
   }
 
@@ -48,16 +51,16 @@ export class Pending {
   }
 
   /** Returns the events of a failed run to the front of the queue. */
-  putBack(input: HookInput): void {
-    const since = this.take();
+  requeue(input: HookInput): void {
+    const newer = this.drain();
     this.#push(input);
-    if (since !== undefined) this.#push(since);
+    if (newer !== undefined) this.#push(newer);
   }
 
-  /** Takes all pending events; undefined if there are none. */
-  take(): HookInput | undefined {
-    if (this.empty) return undefined;
-    const taken = {
+  /** Removes and returns all events; undefined if there are none. */
+  drain(): HookInput | undefined {
+    if (this.isEmpty) return undefined;
+    const input = {
       revision: this.#revision,
       events: this.#events,
       count: this.#count,
@@ -67,13 +70,13 @@ export class Pending {
     this.#bytes = this.#count = this.#dropped = 0;
     this.#compactAt = this.#limits.maxEvents;
     this.#compactAtBytes = this.#limits.maxBytes;
-    return taken;
+    return input;
   }
 
   #push(input: HookInput): void {
     for (const event of input.events) {
       this.#events.push(event);
-      this.#bytes += sizeOf(event);
+      this.#bytes += estimateBytes(event);
       if (this.#events.length > this.#compactAt || this.#bytes > this.#compactAtBytes) this.#compact();
     }
     this.#count += input.count;
@@ -89,12 +92,12 @@ export class Pending {
       last.set(event.key, event);
     }
     const { maxEvents, maxBytes, maxKeys } = this.#limits;
-    let bytes = [...last.values()].reduce((sum, event) => sum + sizeOf(event), 0);
+    let bytes = [...last.values()].reduce((sum, event) => sum + estimateBytes(event), 0);
     // The latest events of all keys may still exceed the limits; then the oldest are dropped.
     for (const [key, event] of last) {
       if (last.size <= maxKeys && (bytes <= maxBytes * MAX_BYTES_FACTOR || last.size === 1)) break;
       last.delete(key);
-      bytes -= sizeOf(event);
+      bytes -= estimateBytes(event);
       this.#dropped++;
     }
     this.#events = [...last.values()];
@@ -104,10 +107,7 @@ export class Pending {
   }
 }
 
-/** Limit for the keys and values after merging, as a multiple of `maxBytes`. */
-const MAX_BYTES_FACTOR = 8;
-
 /** Upper estimate: two bytes per UTF-16 code unit, plus the overhead of the event. */
-function sizeOf({ key, value }: HookEvent): number {
+function estimateBytes({ key, value }: HookEvent): number {
   return 2 * (key.length + value.length) + 100;
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { Mutex } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { RunCommand } from '../../lib/subprocess/index.js';
 import { wellFormed } from '../../lib/text/index.js';
@@ -15,30 +16,29 @@ export interface HookSetPorts {
   readonly log: Log;
 }
 
-interface Running {
+interface ActiveHook {
   readonly hook: Hook;
   readonly runner: HookRunner;
 }
 
 /**
- * The daemon's `[[hook]]`s. They share one following of the source. Changes that happen while the source can't be
- * followed, or while the hooks are replaced, are found by comparing the new snapshot with the known pairs, so no
- * changed key is missed; several changes to one key in such a gap are reported as one.
+ * Runs the `[[hook]]` tables of conf.d, which share one watch of the source. Changes that happen while the source is
+ * disconnected, or while the hooks are replaced, are found by comparing the new snapshot with the known versions. So no
+ * changed key is missed, but several changes to one key in such a gap are reported as one.
  */
 export class HookSet {
   readonly #ports: HookSetPorts;
-  #running = new Map<string, Running>();
+  #active = new Map<string, ActiveHook>();
   #subtrees: readonly string[] = [];
   #following: SourceSubscription | undefined;
-  /** The newest known version of each key, without its value; undefined before the first snapshot, which is no change. */
+  /** The newest known version of each key. Undefined before the first snapshot, which triggers no hook. */
   #known: Map<string, Version> | undefined;
   /** The subtrees that `#known` covers. */
   #knownSubtrees: readonly string[] = [];
   #origin = '';
   /** Whether the source is disconnected. */
-  #waiting = false;
-  /** Serializes the replacements of hooks. */
-  #exchange: Promise<void> = Promise.resolve();
+  #isSuspended = false;
+  readonly #mutex = new Mutex();
 
   constructor(ports: HookSetPorts) {
     this.#ports = ports;
@@ -46,30 +46,27 @@ export class HookSet {
 
   /** Replaces the hooks. An unchanged hook keeps its pending changes. */
   setHooks(hooks: readonly Hook[]): Promise<void> {
-    const exchange = this.#exchange.then(() => this.#replace(hooks));
-    // A failed replacement must not prevent later ones.
-    this.#exchange = exchange.catch(() => undefined);
-    return exchange;
+    return this.#mutex.run(() => this.#replace(hooks));
   }
 
-  /** Ends running commands and starts no new ones. */
+  /** Terminates running commands and starts no new ones. */
   async close(): Promise<void> {
     await this.setHooks([]);
   }
 
   async #replace(hooks: readonly Hook[]): Promise<void> {
-    const former = this.#running;
-    this.#running = new Map();
+    const previous = this.#active;
+    this.#active = new Map();
     for (const hook of hooks) {
-      const kept = former.get(hook.name);
-      if (kept !== undefined && sameHook(kept.hook, hook)) {
-        this.#running.set(hook.name, kept);
-        former.delete(hook.name);
+      const kept = previous.get(hook.name);
+      if (kept !== undefined && haveSameSettings(kept.hook, hook)) {
+        this.#active.set(hook.name, kept);
+        previous.delete(hook.name);
       } else {
-        this.#running.set(hook.name, { hook, runner: this.#runner(hook) });
+        this.#active.set(hook.name, { hook, runner: this.#createRunner(hook) });
       }
     }
-    await Promise.all([...former.values()].map(({ runner }) => runner.close()));
+    await Promise.all([...previous.values()].map(({ runner }) => runner.close()));
     const subtrees = combinedSubtrees(hooks);
     if (subtrees.join('\n') === this.#subtrees.join('\n')) return;
     await this.#following?.close();
@@ -79,40 +76,40 @@ export class HookSet {
       hooks.length === 0
         ? undefined
         : this.#ports.source.subscribe(subtrees, {
-            snapshot: (snapshot) => this.#snapshot(snapshot),
-            changes: (batch) => this.#changes(batch),
-            connected: () => this.#found(),
-            disconnected: (reason) => this.#lost(reason),
+            snapshot: (snapshot) => this.#onSnapshot(snapshot),
+            changes: (batch) => this.#onChanges(batch),
+            connected: () => this.#onReconnect(),
+            disconnected: (reason) => this.#onDisconnect(reason),
           });
     this.#known = hooks.length === 0 ? undefined : known;
   }
 
-  #lost(reason: string): void {
-    if (this.#waiting) return;
-    this.#waiting = true;
+  #onDisconnect(reason: string): void {
+    if (this.#isSuspended) return;
+    this.#isSuspended = true;
     this.#ports.log.warn({ source: this.#ports.source.name }, `hooks are suspended: ${reason}`);
   }
 
-  #found(): void {
-    if (!this.#waiting) return;
-    this.#waiting = false;
+  #onReconnect(): void {
+    if (!this.#isSuspended) return;
+    this.#isSuspended = false;
     this.#ports.log.info({ source: this.#ports.source.name }, 'hooks resume');
   }
 
-  #runner(hook: Hook): HookRunner {
+  #createRunner(hook: Hook): HookRunner {
     const { run, clock, log } = this.#ports;
     const { name, command, timeoutMs, sensitive } = hook;
     return new HookRunner({ name, command, timeoutMs, sensitive, run, clock, log, retry: 'again' });
   }
 
-  #snapshot(snapshot: Snapshot): void {
-    const now = new Map(snapshot.pairs.map((pair) => [pair.key, versionOf(pair)]));
+  #onSnapshot(snapshot: Snapshot): void {
+    const versions = new Map(snapshot.pairs.map((pair) => [pair.key, versionOf(pair)]));
     const known = this.#known;
     // Keys that weren't watched before have no previous state to compare with.
     const watchedBefore = this.#knownSubtrees;
     this.#knownSubtrees = this.#subtrees;
     const comparable = known !== undefined && this.#origin === snapshot.origin;
-    this.#known = now;
+    this.#known = versions;
     this.#origin = snapshot.origin;
     if (!comparable) return;
     const changes: Change[] = [];
@@ -122,14 +119,14 @@ export class HookSet {
       if (changed) changes.push({ type: 'put', pair });
     }
     for (const key of known.keys()) {
-      if (!now.has(key) && inSubtrees(this.#subtrees, key)) {
+      if (!versions.has(key) && inSubtrees(this.#subtrees, key)) {
         changes.push({ type: 'delete', key, modRevision: snapshot.revision });
       }
     }
     this.#dispatch({ revision: snapshot.revision, changes, committedAtMs: undefined });
   }
 
-  #changes(batch: ChangeBatch): void {
+  #onChanges(batch: ChangeBatch): void {
     for (const change of batch.changes) {
       if (change.type === 'put') this.#known?.set(change.pair.key, versionOf(change.pair));
       else this.#known?.delete(change.key);
@@ -139,18 +136,18 @@ export class HookSet {
 
   #dispatch(batch: ChangeBatch): void {
     if (batch.changes.length === 0) return;
-    for (const { hook, runner } of this.#running.values()) runner.push(toHookBatch(batch, hook.subtrees));
+    for (const { hook, runner } of this.#active.values()) runner.push(toHookBatch(batch, hook.subtrees));
   }
 }
 
-/** Two pairs of one key with the same version are the same: a revision, or the value if the source has no revisions. */
+/** Identifies a state of a key: its revision, or its value if the source has no revisions. */
 type Version = number | string;
 
 function versionOf({ modRevision, value }: Pair): Version {
   return modRevision === 0 ? value : modRevision;
 }
 
-function sameHook(a: Hook, b: Hook): boolean {
+function haveSameSettings(a: Hook, b: Hook): boolean {
   return isDeepStrictEqual(
     [a.command, a.subtrees, a.timeoutMs, a.sensitive],
     [b.command, b.subtrees, b.timeoutMs, b.sensitive],
@@ -159,8 +156,8 @@ function sameHook(a: Hook, b: Hook): boolean {
 
 /** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */
 export function toHookBatch(batch: ChangeBatch, subtrees: readonly string[]): HookBatch {
-  const own = batch.changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
-  const events = own.map((change) => {
+  const relevant = batch.changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
+  const events = relevant.map((change) => {
     const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
     // The events are written to standard input as JSON, which must be valid UTF-8.
     return { type: change.type, key: wellFormed(key), value: wellFormed(value), modRevision };

@@ -1,42 +1,5 @@
 import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 
-/**
- * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
- * value that doesn't fit into a variable is omitted; standard input contains it.
- */
-export function environmentOf(input: HookInput): Record<string, string> {
-  const last = input.events.at(-1);
-  const env: Record<string, string> = {
-    CONFETD_REVISION: String(input.revision),
-    CONFETD_COUNT: String(input.count),
-    CONFETD_DROPPED: String(input.dropped),
-  };
-  if (last === undefined) return env;
-  env.ETCD_WATCH_ACTION = actionOf(last);
-  env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
-  env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
-  env.ETCD_WATCH_REVISION = String(last.modRevision);
-  if (fitsEnvironmentVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
-  if (fitsEnvironmentVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
-  return env;
-}
-
-/** The batch as JSON lines, one event each, for standard input. */
-export function linesOf(input: HookInput): string {
-  return input.events
-    .map((event) => {
-      const { type, key, modRevision, createRevision } = event;
-      const value = type === 'put' ? event.value : undefined;
-      return `${JSON.stringify({ type, action: actionOf(event), key, value, modRevision, createRevision })}\n`;
-    })
-    .join('');
-}
-
-/** The action's name in the v2 API. */
-function actionOf({ type }: HookEvent): string {
-  return type === 'put' ? 'set' : 'delete';
-}
-
 /** One change of one key, as hooks see it. */
 export interface HookEvent {
   readonly type: 'put' | 'delete';
@@ -54,7 +17,7 @@ export interface HookBatch {
   readonly events: readonly HookEvent[];
 }
 
-/** Input of one run. */
+/** The input of one run of a hook. */
 export interface HookInput extends HookBatch {
   /**
    * Number of changes that the events represent; greater than the number of events if only the last one of each key was
@@ -63,4 +26,41 @@ export interface HookInput extends HookBatch {
   readonly count: number;
   /** Number of changes whose events were dropped; the hook should then reread everything. */
   readonly dropped: number;
+}
+
+/**
+ * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
+ * value that doesn't fit into a variable is omitted; standard input contains it.
+ */
+export function hookEnvironment(input: HookInput): Record<string, string> {
+  const last = input.events.at(-1);
+  const env: Record<string, string> = {
+    CONFETD_REVISION: String(input.revision),
+    CONFETD_COUNT: String(input.count),
+    CONFETD_DROPPED: String(input.dropped),
+  };
+  if (last === undefined) return env;
+  env.ETCD_WATCH_ACTION = v2Action(last);
+  env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
+  env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
+  env.ETCD_WATCH_REVISION = String(last.modRevision);
+  if (fitsEnvironmentVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
+  if (fitsEnvironmentVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  return env;
+}
+
+/** The batch as JSON lines, one event each, for standard input. */
+export function toJsonLines(input: HookInput): string {
+  return input.events
+    .map((event) => {
+      const { type, key, modRevision, createRevision } = event;
+      const value = type === 'put' ? event.value : undefined;
+      return `${JSON.stringify({ type, action: v2Action(event), key, value, modRevision, createRevision })}\n`;
+    })
+    .join('');
+}
+
+/** The action's name in the v2 API. */
+function v2Action({ type }: HookEvent): string {
+  return type === 'put' ? 'set' : 'delete';
 }

@@ -1,9 +1,13 @@
+import { type Backoff, backoffMs } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
-import { Pending, type PendingLimits } from './event-queue.js';
+import { EventQueue, type QueueLimits } from './event-queue.js';
 import type { HookBatch, HookInput } from './input.js';
-import { environmentOf, linesOf } from './input.js';
+import { hookEnvironment, toJsonLines } from './input.js';
+
+const REDACTED = '[redacted: with sensitive = false under [[hook]], it is logged]';
+const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 export interface HookOptions {
   /** Name for log entries. */
@@ -17,7 +21,7 @@ export interface HookOptions {
   readonly retry: 'again' | 'never';
   /** Keeps the command's output out of the log. */
   readonly sensitive?: boolean;
-  readonly limits?: PendingLimits;
+  readonly limits?: QueueLimits;
   /** Called at the end of each run. */
   readonly onResult?: (result: CommandResult, input: HookInput) => void;
   /** Called with output as it arrives. */
@@ -32,25 +36,25 @@ export interface HookOptions {
  */
 export class HookRunner {
   readonly #options: HookOptions;
-  readonly #pending: Pending;
+  readonly #queue: EventQueue;
   readonly #abort = new AbortController();
   /** Resolves when no changes are left; undefined while there are none. */
   #running: Promise<void> | undefined;
 
   constructor(options: HookOptions) {
     this.#options = options;
-    this.#pending = new Pending(options.limits);
+    this.#queue = new EventQueue(options.limits);
   }
 
   /**
    * Adds a batch. Returns false if it was accepted but the limits are exceeded, so that changes to the same key are
-   * merged; callers that can wait should do so until {@link idle}.
+   * coalesced; callers that can wait should do so until {@link idle}.
    */
   push(batch: HookBatch): boolean {
     if (this.#abort.signal.aborted || batch.events.length === 0) return true;
-    const mergedBefore = this.#pending.merged;
-    this.#pending.add(batch);
-    if (this.#pending.merged && !mergedBefore) {
+    const wasCoalesced = this.#queue.isCoalesced;
+    this.#queue.add(batch);
+    if (this.#queue.isCoalesced && !wasCoalesced) {
       const fields = { hook: this.#options.name, revision: batch.revision };
       this.#options.log.warn(
         fields,
@@ -58,7 +62,7 @@ export class HookRunner {
       );
     }
     this.#running ??= this.#runAll();
-    return !this.#pending.merged;
+    return !this.#queue.isCoalesced;
   }
 
   /** Resolves when no command runs and no changes are pending, or after {@link close}. */
@@ -66,7 +70,7 @@ export class HookRunner {
     await this.#running;
   }
 
-  /** Ends the current run and starts no new one. */
+  /** Terminates the running command and starts no new one. */
   async close(): Promise<void> {
     this.#abort.abort();
     await this.idle();
@@ -77,12 +81,12 @@ export class HookRunner {
     const { signal } = this.#abort;
     let failures = 0;
     // RunCommand never rejects, and the code after it can only fail through a faulty callback.
-    for (let input = this.#pending.take(); input && !signal.aborted; input = this.#pending.take()) {
+    for (let input = this.#queue.drain(); input && !signal.aborted; input = this.#queue.drain()) {
       const ok = await this.#run(input);
       if (ok || retry === 'never') failures = 0;
       else {
-        this.#pending.putBack(input);
-        await sleep(clock, Math.min(FIRST_RETRY_MS * 2 ** failures++, MAX_RETRY_MS), signal);
+        this.#queue.requeue(input);
+        await sleep(clock, backoffMs(failures++, RETRY_BACKOFF), signal);
       }
     }
     this.#running = undefined;
@@ -93,8 +97,8 @@ export class HookRunner {
     const { command, timeoutMs, run, log, name, sensitive, onOutput } = this.#options;
     const result = await run(command, {
       timeoutMs,
-      env: environmentOf(input),
-      input: linesOf(input),
+      env: hookEnvironment(input),
+      input: toJsonLines(input),
       signal: this.#abort.signal,
       ...(onOutput === undefined ? {} : { onOutput }),
     });
@@ -112,7 +116,3 @@ export class HookRunner {
     return result.ok;
   }
 }
-
-const REDACTED = '[redacted: with sensitive = false under [[hook]], it is logged]';
-const FIRST_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 60_000;

@@ -3,7 +3,7 @@ import { type DiffOptions, type Look, octal, redactedDiff, unifiedDiff, WHOLE } 
 import type { KeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';
 
-/** What a render pass would do to a destination. */
+/** How a destination would change. */
 export interface Difference {
   readonly dest: string;
   readonly resource: string;
@@ -32,7 +32,7 @@ export function compareWithDisk(file: PreviewFile, options: Context): Difference
     return { ...unchanged, status: 'in sync', reason: '' };
   const before = look.now?.content;
   const diff = contentDiff(file, before, content, options);
-  const attributes = content === undefined ? ['is removed with its item'] : attributesOf(look);
+  const attributes = content === undefined ? ['is removed with its item'] : describeAttributeChanges(look);
   const status =
     content === undefined
       ? 'would be removed'
@@ -58,15 +58,15 @@ export function compareRevisions(
   const newest = after ?? before;
   if (newest === undefined) return undefined;
   const { resource } = newest;
-  const own = changes.filter(({ key }) => {
+  const relevant = changes.filter(({ key }) => {
     const name = cleanKey(key);
     return [before, after].some((file) => file?.dependencies?.isAffectedBy(name));
   });
   const common = {
     dest: resource.dest,
     resource: resource.name,
-    keys: own.slice(0, MAX_KEYS),
-    moreKeys: Math.max(0, own.length - MAX_KEYS),
+    keys: relevant.slice(0, MAX_KEYS),
+    moreKeys: Math.max(0, relevant.length - MAX_KEYS),
     attributes: [],
   };
   const sides = [
@@ -75,16 +75,16 @@ export function compareRevisions(
   ] as const;
   for (const status of ['failed', 'held'] as const) {
     for (const [file, revision] of sides) {
-      const why = status === 'failed' ? file?.error : file?.held;
-      if (why !== undefined && why !== '')
-        return { ...common, status, reason: `at revision ${revision}: ${why}`, diff: '' };
+      const reason = status === 'failed' ? file?.error : file?.held;
+      if (reason !== undefined && reason !== '')
+        return { ...common, status, reason: `at revision ${revision}: ${reason}`, diff: '' };
     }
   }
   const diff = contentDiff(newest, before?.content, after?.content, options);
-  const [was, is] = [before?.content !== undefined, after?.content !== undefined];
+  const [existedBefore, existsAfter] = [before?.content !== undefined, after?.content !== undefined];
   // An empty file that was added or removed has no diff.
-  if (diff === '' && was === is) return { ...common, status: 'in sync', reason: '', diff };
-  return { ...common, status: is ? 'would change' : 'would be removed', reason: '', diff };
+  if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'in sync', reason: '', diff };
+  return { ...common, status: existsAfter ? 'would change' : 'would be removed', reason: '', diff };
 }
 
 /** Returns an empty diff if both files exist and are equal; an added or removed file always counts as different. */
@@ -99,13 +99,13 @@ function contentDiff(
   return isSensitive ? redactedDiff(dest) : unifiedDiff(dest, before, after, { ...WHOLE, context });
 }
 
-function attributesOf({ now, wanted }: Look): readonly string[] {
+function describeAttributeChanges({ now, wanted }: Look): readonly string[] {
   if (now === undefined) return [`is new, mode ${octal(wanted.mode)}`];
-  const found: string[] = [];
-  if (wanted.mode !== now.mode) found.push(`mode ${octal(now.mode)} becomes ${octal(wanted.mode)}`);
+  const changes: string[] = [];
+  if (wanted.mode !== now.mode) changes.push(`mode ${octal(now.mode)} becomes ${octal(wanted.mode)}`);
   if (wanted.uid !== undefined && wanted.uid !== now.uid)
-    found.push(`owner ${now.uid} becomes ${wanted.uid}`);
+    changes.push(`owner ${now.uid} becomes ${wanted.uid}`);
   if (wanted.gid !== undefined && wanted.gid !== now.gid)
-    found.push(`group ${now.gid} becomes ${wanted.gid}`);
-  return found;
+    changes.push(`group ${now.gid} becomes ${wanted.gid}`);
+  return changes;
 }

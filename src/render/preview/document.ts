@@ -5,7 +5,7 @@ import type { KeyChange } from './key-changes.js';
 import { locateError } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
 
-type Placed = Omit<Problem, 'severity'>;
+type DocumentProblem = Omit<Problem, 'severity'>;
 
 /** One destination in the output of `--output json`. */
 export interface FileDocument {
@@ -30,7 +30,7 @@ export interface FileDocument {
   readonly moreKeys?: number;
   /** Result of the check command, if one was run. */
   readonly check?: { readonly ok: boolean; readonly outcome: string };
-  readonly errors: readonly Placed[];
+  readonly errors: readonly DocumentProblem[];
 }
 
 /** Converts a file and its comparison to a document. */
@@ -47,7 +47,7 @@ export function fileDocument(
     status: difference?.status ?? plainStatus,
     ...(reason === '' ? {} : { reason }),
     ...(isSensitive ? { sensitive: true } : {}),
-    ...(withText && !isSensitive && content !== undefined ? textOf(content) : {}),
+    ...(withText && !isSensitive && content !== undefined ? encodeContent(content) : {}),
     ...(difference === undefined
       ? {}
       : {
@@ -60,12 +60,12 @@ export function fileDocument(
   };
 }
 
-/** The fields with which each destination begins. */
+/** The fields that identify a destination in the JSON output. */
 export function documentHeader({ dest, name, position: { file, line }, srcPath }: Resource) {
   return { dest, resource: name, file, line, template: srcPath };
 }
 
-function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
+function encodeContent(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
   return isUtf8(content) ? { text: content.toString('utf8') } : { base64: content.toString('base64') };
 }
 
@@ -73,7 +73,7 @@ function textOf(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
 export function documentProblems(
   problems: readonly Problem[],
   severity: Problem['severity'],
-): readonly Placed[] {
+): readonly DocumentProblem[] {
   return problems
     .filter((problem) => problem.severity === severity)
     .map(({ file, line, column, message }) => ({ file, line, column, message }));

@@ -5,6 +5,8 @@ import type { Difference } from './compare.js';
 import type { KeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';
 
+const LINE_FEED = 10;
+
 /** Formats rendered files: a single file as it is, several files each under a heading with its name. */
 export function formatContents(files: readonly PreviewFile[], color: boolean): Buffer {
   const [only] = files;
@@ -20,9 +22,7 @@ export function formatContents(files: readonly PreviewFile[], color: boolean): B
   return Buffer.concat(parts);
 }
 
-const LINE_FEED = 10;
-
-export interface Showing {
+interface FormatOptions {
   readonly color: boolean;
   readonly isTerminal: boolean;
 }
@@ -31,14 +31,14 @@ export interface Showing {
  * Formats one file's differences for people and for patch(1), which ignores lines outside a diff. Returns an empty
  * string if there are none.
  */
-export function formatDifference(one: Difference, { color, isTerminal }: Showing): string {
-  const { dest, status, attributes, diff, keys } = one;
+export function formatDifference(difference: Difference, { color, isTerminal }: FormatOptions): string {
+  const { dest, status, attributes, diff, keys } = difference;
   if (status === 'failed' || status === 'held') return '';
   if (status === 'in sync' && keys.length === 0) return '';
-  const headings = attributes.map((what) => `# ${dest}: ${what}`);
+  const headings = attributes.map((attribute) => `# ${dest}: ${attribute}`);
   if (keys.length > 0) {
-    headings.push(`# ${dest}`, ...keys.map((key) => `# ${keyText(key)}`));
-    if (one.moreKeys > 0) headings.push(`# and ${one.moreKeys} more keys`);
+    headings.push(`# ${dest}`, ...keys.map((key) => `# ${formatKeyChange(key)}`));
+    if (difference.moreKeys > 0) headings.push(`# and ${difference.moreKeys} more keys`);
     if (status === 'in sync') headings.push('# the text is the same');
   }
   if (diff === undefined) headings.push(`# ${dest} differs: too large, or not text, to be shown`);
@@ -49,7 +49,7 @@ export function formatDifference(one: Difference, { color, isTerminal }: Showing
   return bold + colored(diff ?? '', c);
 }
 
-function keyText({ key, type, revision }: KeyChange): string {
+function formatKeyChange({ key, type, revision }: KeyChange): string {
   // A key may contain a line break, but the heading must be a single line.
   const name = printableLine(key) === key ? key : JSON.stringify(key);
   return `${name} ${type}${revision === undefined ? '' : ` at rev ${revision}`}`;

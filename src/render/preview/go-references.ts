@@ -1,8 +1,8 @@
 import { positionAt } from '../../lib/text/index.js';
 import { allNodes, type CommandNode, parseGoTemplate } from '../template/index.js';
-import { asksStore, type KeyReference } from './references.js';
+import { type KeyReference, readsKeys } from './references.js';
 
-export interface GoReferences {
+interface GoReferences {
   readonly keys: readonly KeyReference[];
   /**
    * `{{template "name"}}` calls of names that the file doesn't define. Go reports these only when they are executed.
@@ -19,10 +19,10 @@ export function goReferences(text: string, fileName: string): GoReferences {
     if (node.type === 'template' && !trees.has(node.name))
       undefinedTemplates.push({ name: node.name, ...positionAt(text, node.offset) });
     if (node.type === 'pipe') {
-      for (const [at, command] of node.commands.entries()) {
+      for (const [index, command] of node.commands.entries()) {
         const [first] = command.operands;
-        if (first.type !== 'identifier' || !asksStore(first.name)) continue;
-        const key = firstArgument(command, node.commands[at - 1]);
+        if (first.type !== 'identifier' || !readsKeys(first.name)) continue;
+        const key = firstArgument(command, node.commands[index - 1]);
         if (key !== undefined) keys.push({ name: first.name, key, ...positionAt(text, first.offset) });
       }
     }
@@ -31,9 +31,9 @@ export function goReferences(text: string, fileName: string): GoReferences {
 }
 
 /** Returns a literal first argument, given directly or piped into the function. */
-function firstArgument({ operands }: CommandNode, before: CommandNode | undefined): string | undefined {
+function firstArgument({ operands }: CommandNode, previous: CommandNode | undefined): string | undefined {
   const [, argument] = operands;
   if (argument !== undefined) return argument.type === 'string' ? argument.text : undefined;
-  const [piped, ...more] = before?.operands ?? [];
+  const [piped, ...more] = previous?.operands ?? [];
   return piped?.type === 'string' && more.length === 0 ? piped.text : undefined;
 }

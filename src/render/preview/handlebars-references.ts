@@ -1,5 +1,5 @@
 import { Handlebars, parseHandlebars } from '../template/index.js';
-import { asksStore, type KeyReference } from './references.js';
+import { type KeyReference, readsKeys } from './references.js';
 
 /** Finds the literal keys that a `.hbs` file looks up. Throws if it doesn't parse. */
 export function handlebarsReferences(text: string, file: string): readonly KeyReference[] {
@@ -9,7 +9,7 @@ export function handlebarsReferences(text: string, file: string): readonly KeyRe
     override accept(node: hbs.AST.Node): void {
       // Also called for parts that are missing, such as the else part of a block.
       const { path, params: [key] = [] } = (node ?? {}) as Partial<hbs.AST.SubExpression>;
-      if (path?.type === 'PathExpression' && asksStore(path.original) && key?.type === 'StringLiteral') {
+      if (path?.type === 'PathExpression' && readsKeys(path.original) && key?.type === 'StringLiteral') {
         const { line, column } = path.loc.start;
         found.push({
           name: path.original,

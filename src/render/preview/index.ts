@@ -1,4 +1,13 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Dry runs: `confetd render`, `confetd validate`, and the preview of a change before it is put.
+ *
+ * Files are rendered by the engine's own code, so a preview shows what the daemon would write, but through a read-only
+ * file system (`read-only-files.ts`): no destination or state is modified, and no service is reloaded. The one
+ * exception is a check command, which runs only on request, on a copy in a directory that the caller provides.
+ *
+ * Start with `previewer.ts`. `compare.ts` and `proposal.ts` diff its results, `format.ts` and `document.ts` present
+ * them as text and JSON, and `validation.ts` checks templates without any keys.
+ */
 
 export { compareRevisions, compareWithDisk, type Difference } from './compare.js';
 export { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';

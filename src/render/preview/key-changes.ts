@@ -35,8 +35,8 @@ export function changedKeys(before: Snapshot, after: Snapshot): readonly KeyChan
 }
 
 /** Maximum number of deleted keys whose revision is looked up. */
-const MAX_LOOKED_UP = 100;
-const LOOKUPS_AT_ONCE = 8;
+const MAX_LOOKUPS = 100;
+const LOOKUP_CONCURRENCY = 8;
 
 /** Adds the revisions of deletions, for the first hundred of them. */
 export async function withDeletionRevisions(
@@ -44,8 +44,8 @@ export async function withDeletionRevisions(
   history: History,
   { from, to, signal }: { readonly from: number; readonly to: number; readonly signal: AbortSignal },
 ): Promise<readonly KeyChange[]> {
-  const gone = changes.filter(({ type }) => type === 'deleted').slice(0, MAX_LOOKED_UP);
-  const found = await mapConcurrently(gone, LOOKUPS_AT_ONCE, async ({ key }) => {
+  const deleted = changes.filter(({ type }) => type === 'deleted').slice(0, MAX_LOOKUPS);
+  const found = await mapConcurrently(deleted, LOOKUP_CONCURRENCY, async ({ key }) => {
     return [key, await history.deletedAt(key, from, to, signal)] as const;
   });
   const revisions = new Map(found);

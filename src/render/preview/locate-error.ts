@@ -4,9 +4,9 @@ import type { Problem, Resource } from '../confdir/index.js';
 /**
  * Matches `FILE:LINE:COLUMN: message`, as the Handlebars engine and the conf.d reader write it; the column is optional.
  */
-const PLACED = /^(\/[^\n]*?):(\d+)(?::(\d+))?: (.*)$/s;
+const POSITION_PREFIX = /^(\/[^\n]*?):(\d+)(?::(\d+))?: (.*)$/s;
 /** Matches errors of Go templates, which name a template by its base name. */
-const GO = /(?:^|[\s,])template: ([^\s:]+):(\d+)(?::(\d+))?: /;
+const GO_POSITION = /(?:^|[\s,])template: ([^\s:]+):(\d+)(?::(\d+))?: /;
 
 /** Converts an error message to a problem at the position that it names, or at the resource if it names none. */
 export function locateError(
@@ -14,12 +14,12 @@ export function locateError(
   { position, srcPath }: Pick<Resource, 'position' | 'srcPath'>,
 ): Problem {
   const severity = 'error';
-  const placed = PLACED.exec(message);
-  if (placed !== null) {
-    const [, file = '', line, column = '0', sentence = ''] = placed;
-    return { severity, file, line: Number(line), column: Number(column), message: sentence };
+  const positioned = POSITION_PREFIX.exec(message);
+  if (positioned !== null) {
+    const [, file = '', line, column = '0', text = ''] = positioned;
+    return { severity, file, line: Number(line), column: Number(column), message: text };
   }
-  const go = GO.exec(message);
+  const go = GO_POSITION.exec(message);
   const [, name, line, column = '0'] = go ?? [];
   // For an included file, only the base name is known.
   if (name === basename(srcPath))

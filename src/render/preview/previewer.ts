@@ -43,31 +43,31 @@ export interface PreviewFile {
   readonly resource: Resource;
   /** Undefined if rendering failed, or if the file would be removed with its item. */
   readonly content: Buffer | undefined;
-  /** Why a pass would leave the destination unchanged; empty if it wouldn't. */
+  /** Why the update of the destination would be blocked; empty if it wouldn't. */
   readonly held: string;
   /** The error; empty if there is none. */
   readonly error: string;
-  /** About the keys that the template has skipped. */
+  /** Warnings about keys that the template has skipped. */
   readonly warnings: readonly string[];
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
-  /** The current destination; undefined if it wasn't requested or can't be inspected. */
+  /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
   readonly look: Look | undefined;
-  /** Whether it may contain secrets of the host, as far as that is known. */
+  /** Whether the content may include secrets of the host, as far as that is known. */
   readonly isPrivate: boolean;
-  /** Whether its content may be shown only to somebody who asks for it. Its error is redacted already. */
+  /** Whether the content is shown only on explicit request. The error is already redacted. */
   readonly isSensitive: boolean;
 }
 
 export interface RenderOptions {
   /** Whether to inspect the destinations, for a comparison. */
   readonly disk: boolean;
-  /** Whether files are treated individually, so that a failure doesn't hold the other files of a group. */
+  /** Whether to ignore groups, so that one file's failure doesn't block the other files of its group. */
   readonly alone?: boolean;
 }
 
 /** Maximum number of concurrent renders and comparisons. */
-const AT_ONCE = 16;
+const RENDER_CONCURRENCY = 16;
 
 /** Renders resources as a render pass does, but stops before anything would be written, and runs no command. */
 export class Previewer {
@@ -103,7 +103,7 @@ export class RevisionPreview {
   readonly resources: readonly Resource[];
   /** Errors about the items of a `for_each`, as `FILE:LINE: message`. */
   readonly errors: readonly string[];
-  /** The same for keys that a `for_each` skips. */
+  /** Warnings about keys that a `for_each` skips, in the same format. */
   readonly warnings: readonly string[];
   readonly #context: PassContext;
   readonly #templates: Templates;
@@ -129,23 +129,26 @@ export class RevisionPreview {
   }
 
   /**
-   * Renders the destinations that `wanted` selects, in the order of the resources. Fails only if the template files
+   * Renders the destinations that `isSelected` selects, in the order of the resources. Fails only if the template files
    * can't be read.
    */
   async render(
-    wanted: (resource: Resource) => boolean,
+    isSelected: (resource: Resource) => boolean,
     options: RenderOptions,
   ): Promise<readonly PreviewFile[]> {
-    const picked = this.resources.filter(wanted);
-    // A file of a group that can't be installed holds the others, so the whole group is rendered.
-    const groups = new Set(picked.flatMap(({ groupName }) => groupName ?? []));
+    const selected = this.resources.filter(isSelected);
+    // A file that can't be installed blocks the rest of its group, so the whole group is rendered.
+    const groups = new Set(selected.flatMap(({ groupName }) => groupName ?? []));
     const needed = this.resources.filter(
-      (one) => wanted(one) || (one.groupName !== undefined && groups.has(one.groupName)),
+      (resource) =>
+        isSelected(resource) || (resource.groupName !== undefined && groups.has(resource.groupName)),
     );
     this.#context.report({ type: 'files', count: needed.length });
-    const files = await mapConcurrently(needed, AT_ONCE, (resource) => this.#render(resource, options.disk));
-    const told = options.alone === true ? files : files.map((file) => groupHold(file, files));
-    return told.filter(({ resource }) => wanted(resource));
+    const files = await mapConcurrently(needed, RENDER_CONCURRENCY, (resource) =>
+      this.#render(resource, options.disk),
+    );
+    const results = options.alone === true ? files : files.map((file) => blockWithGroup(file, files));
+    return results.filter(({ resource }) => isSelected(resource));
   }
 
   /**
@@ -174,16 +177,16 @@ export class RevisionPreview {
     let found = await examine(target, context, { disk });
     if (found.draft === undefined && found.obstacle instanceof Hold && !resource.absent) {
       held ||= found.obstacle.message;
-      // The keys hold the file back, but its content is still worth showing. If it can't be rendered, that is what the
-      // guard is for.
+      // A guard blocks the file, but its content is still worth showing. If rendering fails without the guard, the
+      // guard's reason is the better message.
       const unguarded = new Target({ ...resource, minEntries: 0 }, newState(resource.dest));
       unguarded.template = target.template;
-      const shown = await examine(unguarded, context, { disk });
-      if (shown.draft !== undefined) found = shown;
+      const unguardedResult = await examine(unguarded, context, { disk });
+      if (unguardedResult.draft !== undefined) found = unguardedResult;
     }
     const { draft, look, obstacle } = found;
-    const stays = look && reasonToKeep(target, look);
-    if (stays !== undefined) held ||= `no longer wanted, but stays: ${stays}`;
+    const keptBecause = look && reasonToKeep(target, look);
+    if (keptBecause !== undefined) held ||= `no longer wanted, but stays: ${keptBecause}`;
     if (obstacle instanceof Hold) held ||= obstacle.message;
     const error = obstacle === undefined || obstacle instanceof Hold ? '' : messageOf(obstacle);
     const isPrivate = target.inputs.isPrivate || look === undefined;
@@ -205,15 +208,15 @@ export function byDest(files: readonly PreviewFile[]): ReadonlyMap<string, Previ
   return new Map(files.map((file) => [file.resource.dest, file]));
 }
 
-/** Holds a file if another file of its group can't be installed, because a group is swapped as a whole. */
-function groupHold(file: PreviewFile, all: readonly PreviewFile[]): PreviewFile {
+/** Blocks a file if another file of its group can't be installed, because a group is swapped as a whole. */
+function blockWithGroup(file: PreviewFile, all: readonly PreviewFile[]): PreviewFile {
   const { groupName, dest } = file.resource;
   if (groupName === undefined || file.held !== '' || file.error !== '') return file;
-  const culprit = all.find(
+  const blocker = all.find(
     ({ resource, held, error }) =>
       resource.groupName === groupName && resource.dest !== dest && (held !== '' || error !== ''),
   );
-  if (culprit === undefined) return file;
-  const held = `its group waits for ${culprit.resource.dest}: ${culprit.error || culprit.held}`;
+  if (blocker === undefined) return file;
+  const held = `its group waits for ${blocker.resource.dest}: ${blocker.error || blocker.held}`;
   return { ...file, held };
 }

@@ -5,7 +5,7 @@ import type { Resource } from '../confdir/index.js';
 import { unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
-/** A value that a key might get; undefined if it would be deleted. */
+/** A key with its proposed value, which is undefined if the key would be deleted. */
 export interface ProposedKey {
   readonly key: string;
   readonly value: string | undefined;
@@ -16,39 +16,39 @@ const MAX_FILES = 50;
 const MAX_DIFF_CHARACTERS = 500_000;
 
 /** Loads the keys at a revision; 0 stands for the newest one. */
-type Load = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
+type LoadSnapshot = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
 
 /**
- * Renders the files that may use some keys, with their present and with other values, and compares the results. With
- * `changedAt`, compares the files before and after that revision instead, whatever the proposed values are.
+ * Renders the files that may depend on `keys`, with the current and with the proposed values, and compares the results.
+ * If `changedAt` is a revision, compares the files before and after it instead, and ignores the proposed values.
  */
 export async function previewProposedKeys(
   previewer: Previewer,
   resources: readonly Resource[],
-  load: Load,
+  load: LoadSnapshot,
   keys: readonly ProposedKey[],
   changedAt = 0,
 ): Promise<RenderPreviewResponse> {
-  const concerned = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
-  if (concerned.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
-  const subtrees = combinedSubtrees(concerned);
+  const affected = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
+  if (affected.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
+  const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed =
     changedAt > 0 ? await load(subtrees, changedAt) : { ...snapshot, pairs: withKeys(snapshot.pairs, keys) };
-  const before = await previewer.at(snapshot, concerned);
-  const after = await previewer.at(changed, concerned);
-  // Only files in the same group as a changed one could be held by others, and they would have the same problem already.
+  const before = await previewer.at(snapshot, affected);
+  const after = await previewer.at(changed, affected);
+  // Groups are ignored, so that each file is reported with its own problem only.
   const options = { disk: changedAt > 0, alone: true };
-  const were = byDest(await before.render(() => true, options));
-  const are = byDest(await after.render(() => true, options));
+  const oldFiles = byDest(await before.render(() => true, options));
+  const newFiles = byDest(await after.render(() => true, options));
   const files: PreviewedFile[] = [];
   let more = 0;
-  let room = MAX_DIFF_CHARACTERS;
-  for (const dest of new Set([...are.keys(), ...were.keys()])) {
-    const file = compared(were.get(dest), are.get(dest));
+  let remainingCharacters = MAX_DIFF_CHARACTERS;
+  for (const dest of new Set([...newFiles.keys(), ...oldFiles.keys()])) {
+    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest));
     if (file === undefined) continue;
-    room -= file.diff?.length ?? 0;
-    if (files.length < MAX_FILES && room >= 0) files.push(file);
+    remainingCharacters -= file.diff?.length ?? 0;
+    if (files.length < MAX_FILES && remainingCharacters >= 0) files.push(file);
     else more++;
   }
   return { revision: snapshot.revision, files, more, errors: [...after.errors] };
@@ -61,7 +61,7 @@ function withKeys(pairs: readonly Pair[], keys: readonly ProposedKey[]): readonl
 }
 
 /** Returns undefined if the file stays as it is. */
-function compared(
+function compareFiles(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
 ): PreviewedFile | undefined {
@@ -76,10 +76,10 @@ function compared(
   if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.error === '';
-  const was = before?.content;
-  if (isKnown && (was === undefined ? content === undefined : content?.equals(was) === true))
+  const oldContent = before?.content;
+  if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
     return undefined;
-  const diff = isKnown && !sensitive ? unifiedDiff(dest, was, content) : '';
+  const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
   if (held !== '') return { ...common, status: 'held', reason: held, diff };
   const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
   return { ...common, status, reason: '', diff };

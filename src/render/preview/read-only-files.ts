@@ -16,7 +16,7 @@ const READ_METHODS: ReadonlySet<PropertyKey> = new Set<keyof RenderFiles>([
 export function readOnly(files: RenderFiles): RenderFiles {
   return new Proxy(files, {
     get(target, name) {
-      if (!READ_METHODS.has(name)) return refusal(String(name));
+      if (!READ_METHODS.has(name)) return forbidden(String(name));
       const found: unknown = Reflect.get(target, name, target);
       // Methods are bound to the target, because they access its private fields.
       return typeof found === 'function' ? found.bind(target) : found;
@@ -24,8 +24,8 @@ export function readOnly(files: RenderFiles): RenderFiles {
   });
 }
 
-function refusal(step: string): () => Promise<never> {
+function forbidden(method: string): () => Promise<never> {
   return async () => {
-    throw new ConfetdError('internal', `a preview was about to ${step} a file: it must not write`);
+    throw new ConfetdError('internal', `a preview was about to ${method} a file: it must not write`);
   };
 }

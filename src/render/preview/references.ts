@@ -30,12 +30,12 @@ const ARGUMENT_KINDS: Readonly<Record<string, 'key' | 'glob' | 'directory'>> = {
 };
 
 /** Whether a function reads from the store. */
-export function asksStore(name: string): boolean {
+export function readsKeys(name: string): boolean {
   return Object.hasOwn(ARGUMENT_KINDS, name);
 }
 
 /** Returns the error in a reference that can be detected without any keys, or undefined if there is none. */
-export function faultOf(
+export function checkReference(
   { name, key }: KeyReference,
   { prefix, subtrees, name: resource }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
 ): { readonly severity: 'error' | 'warning'; readonly message: string } | undefined {
@@ -53,13 +53,13 @@ export function faultOf(
     const message = `${call} matches nothing: keys begin with a slash, so write ${JSON.stringify(`/${key}`)}`;
     return { severity: 'warning', message };
   }
-  const full = `${prefix}${literal.length > 1 ? literal.replace(/\/$/, '') : ''}` || '/';
-  if (inSubtrees(subtrees, full)) return undefined;
+  const fullKey = `${prefix}${literal.length > 1 ? literal.replace(/\/$/, '') : ''}` || '/';
+  if (inSubtrees(subtrees, fullKey)) return undefined;
   // The visible keys may begin deeper: below a listed directory, or where a glob continues.
-  const goesOn = kind === 'directory' ? prefix + literal.replace(/\/*$/, '/') : prefix + literal;
-  const further = kind === 'directory' || literal !== key;
-  if (further && subtrees.some((subtree) => subtree.startsWith(goesOn))) return undefined;
-  const seen = subtrees.map((subtree) => subtree || '/').join(', ');
-  const message = `${call} finds nothing: ${full} lies outside the keys that ${resource} sees (${seen})`;
+  const searchPrefix = kind === 'directory' ? prefix + literal.replace(/\/*$/, '/') : prefix + literal;
+  const matchesBelow = kind === 'directory' || literal !== key;
+  if (matchesBelow && subtrees.some((subtree) => subtree.startsWith(searchPrefix))) return undefined;
+  const visible = subtrees.map((subtree) => subtree || '/').join(', ');
+  const message = `${call} finds nothing: ${fullKey} lies outside the keys that ${resource} sees (${visible})`;
   return { severity: 'warning', message };
 }

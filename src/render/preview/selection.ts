@@ -4,37 +4,37 @@ import { truncatedList } from '../../lib/text/index.js';
 import type { Resource } from '../confdir/index.js';
 
 /** Maximum number of candidates that an error lists. */
-const MAX_NAMED = 20;
+const MAX_CANDIDATES = 20;
 
 /**
  * Selects resources by destination (absolute, or relative to `cwd`) or by conf.d file (its path, its path below conf.d,
- * or the resource's name). Without words, all resources are selected. Fails with `usage` if a word matches nothing.
+ * or the resource's name). Without selectors, all resources are selected. Fails with `usage` if a selector matches nothing.
  */
 export function selectResources(
-  words: readonly string[],
+  selectors: readonly string[],
   resources: readonly Resource[],
   { confdir, cwd }: { readonly confdir: string; readonly cwd: string },
 ): (resource: Resource) => boolean {
-  if (words.length === 0) return () => true;
+  if (selectors.length === 0) return () => true;
   const directory = resolve(confdir, 'conf.d');
-  const picks = (word: string, { dest, position, name }: Resource): boolean => {
-    const path = resolve(cwd, word);
+  const matches = (selector: string, { dest, position, name }: Resource): boolean => {
+    const path = resolve(cwd, selector);
     const file = position.file;
     const names = [name, name.replace(/[#[].*$/s, ''), relative(directory, file)];
-    return path === dest || path === resolve(cwd, file) || names.includes(word);
+    return path === dest || path === resolve(cwd, file) || names.includes(selector);
   };
-  for (const word of words) {
-    if (resources.some((resource) => picks(word, resource))) continue;
+  for (const selector of selectors) {
+    if (resources.some((resource) => matches(selector, resource))) continue;
     throw new ConfetdError(
       'usage',
-      `${word} is neither a destination nor a file of conf.d: ${candidates(resources)}`,
+      `${selector} is neither a destination nor a file of conf.d: ${describeCandidates(resources)}`,
     );
   }
-  return (resource) => words.some((word) => picks(word, resource));
+  return (resource) => selectors.some((selector) => matches(selector, resource));
 }
 
-function candidates(resources: readonly Resource[]): string {
+function describeCandidates(resources: readonly Resource[]): string {
   if (resources.length === 0) return 'there are no resources';
   const lines = resources.map(({ dest, position }) => `${dest} (${basename(position.file)})`);
-  return `expected one of ${truncatedList(lines, MAX_NAMED)}`;
+  return `expected one of ${truncatedList(lines, MAX_CANDIDATES)}`;
 }

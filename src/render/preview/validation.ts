@@ -5,7 +5,11 @@ import type { RenderFiles, RenderPorts } from '../engine/index.js';
 import { Templates } from '../engine/index.js';
 import { locateError } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
-import { faultOf, type KeyReference } from './references.js';
+import { checkReference, type KeyReference } from './references.js';
+
+/** Maximum number of files in a template directory. */
+const MAX_FILES = 10_000;
+const MAX_DEPTH = 32;
 
 export interface ValidationOptions {
   readonly ports: RenderPorts;
@@ -44,8 +48,9 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       users.set(file, [...(users.get(file) ?? []), resource]);
   }
   if (all) {
-    const { paths, cut } = await templateFiles(directory, files);
-    if (cut) problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
+    const { paths, isTruncated } = await findTemplateFiles(directory, files);
+    if (isTruncated)
+      problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
     for (const path of paths) {
       if (users.has(path)) continue;
       users.set(path, []);
@@ -58,10 +63,10 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       }
     }
   }
-  for (const [file, by] of users) {
+  for (const [file, includers] of users) {
     const content = (await files.read(file).catch(() => undefined))?.content;
     if (content !== undefined)
-      problems.push(...(await referenceProblems(file, content.toString('utf8'), by)));
+      problems.push(...(await referenceProblems(file, content.toString('utf8'), includers)));
   }
   return { templates: [...users.keys()].sort(), problems: distinct(problems), failed };
 }
@@ -92,8 +97,8 @@ async function referenceProblems(
   for (const key of keys) {
     const { line, column } = key;
     for (const resource of resources) {
-      const fault = faultOf(key, resource);
-      if (fault !== undefined) problems.push({ ...fault, file, line, column });
+      const problem = checkReference(key, resource);
+      if (problem !== undefined) problems.push({ ...problem, file, line, column });
     }
   }
   return problems;
@@ -104,42 +109,39 @@ function distinct(problems: readonly Problem[]): readonly Problem[] {
   return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
 }
 
-/** Maximum number of files in a template directory. */
-const MAX_FILES = 10_000;
-const MAX_DEPTH = 32;
-
 /**
  * Returns the sorted templates and partials under a directory, recognized by their extensions; none if it is missing.
- * Links are followed, but each directory is visited once, and dotfiles are skipped. `cut` is set if the limit was
+ * Links are followed, but each directory is visited once, and dotfiles are skipped. `isTruncated` is set if the limit was
  * exceeded.
  */
-export async function templateFiles(
+async function findTemplateFiles(
   directory: string,
   files: Pick<RenderFiles, 'list' | 'resolve'>,
-): Promise<{ readonly paths: readonly string[]; readonly cut: boolean }> {
+): Promise<{ readonly paths: readonly string[]; readonly isTruncated: boolean }> {
   const paths: string[] = [];
   const visited = new Set<string>();
   let pending = [directory];
   for (let depth = 0; depth <= MAX_DEPTH && pending.length > 0; depth++) {
-    const below: string[] = [];
+    const subdirectories: string[] = [];
     for (const path of pending) {
       const real = await files.resolve(path).catch(() => path);
       if (visited.has(real)) continue;
       visited.add(real);
-      for (const name of await namesIn(path, files)) {
+      for (const name of await listDirectory(path, files)) {
         if (name.startsWith('.')) continue;
         const isTemplate = ['.hbs', '.tmpl'].includes(extname(name));
-        (isTemplate ? paths : below).push(join(path, name));
-        if (paths.length + below.length > MAX_FILES) return { paths: paths.sort(), cut: true };
+        (isTemplate ? paths : subdirectories).push(join(path, name));
+        if (paths.length + subdirectories.length > MAX_FILES)
+          return { paths: paths.sort(), isTruncated: true };
       }
     }
-    pending = below;
+    pending = subdirectories;
   }
-  return { paths: paths.sort(), cut: pending.length > 0 };
+  return { paths: paths.sort(), isTruncated: pending.length > 0 };
 }
 
 /** Returns no names if the path isn't a directory or isn't readable. */
-async function namesIn(path: string, files: Pick<RenderFiles, 'list'>): Promise<readonly string[]> {
+async function listDirectory(path: string, files: Pick<RenderFiles, 'list'>): Promise<readonly string[]> {
   try {
     return await files.list(path);
   } catch (error) {

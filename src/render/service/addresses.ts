@@ -1,44 +1,49 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Listener } from './host.js';
-import { matchesIn } from './regex-search.js';
+import { findMatches } from './regex-search.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
-/** An address in a configuration file. */
+/** A listen address in a configuration file. */
 export interface Address {
-  /** Undefined for all addresses of the host. It may also be a name. */
+  /** An IP address or a host name; undefined for the wildcard address. */
   readonly host: string | undefined;
   readonly port: number;
 }
 
 const MAX_PORT = 65_535;
-/** Per file. */
+/** Maximum number of addresses in one file, after port ranges are expanded. */
 const MAX_ADDRESSES = 65_536;
 
 /** Returns the addresses that the new files listen on and the old ones didn't. */
 export function addedAddresses(spec: ServiceSpec, files: readonly FileChange[]): readonly Address[] {
-  const before = new Set(files.flatMap(({ before }) => addressesIn(before, spec)).map(textOf));
-  const after = files.flatMap((file) => addressesIn(file.after, spec));
-  return after.filter((address) => !before.has(textOf(address)));
+  const before = new Set(files.flatMap(({ before }) => parseAddresses(before, spec)).map(formatAddress));
+  const after = files.flatMap((file) => parseAddresses(file.after, spec));
+  return after.filter((address) => !before.has(formatAddress(address)));
 }
 
-/** Returns the addresses in a file. What isn't one, such as the path of a Unix socket, is left out. */
-export function addressesIn(file: Buffer | undefined, { listen }: ServiceSpec): readonly Address[] {
-  let left = MAX_ADDRESSES;
+/** Returns the listen addresses in a file. Other matches, such as the path of a Unix socket, are skipped. */
+export function parseAddresses(file: Buffer | undefined, { listen }: ServiceSpec): readonly Address[] {
+  let remaining = MAX_ADDRESSES;
   return listen
-    .flatMap((pattern) => matchesIn(file, pattern))
+    .flatMap((pattern) => findMatches(file, pattern))
     .flatMap(([, list = '']) => list.split(','))
     .flatMap((item) => {
-      const [, place = '', first, last = first] = /^(?:(.*)[:@])?(\d+)(?:-(\d+))?$/.exec(item.trim()) ?? [];
-      const address = place.replace(/^\[(.*)\]$/, '$1');
+      const [, hostPart = '', first, last = first] =
+        /^(?:(.*)[:@])?(\d+)(?:-(\d+))?$/.exec(item.trim()) ?? [];
+      const address = hostPart.replace(/^\[(.*)\]$/, '$1');
       const host = ['', '*', '0.0.0.0'].includes(address) ? undefined : address;
       const ports: Address[] = [];
-      for (let port = Number(first); port <= Math.min(Number(last), MAX_PORT) && left > 0; port++, left--)
+      for (
+        let port = Number(first);
+        port <= Math.min(Number(last), MAX_PORT) && remaining > 0;
+        port++, remaining--
+      )
         ports.push({ host, port });
       return ports;
     });
 }
 
-/** Whether nobody can listen on an address because of a socket that does already. */
+/** Whether binding the address would fail because of an existing listener. */
 export function conflicts({ host, port }: Address, listener: Listener): boolean {
   if (port !== listener.port) return false;
   const { address } = listener;
@@ -46,10 +51,10 @@ export function conflicts({ host, port }: Address, listener: Listener): boolean 
   if (host === '::') return isIPv6(address);
   if (address === '::') return true;
   if (address === '0.0.0.0') return !isIPv6(host);
-  // What a name stands for isn't known here.
+  // Host names aren't resolved, so they never count as a conflict.
   return isIP(host) !== 0 && host === address;
 }
 
-function textOf({ host = '*', port }: Address): string {
+function formatAddress({ host = '*', port }: Address): string {
   return `${host}:${port}`;
 }

@@ -1,7 +1,9 @@
 import type { Clock, SendHttp } from '../../lib/io/index.js';
 import type { CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
 
-/** What can be seen and done on the host where the services run. Tests replace it with a simulated one. */
+/**
+ * The operating system as services need it: processes, sockets, files and commands. Tests substitute a simulated host.
+ */
 export interface Host {
   readonly clock: Clock;
   readonly run: RunCommand;
@@ -14,42 +16,46 @@ export interface Host {
   hasSystemd(): Promise<boolean>;
 }
 
-/** A running process. A zombie has ended. */
+/** A running process. A zombie counts as exited. */
 export interface ProcessInfo {
   readonly pid: number;
   readonly parent: number;
-  /** Its process group, which has the PID of the process that has created it. */
+  /** The ID of its process group, which is the PID of the group's leader. */
   readonly group: number;
   /** The name in /proc/PID/comm, which has at most 15 bytes. */
   readonly program: string;
-  /** Start time in clock ticks since the boot. With the PID, it identifies a process forever. */
+  /**
+   * Start time in clock ticks since boot. Together with the PID, it identifies a process even after the PID is reused.
+   */
   readonly started: number;
 }
 
 export interface Processes {
   /** Whether processes can be seen at all: false without /proc. */
   visible(): Promise<boolean>;
-  /** Resolves with undefined if the process has ended. */
+  /** Resolves with undefined if the process has exited. */
   find(pid: number): Promise<ProcessInfo | undefined>;
   all(): Promise<readonly ProcessInfo[]>;
   children(pid: number): Promise<readonly ProcessInfo[]>;
-  /** The command line with spaces between its words; '' if the process has ended. */
+  /** The arguments, joined by spaces; '' if the process has exited. */
   commandLine(pid: number): Promise<string>;
-  /** The real user ID of a process. Undefined if that is root or confetd's own user, or if the process has ended. */
+  /** The real user ID of a process. Undefined if that is root or confetd's own user, or if the process has exited. */
   otherUser(pid: number): Promise<number | undefined>;
   /** The directory that the relative paths in its command line refer to; `/` for most daemons, or if it is unknown. */
   workingDirectory(pid: number): Promise<string>;
-  /** The file to which a process writes its standard error output, where some daemons have their log. */
+  /** The file to which a process writes its standard error, which is the log of some daemons. */
   errorFile(pid: number): Promise<string | undefined>;
   /** Whether a process has a file open. */
   hasOpen(pid: number, path: string): Promise<boolean>;
-  /** The PIDs of a process in each of its namespaces, from this one to its own. */
+  /** The PIDs of a process in each of its PID namespaces, from confetd's to its own. */
   namespacePids(pid: number): Promise<readonly number[]>;
   /** How long the host or container has been running. */
   uptimeMs(): Promise<number>;
-  /** Whether a process is prepared for a signal. Most signals end one that isn't. True if it has ended already. */
+  /**
+   * Whether a process catches, ignores or blocks a signal; most signals terminate it otherwise. True if it has exited.
+   */
   handles(pid: number, signal: NodeJS.Signals): Promise<boolean>;
-  /** Throws the system's error, such as EPERM. That is ESRCH if the process has ended, also if its PID is in use again. */
+  /** @throws a system error such as EPERM, or ESRCH if the process has exited, even if its PID has been reused. */
   signal(process: ProcessInfo, signal: NodeJS.Signals): void;
 }
 
@@ -64,13 +70,13 @@ export interface Listener {
 }
 
 export interface Sockets {
-  /** All listeners in the network namespace of a process, by default this one's. */
+  /** All listeners in the network namespace of a process, by default confetd's. */
   listeners(pid?: number): Promise<readonly Listener[]>;
   /** Inodes of the sockets that a process has open. Rejects with EACCES if that is another user's process. */
   openedBy(pid: number): Promise<ReadonlySet<number>>;
   /**
-   * Sends text to a Unix socket, closes the writing side and resolves with the whole answer. With `owner`, rejects with
-   * EACCES if the socket belongs to another user.
+   * Sends text to a Unix socket, half-closes the connection and resolves with the whole response. If `owner` is given,
+   * rejects with EACCES unless the socket belongs to that user.
    */
   request(path: string, text: string, signal: AbortSignal, owner?: number): Promise<string>;
   /** Resolves when a TCP connection is accepted, and closes it. */
@@ -79,13 +85,16 @@ export interface Sockets {
 
 export interface HostFile {
   readonly text: string;
-  /** When it was last written, in milliseconds since the Unix epoch. */
+  /** Modification time in milliseconds since the Unix epoch. */
   readonly changedMs: number;
   /** The user ID of its owner. Undefined if that is root or confetd's own user. */
   readonly otherUser: number | undefined;
 }
 
-/** Files in the directories of services. No link is followed by which a service's user could reach another's file. */
+/**
+ * Files in the directories of services. Links by which a service's user could reach another user's file aren't
+ * followed.
+ */
 export interface HostFiles {
   /**
    * Reads a small file, such as a PID file. Resolves with undefined if there is none, and rejects if it is longer than
@@ -94,25 +103,25 @@ export interface HostFiles {
   read(path: string, maxBytes?: number): Promise<HostFile | undefined>;
   /** Size in bytes, or 0 if there is no such file. */
   size(path: string): Promise<number>;
-  /** The end of a file after a position, at most 16 KiB of it; '' if it can't be read. */
+  /** The last 16 KiB, at most, of what follows the byte offset `from`; '' if the file can't be read. */
   tail(path: string, from: number): Promise<string>;
   /**
-   * The next whole lines of a log after a position, at most 1 MiB of them, and the position after them. There are none if
-   * there is no such file. Rejects if it can't be read.
+   * The complete lines of a log after the byte offset `from`, at most 1 MiB, and the offset after them. A missing file
+   * has no lines. Rejects if the file can't be read.
    */
   lines(path: string, from: number): Promise<{ readonly text: string; readonly end: number }>;
-  /** Whether a program is installed where commands find it. */
+  /** Whether a program is in the search path of commands. */
   hasProgram(name: string): Promise<boolean>;
 }
 
-/** Starts a service, which goes on running when confetd ends, even if it stays in the foreground. */
-export type Launch = (command: CommandSpec) => Promise<Launched>;
+/** Runs a start command. The service keeps running after confetd exits, even if it stays in the foreground. */
+export type Launch = (command: CommandSpec) => Promise<LaunchedCommand>;
 
-export interface Launched {
+export interface LaunchedCommand {
   /** The exit code is undefined while the command is running. */
-  look(): Promise<{ readonly exitCode: number | undefined; readonly output: string }>;
-  /** Ends the command and what it has started, except for daemons in the background. */
-  end(): Promise<void>;
-  /** Must be called at the end; the service goes on running. */
+  poll(): Promise<{ readonly exitCode: number | undefined; readonly output: string }>;
+  /** Terminates the command's process group. A daemon that has left the group keeps running. */
+  terminate(): Promise<void>;
+  /** Releases the file descriptors, and must always be called. The service keeps running. */
   close(): Promise<void>;
 }

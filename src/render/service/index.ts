@@ -1,4 +1,14 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes describe.
+ *
+ * For each change, a service is found (`process/`), reloaded, restarted or updated live, and then verified: by its proof
+ * (`proof/`, `haproxy/`), and by its probe if it has one. Calls for one service are serialized, never reject, and are
+ * bounded by timeouts. A service that has crashed is started again; one that was stopped on purpose stays stopped.
+ * This module never writes the files: the engine swaps them, and rolls them back if the result is `rejected`.
+ *
+ * Start with `types.ts`, then read `services.ts` and `attempt.ts`. They reach the operating system through `host.ts`,
+ * which `linux/` implements. `supervisor/` is separate: it runs the child process of `[exec]`.
+ */
 
 export type { Host, ProcessInfo } from './host.js';
 export { linuxHost } from './linux/host.js';
@@ -8,8 +18,8 @@ export { PROBE_ADDRESSES } from './probe-address.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
 export { createProofStrategy } from './proof/select.js';
 export { createServices } from './services.js';
-export { childStarter, shellExitCode } from './supervisor/child.js';
-export { type ChildExit, EXEC_DEFAULTS, type ExecSettings, type StartChild } from './supervisor/settings.js';
+export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
+export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export {
   type FileChange,

@@ -4,19 +4,21 @@ import type { ServiceSpec } from './types.js';
 const MAX_LINES = 20;
 const JOURNAL_TIMEOUT_MS = 5_000;
 
-/** Returns the last lines that a service has written since it was created. */
-export type LastLines = () => Promise<string>;
+/** Reads the last lines that a service has logged since {@link markLogEnd}. */
+export type ReadLogTail = () => Promise<string>;
 
-/** Remembers where the log of a service ends now. */
-export async function followLog(spec: ServiceSpec, host: Host): Promise<LastLines> {
+/** Remembers the current end of a service's log file or journal. */
+export async function markLogEnd(spec: ServiceSpec, host: Host): Promise<ReadLogTail> {
   const { logFile = '' } = spec;
   const end = await host.files.size(logFile);
   const sinceMs = host.clock.wallMs();
   return async () =>
-    lastLines((await host.files.tail(logFile, end)) || (await readJournal(spec, host, sinceMs, MAX_LINES)));
+    lastDistinctLines(
+      (await host.files.tail(logFile, end)) || (await readJournal(spec, host, sinceMs, MAX_LINES)),
+    );
 }
 
-/** Reads what systemd has recorded of a service since a time. */
+/** Reads the journal of a service's unit since `sinceMs` (Unix time); '' without a unit or without systemd. */
 export async function readJournal(
   { unit }: ServiceSpec,
   host: Host,
@@ -32,8 +34,8 @@ export async function readJournal(
   return journal.ok ? journal.output : '';
 }
 
-/** Without repetitions: nginx tries to open a port five times, and writes the same line each time. */
-function lastLines(text: string): string {
+/** Drops repeated lines: nginx tries to bind a port five times, and logs the same line each time. */
+function lastDistinctLines(text: string): string {
   const lines = new Map<string, string>();
   for (const line of text.trimEnd().split('\n')) {
     const withoutTime = line.replace(/^[\d/:.,TZ+ -]+/, '');

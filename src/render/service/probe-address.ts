@@ -1,4 +1,4 @@
-/** The parts of a probe that are addresses: the name, a test for a valid value, and what an error says is expected. */
+/** The settings of a probe that are addresses: the name, a validator, and the expected format for error messages. */
 export const PROBE_ADDRESSES = [
   ['http', isHttp, 'a URL such as "http://127.0.0.1/health"'],
   ['tcp', isAddress, 'HOST:PORT, such as "127.0.0.1:80"'],

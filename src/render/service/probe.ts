@@ -1,67 +1,65 @@
-import { messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle } from '../../lib/subprocess/index.js';
 import type { Host } from './host.js';
-import { seconds } from './poll.js';
 import type { Probe } from './types.js';
 
-const FIRST_REST_MS = 50;
-const MAX_REST_MS = 1_000;
+const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 
-export type ProbePorts = Pick<Host, 'clock' | 'run' | 'http' | 'sockets'>;
+type ProbePorts = Pick<Host, 'clock' | 'run' | 'http' | 'sockets'>;
 
 export interface ProbeResult {
   readonly ok: boolean;
   /** Such as `http://127.0.0.1/health: 200`, or why a part has failed. */
   readonly text: string;
-  /** What the command has printed. */
+  /** The output of the probe's command. */
   readonly output: string;
 }
 
-/** One attempt. */
-type Attempt = (signal: AbortSignal) => Promise<ProbeResult>;
+type ProbeAttempt = (signal: AbortSignal) => Promise<ProbeResult>;
 
 /**
- * Whether a service answers. Never rejects, and ends within the time limit of the probe. What fails is attempted again
- * until then, but no more than `attempts` times.
+ * Runs the parts of a probe concurrently. A part that fails is retried until the probe's timeout, up to `maxAttempts`
+ * attempts in all. Never rejects.
  */
 export async function probe(
   spec: Probe,
   ports: ProbePorts,
   signal: AbortSignal,
-  attempts = Number.POSITIVE_INFINITY,
+  maxAttempts = Number.POSITIVE_INFINITY,
 ): Promise<ProbeResult> {
   const { http, tcp, command, timeoutMs } = spec;
-  /** Repeats an attempt until it succeeds or the time is up. */
-  const untilOk = async (target: string, attempt: Attempt, limit: AbortSignal): Promise<ProbeResult> => {
-    let last: ProbeResult = { ok: false, text: `no answer within ${seconds(timeoutMs)}`, output: '' };
-    let restMs = FIRST_REST_MS;
-    for (let count = 1; !limit.aborted; count++) {
-      const result = await unlessAborted(attempt(limit).catch(failure), limit);
+  const retry = async (
+    target: string,
+    attempt: ProbeAttempt,
+    deadline: AbortSignal,
+  ): Promise<ProbeResult> => {
+    let last: ProbeResult = { ok: false, text: `no response within ${formatSeconds(timeoutMs)}`, output: '' };
+    for (let count = 1; !deadline.aborted; count++) {
+      const result = await unlessAborted(attempt(deadline).catch(failure), deadline);
       if (result === undefined) break;
       last = result;
-      if (result.ok || count >= attempts) break;
-      await sleep(ports.clock, restMs, limit);
-      restMs = Math.min(2 * restMs, MAX_REST_MS);
+      if (result.ok || count >= maxAttempts) break;
+      await sleep(ports.clock, backoffMs(count - 1, RETRY_BACKOFF), deadline);
     }
     return { ...last, text: `${target}: ${last.text}` };
   };
-  const results = await withDeadline(ports.clock, timeoutMs, signal, (limit) =>
+  const results = await withDeadline(ports.clock, timeoutMs, signal, (deadline) =>
     Promise.all([
-      ...(http === undefined ? [] : [untilOk(http, askHttp(http, timeoutMs, ports), limit)]),
-      ...(tcp === undefined ? [] : [untilOk(tcp, connectTcp(tcp, ports), limit)]),
+      ...(http === undefined ? [] : [retry(http, httpAttempt(http, timeoutMs, ports), deadline)]),
+      ...(tcp === undefined ? [] : [retry(tcp, tcpAttempt(tcp, ports), deadline)]),
       ...(command === undefined
         ? []
-        : [untilOk(commandTitle(command), run(command, timeoutMs, ports), limit)]),
+        : [retry(commandTitle(command), commandAttempt(command, timeoutMs, ports), deadline)]),
     ]),
   );
   const failed = results.filter(({ ok }) => !ok);
-  const told = failed.length > 0 ? failed : results;
+  const reported = failed.length > 0 ? failed : results;
   return {
     ok: failed.length === 0,
-    text: told.map(({ text }) => text).join('; '),
-    output: told.map(({ output }) => output).join(''),
+    text: reported.map(({ text }) => text).join('; '),
+    output: reported.map(({ output }) => output).join(''),
   };
 }
 
@@ -69,15 +67,15 @@ function failure(error: unknown): ProbeResult {
   return { ok: false, text: messageOf(error), output: '' };
 }
 
-function askHttp(url: string, timeoutMs: number, { http }: ProbePorts): Attempt {
+function httpAttempt(url: string, timeoutMs: number, { http }: ProbePorts): ProbeAttempt {
   return async (signal) => {
-    const answer = await http({ method: 'GET', url: new URL(url), timeoutMs, headersOnly: true }, signal);
-    const status = answer?.status ?? 0;
+    const response = await http({ method: 'GET', url: new URL(url), timeoutMs, headersOnly: true }, signal);
+    const status = response?.status ?? 0;
     return { ok: status >= 200 && status < 400, text: `status ${status}`, output: '' };
   };
 }
 
-function connectTcp(address: string, { sockets }: ProbePorts): Attempt {
+function tcpAttempt(address: string, { sockets }: ProbePorts): ProbeAttempt {
   return async (signal) => {
     const [, bracketed, host = bracketed, port] = /^(?:\[(.*)\]|(.*)):(\d+)$/.exec(address) ?? [];
     if (port === undefined) throw new Error('expected HOST:PORT');
@@ -86,7 +84,7 @@ function connectTcp(address: string, { sockets }: ProbePorts): Attempt {
   };
 }
 
-function run(command: CommandSpec, timeoutMs: number, ports: ProbePorts): Attempt {
+function commandAttempt(command: CommandSpec, timeoutMs: number, ports: ProbePorts): ProbeAttempt {
   return async (signal) => {
     const { ok, outcome, output } = await ports.run(command, { timeoutMs, signal });
     return { ok, text: outcome, output };

@@ -1,23 +1,23 @@
 import { createContext, Script } from 'node:vm';
 
-/** An ordinary search in 10 MB takes 0.1 to 0.3 s. */
+/** Timeout of a search. An ordinary one takes 0.1 to 0.3 s for 10 MB. */
 const MAX_SEARCH_MS = 500;
 const LINE_END = '[\\n\\r\\u2028\\u2029]';
 const BLANK_LINES = new RegExp(`${LINE_END}\\s*${LINE_END}`, 'g');
 
-/** Only code in a context of its own can have a time limit. */
+/** Only code that runs in a `vm` context can be given a timeout. */
 const context: { search?: () => readonly RegExpExecArray[] } = {};
 createContext(context);
 const script = new Script('search()');
 
 /**
- * Finds a regular expression of a recipe in a file or log. With some contents, the time for that grows with the square
- * of their size. A search that takes too much time or memory finds nothing.
+ * Finds all matches of a recipe's regular expression in a file or log. Some inputs take quadratic time, so a search
+ * that runs out of time or memory is treated as having no matches.
  */
-export function matchesIn(file: Buffer | string | undefined, pattern: string): readonly RegExpExecArray[] {
+export function findMatches(file: Buffer | string | undefined, pattern: string): readonly RegExpExecArray[] {
   if (file === undefined) return [];
   context.search = () => {
-    // At each of many blank lines, `^\s*` would read all of the following ones.
+    // Blank lines are collapsed, because `^\s*` would scan all following ones from each of them.
     const text = file.toString().replace(BLANK_LINES, '\n');
     return [...text.matchAll(new RegExp(pattern, 'gm'))];
   };

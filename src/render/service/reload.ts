@@ -2,35 +2,35 @@ import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, substitute } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
-import { waitUntil } from './poll.js';
-import { endProcesses } from './process/terminate.js';
-import { matchesIn } from './regex-search.js';
+import { pollUntil } from './poll.js';
+import { terminateProcesses } from './process/terminate.js';
+import { findMatches } from './regex-search.js';
 import { hasSupervisor } from './start.js';
 import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
 
-/** Time for a process to prepare for signals after its start. nginx tries for 2.5 s to get a port that is taken. */
-const PREPARE_MS = 3_000;
+/** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
+const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
 
-export interface Reloaded {
+export interface ReloadResult {
   readonly ok: boolean;
   /** Such as `nginx -s reload: exit 0`. */
   readonly text: string;
   readonly output: string;
-  /** Whether the service may have noticed. */
+  /** Whether the service may have seen the reload. */
   readonly notified: boolean;
 }
 
 /** Whether the files differ in something that the service reads only when it starts. */
 export function needsRestart({ restartFor }: ServiceSpec, files: readonly FileChange[]): boolean {
   return restartFor.some((pattern) => {
-    const found = (file: Buffer | undefined): string => matchesIn(file, pattern).join('\n');
+    const found = (file: Buffer | undefined): string => findMatches(file, pattern).join('\n');
     return files.some(({ before, after }) => found(before) !== found(after));
   });
 }
 
 /**
- * Tells a running service to read its files. One that only reads them when it starts is stopped. A command that takes
- * too long is ended.
+ * Makes a running service reload its files, by a signal or a command. A service that reads them only at startup is
+ * stopped instead, and the caller starts it.
  */
 export async function reload(
   spec: ServiceSpec,
@@ -38,35 +38,37 @@ export async function reload(
   main: ProcessInfo,
   { files }: ServiceChange,
   signal: AbortSignal,
-): Promise<Reloaded> {
+): Promise<ReloadResult> {
   if (spec.reload === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
-  if ('signal' in spec.reload) return signalTo(main, spec.reload.signal, spec, host);
+  if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host);
   const dest = files[0]?.dest ?? '';
-  return reloadBy(substitute(spec.reload.command, { src: dest, dest }), spec, host, signal);
+  return reloadByCommand(substitute(spec.reload.command, { src: dest, dest }), spec, host, signal);
 }
 
-export async function reloadBy(
+export async function reloadByCommand(
   command: CommandSpec,
   spec: ServiceSpec,
   host: Host,
   signal: AbortSignal,
-): Promise<Reloaded> {
-  const { ok, outcome, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
-  const notified = !/^not (found|executable)/.test(outcome);
-  return { ok, text: `${commandTitle(command)}: ${outcome}`, output, notified };
+): Promise<ReloadResult> {
+  const { ok, outcome, output, isUnavailable } = await host.run(command, {
+    timeoutMs: spec.reloadTimeoutMs,
+    signal,
+  });
+  return { ok, text: `${commandTitle(command)}: ${outcome}`, output, notified: isUnavailable !== true };
 }
 
-/** A process that is still starting isn't prepared for the signal yet, and would end. */
-async function signalTo(
+/** Waits for the process to handle the signal first: one that is still starting would be terminated by it. */
+async function sendSignal(
   main: ProcessInfo,
   name: NodeJS.Signals,
   spec: ServiceSpec,
   { processes, clock }: Host,
-): Promise<Reloaded> {
-  if (!(await waitUntil(() => processes.handles(main.pid, name), PREPARE_MS, clock))) {
-    const text = `${name} would end ${main.program} (process ${main.pid}), because it isn't prepared for it`;
+): Promise<ReloadResult> {
+  if (!(await pollUntil(() => processes.handles(main.pid, name), SIGNAL_HANDLER_TIMEOUT_MS, clock))) {
+    const text = `${name} would terminate ${main.program} (process ${main.pid}), which has no handler for it`;
     return { ok: false, text, output: '', notified: false };
   }
   try {
@@ -77,21 +79,23 @@ async function signalTo(
   }
 }
 
-/** Ends a service that can be started again. This isn't interrupted, because nobody else would start it. */
-async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<Reloaded> {
+/**
+ * Stops a service, provided that it can be started again. This can't be aborted, because nothing else would start it.
+ */
+async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<ReloadResult> {
   if (spec.startCmd === undefined && !(await hasSupervisor(main, host))) {
     const text = `it has to be restarted, and ${spec.name} has no start_cmd`;
     return { ok: false, text, output: '', notified: false };
   }
   try {
-    await endProcesses([main], spec.reloadTimeoutMs, host);
+    await terminateProcesses([main], spec.reloadTimeoutMs, host);
     return signalled(main, 'SIGTERM');
   } catch (error) {
     return notSignalled(main, 'SIGTERM', spec, error);
   }
 }
 
-function signalled({ program, pid }: ProcessInfo, name: NodeJS.Signals): Reloaded {
+function signalled({ program, pid }: ProcessInfo, name: NodeJS.Signals): ReloadResult {
   return { ok: true, text: `${name} to ${program} (process ${pid})`, output: '', notified: true };
 }
 
@@ -100,7 +104,7 @@ function notSignalled(
   signal: NodeJS.Signals,
   { name }: ServiceSpec,
   error: unknown,
-): Reloaded {
+): ReloadResult {
   const target = `${program} (process ${pid})`;
   const text =
     systemCode(error) === 'EPERM'

@@ -1,93 +1,101 @@
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../../lib/index.js';
+import { Mutex, messageOf } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
 import type { Host, ProcessInfo } from './host.js';
-import { followLog } from './log-tail.js';
-import { takenPort } from './port-conflict.js';
+import { markLogEnd } from './log-tail.js';
+import { findPortConflict } from './port-conflict.js';
 import { findMainProcess } from './process/find.js';
-import { otherUnitOf } from './process/systemd.js';
+import { findOwningUnit } from './process/systemd.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
 
-/** Time limit for what is looked at before the files are swapped. */
-const LOOK_MS = 5_000;
+/** Timeout for inspecting a service before its files are swapped. */
+const INSPECT_TIMEOUT_MS = 5_000;
 
-/** The services of a host. */
+/** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host): Services {
-  const services = new Map<string, RunningService>();
-  const turns = new Turns();
+  const services = new Map<string, ManagedService>();
+  const locks = new ServiceLocks();
   return (spec) => {
-    const service = services.get(spec.id) ?? new RunningService(spec, host, turns);
+    const service = services.get(spec.id) ?? new ManagedService(spec, host, locks);
     services.set(spec.id, service);
-    // The configuration may have been read again.
+    // The spec changes when conf.d is reloaded.
     service.configure(spec);
     return service;
   };
 }
 
-/** The real {@link Service}. */
-class RunningService implements Service {
+/** A {@link Service} on a {@link Host}. It keeps the state between changes; {@link Attempt} applies each of them. */
+class ManagedService implements Service {
   readonly #host: Host;
-  readonly #state: ServiceState = { last: undefined, hasEnded: false, wasRestarted: false, ports: new Set() };
+  readonly #state: ServiceState = {
+    lastMain: undefined,
+    hasCrashed: false,
+    wasRestarted: false,
+    portsBeforeChange: new Set(),
+  };
   #spec: ServiceSpec;
-  #evidence: ProofStrategy;
-  #earlyJudge: ProofPoll | undefined;
+  #strategy: ProofStrategy;
+  #earlyPoll: ProofPoll | undefined;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
-  #otherUnit: string | undefined;
-  readonly #turns: Turns;
+  #detectedUnit: string | undefined;
+  readonly #locks: ServiceLocks;
 
-  constructor(spec: ServiceSpec, host: Host, turns: Turns) {
+  constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks) {
     this.#host = host;
-    this.#turns = turns;
+    this.#locks = locks;
     this.#spec = spec;
-    this.#evidence = createProofStrategy(spec, host);
+    this.#strategy = createProofStrategy(spec, host);
   }
 
   configure(spec: ServiceSpec): void {
     if (isDeepStrictEqual(spec, this.#spec)) return;
     this.#spec = spec;
-    this.#evidence = createProofStrategy(spec, this.#host);
+    this.#strategy = createProofStrategy(spec, this.#host);
   }
 
   findConflict(files: readonly FileChange[]): Promise<string | undefined> {
-    return this.#look(async (main, signal) => {
-      const taken = await takenPort(this.#spec, this.#host, main, files);
-      if (taken !== undefined || main === undefined) return taken;
-      const obstacle = await this.#evidence.findConflict?.(files, main, signal);
-      // A service that notices the swap by itself has to be asked before it.
+    return this.#inspect(async (main, signal) => {
+      const portConflict = await findPortConflict(this.#spec, this.#host, main, files);
+      if (portConflict !== undefined || main === undefined) return portConflict;
+      const conflict = await this.#strategy.findConflict?.(files, main, signal);
+      // If the service detects the swap by itself, the baseline must be captured before the swap.
       if (this.#spec.reload === undefined)
-        this.#earlyJudge = await this.#evidence.captureBaseline(main, signal);
-      return obstacle;
+        this.#earlyPoll = await this.#strategy.captureBaseline(main, signal);
+      return conflict;
     });
   }
 
   async needsReload(files: readonly FileChange[]): Promise<boolean> {
-    const canUpdate = await this.#look(async (main, signal) =>
-      main === undefined ? false : await this.#evidence.canUpdate?.(files, main, signal),
+    const canUpdate = await this.#inspect(async (main, signal) =>
+      main === undefined ? false : await this.#strategy.canUpdate?.(files, main, signal),
     );
     return canUpdate !== true;
   }
 
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    return this.#turns.take(this.#spec, async () => {
-      const spec = await this.#withItsLog(signal).catch(() => this.#spec);
+    return this.#locks.run(this.#spec, async () => {
+      const spec = await this.#resolveLogFile(signal).catch(() => this.#spec);
       await this.#detectUnit(signal).catch(() => undefined);
       const attempt = new Attempt({
-        spec: this.#otherUnit === undefined ? spec : { ...spec, unit: this.#otherUnit, isUnitAssumed: false },
+        spec:
+          this.#detectedUnit === undefined
+            ? spec
+            : { ...spec, unit: this.#detectedUnit, isUnitAssumed: false },
         host: this.#host,
-        evidence: spec === this.#spec ? this.#evidence : createProofStrategy(spec, this.#host),
+        strategy: spec === this.#spec ? this.#strategy : createProofStrategy(spec, this.#host),
         state: this.#state,
         change,
-        earlyJudge: this.#earlyJudge,
+        earlyPoll: this.#earlyPoll,
         signal,
       });
-      this.#earlyJudge = undefined;
-      const lastLines = await followLog(spec, this.#host);
+      this.#earlyPoll = undefined;
+      const readLogTail = await markLogEnd(spec, this.#host);
       try {
         const result = await attempt.run();
-        const output = [result.output.trimEnd(), await lastLines()].filter(Boolean).join('\n');
+        const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
         return { ...result, output };
       } catch (error) {
         const reason = `it can't be observed: ${messageOf(error)}`;
@@ -96,54 +104,58 @@ class RunningService implements Service {
     });
   }
 
-  /** Asks the running service for its unit, so that `start_cmd` doesn't start it outside of that unit later. */
+  /** Detects the unit of the running service, so that `start_cmd` doesn't later start it outside of that unit. */
   async #detectUnit(signal: AbortSignal): Promise<void> {
     if (this.#spec.startCmd === undefined || !(await this.#host.hasSystemd())) return;
-    const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, signal);
-    if (finding.state === 'running')
-      this.#otherUnit = await otherUnitOf(finding.main.pid, this.#spec, this.#host, signal);
+    const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
+    if (lookup.state === 'running')
+      this.#detectedUnit = await findOwningUnit(lookup.main.pid, this.#spec, this.#host, signal);
   }
 
-  /** If there is no log where it is expected, the main process may show where it writes it. */
-  async #withItsLog(signal: AbortSignal): Promise<ServiceSpec> {
+  /**
+   * If the configured log file is missing or empty, substitutes the file to which the main process writes its standard
+   * error.
+   */
+  async #resolveLogFile(signal: AbortSignal): Promise<ServiceSpec> {
     const { files, processes } = this.#host;
     const { logFile } = this.#spec;
     if (logFile === undefined || (await files.size(logFile)) > 0) return this.#spec;
-    const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, signal);
-    const found = finding.state === 'running' ? await processes.errorFile(finding.main.pid) : undefined;
+    const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
+    const found = lookup.state === 'running' ? await processes.errorFile(lookup.main.pid) : undefined;
     return found === undefined || found === logFile ? this.#spec : { ...this.#spec, logFile: found };
   }
 
-  /** Looks at a service before its files are swapped. What can't be seen doesn't prevent a change. */
-  #look<T>(
+  /**
+   * Inspects a service before its files are swapped. Resolves with undefined on an error or a timeout, so that neither
+   * blocks the change.
+   */
+  #inspect<T>(
     action: (main: ProcessInfo | undefined, signal: AbortSignal) => Promise<T | undefined>,
   ): Promise<T | undefined> {
-    const looking = async (limit: AbortSignal): Promise<T | undefined> => {
-      const finding = await findMainProcess(this.#spec, this.#host, this.#state.last, limit);
-      if (finding.state === 'running') return action(finding.main, limit);
-      return finding.state === 'crashed' ? action(undefined, limit) : undefined;
+    const inspect = async (deadline: AbortSignal): Promise<T | undefined> => {
+      const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, deadline);
+      if (lookup.state === 'running') return action(lookup.main, deadline);
+      return lookup.state === 'crashed' ? action(undefined, deadline) : undefined;
     };
-    const inTime = (): Promise<T | undefined> =>
-      withDeadline(this.#host.clock, LOOK_MS, undefined, (limit) => unlessAborted(looking(limit), limit));
-    return this.#turns.take(this.#spec, inTime).catch(() => undefined);
+    const inspectWithTimeout = (): Promise<T | undefined> =>
+      withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
+        unlessAborted(inspect(deadline), deadline),
+      );
+    return this.#locks.run(this.#spec, inspectWithTimeout).catch(() => undefined);
   }
 }
 
 /**
- * Lets one call at a time act on a service. Files with different settings for it, such as a log_file, have different
- * IDs, but the same PID file or unit.
+ * One mutex for each service. It isn't keyed by the ID: resources with different settings for one service, such as a
+ * log_file, have different IDs, but the same PID file or unit.
  */
-class Turns {
-  /** For each service, a promise that settles when its last call has ended. */
-  readonly #last = new Map<string, Promise<unknown>>();
+class ServiceLocks {
+  readonly #mutexes = new Map<string, Mutex>();
 
-  take<T>({ pidFile, unit, id }: ServiceSpec, action: () => Promise<T>): Promise<T> {
-    const service = pidFile ?? unit ?? id;
-    const result = (this.#last.get(service) ?? Promise.resolve()).then(action);
-    this.#last.set(
-      service,
-      result.catch(() => undefined),
-    );
-    return result;
+  run<T>({ pidFile, unit, id }: ServiceSpec, task: () => Promise<T>): Promise<T> {
+    const key = pidFile ?? unit ?? id;
+    const mutex = this.#mutexes.get(key) ?? new Mutex();
+    this.#mutexes.set(key, mutex);
+    return mutex.run(task);
   }
 }

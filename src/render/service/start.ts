@@ -1,55 +1,61 @@
+import { formatSeconds } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
-import type { Host, Launched, ProcessInfo } from './host.js';
-import { seconds, waitUntil } from './poll.js';
-import { isMainOf, isWorkerOf } from './process/search.js';
-import { resetStartLimit, type Unit, unitOf } from './process/systemd.js';
-import { endProcesses } from './process/terminate.js';
+import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
+import { pollUntil } from './poll.js';
+import { isWorker, runsProgram } from './process/search.js';
+import { findUnit, resetStartLimit, type Unit } from './process/systemd.js';
+import { terminateProcesses } from './process/terminate.js';
 import type { ServiceSpec } from './types.js';
 
-/** Time for the workers of a main process that was killed to finish their requests. */
-const ORPHANS_MS = 1_000;
-/** systemd has started a unit when `systemctl restart` ends, but some write their PID file later. */
-const APPEAR_MS = 500;
+/** Time for orphaned workers to finish their requests. */
+const ORPHAN_GRACE_MS = 1_000;
+/** A unit has started when `systemctl restart` exits, but some services write their PID file later. */
+const PID_FILE_TIMEOUT_MS = 500;
 /** Time for a supervisor to start the service itself. supervisord and runit wait for 1 s after a failed start. */
-const SUPERVISOR_MS = 2_000;
+const SUPERVISOR_TIMEOUT_MS = 2_000;
 /**
- * Programs that start a service again although they are process 1. Any other process 1 has only inherited the service
- * from a process that has ended. systemd is asked for its units.
+ * Programs that restart their children even when they run as PID 1. Any other PID 1 has merely inherited the service as
+ * an orphan. systemd is handled through its units.
  */
 const SUPERVISORS = ['supervisord', 'circusd', 'monit', 'dinit'];
 
-export interface StartTask extends Ended {
+export interface StartTask {
+  readonly spec: ServiceSpec;
+  /** PID of the main process that has exited, if it is known. */
+  readonly exitedPid: number | undefined;
+  /** The addresses that the service listens on. */
+  readonly addresses: readonly Address[];
   readonly host: Host;
   /** The unit of the service, if systemd manages it. */
   readonly unit: Unit | undefined;
   /** The main process when it was last seen. */
-  readonly last: ProcessInfo | undefined;
+  readonly lastMain: ProcessInfo | undefined;
   /** Finds the new main process. */
   readonly find: () => Promise<ProcessInfo | undefined>;
 }
 
-export interface Started {
+interface StartResult {
   readonly ok: boolean;
   /** Such as `nginx -c /etc/nginx/nginx.conf: process 123`. */
   readonly text: string;
   readonly output: string;
-  /** Undefined if it couldn't be started, or is a unit without a process. */
+  /** Undefined if the service couldn't be started, or is a unit without a process. */
   readonly main?: ProcessInfo;
   /** The command that has started the service. It may still be running, and must be closed. */
-  readonly launched?: Launched;
+  readonly launched?: LaunchedCommand;
 }
 
-/** Starts a service that has ended by itself, unless a supervisor does. */
-export async function startAgain(task: StartTask, signal: AbortSignal): Promise<Started> {
-  const { spec, host, unit, last } = task;
+/** Starts a service that isn't running: through systemd, by waiting for its supervisor, or with its start command. */
+export async function startService(task: StartTask, signal: AbortSignal): Promise<StartResult> {
+  const { spec, host, unit, lastMain } = task;
   if (unit !== undefined) return startUnit(unit, task, signal);
-  // If they can't be ended, the start command says so.
-  await endProcesses(await orphansOf(task, host), ORPHANS_MS, host).catch(() => undefined);
-  if (await hasSupervisor(last, host)) {
-    const isGone = async (): Promise<boolean> => !(await hasSupervisor(last, host));
-    const main = await appears(task, SUPERVISOR_MS, signal, isGone);
+  // If the orphans can't be terminated, the start command will report that the ports are in use.
+  await terminateProcesses(await findOrphans(task), ORPHAN_GRACE_MS, host).catch(() => undefined);
+  if (await hasSupervisor(lastMain, host)) {
+    const isGone = async (): Promise<boolean> => !(await hasSupervisor(lastMain, host));
+    const main = await waitForMain(task, SUPERVISOR_TIMEOUT_MS, signal, isGone);
     if (main !== undefined)
       return { ok: true, text: `its supervisor has started process ${main.pid}`, output: '', main };
   }
@@ -58,44 +64,48 @@ export async function startAgain(task: StartTask, signal: AbortSignal): Promise<
   return startCommand(spec.startCmd, task, signal);
 }
 
-/** Whether the parent of a main process probably starts it again when it ends. */
+/** Whether the parent of a main process is likely to restart it when it exits. */
 export async function hasSupervisor(main: ProcessInfo | undefined, { processes }: Host): Promise<boolean> {
   const parent = await processes.find(main?.parent ?? 1);
   return parent !== undefined && (parent.pid !== 1 || SUPERVISORS.includes(parent.program));
 }
 
-async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<Started> {
+async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const { host, spec } = task;
   await resetStartLimit(unit, host, signal);
   const command = ['systemctl', 'restart', '--', unit.name];
   const { ok, outcome, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
   const text = `${commandTitle(command)}: ${outcome}`;
   if (!ok) return { ok, text, output };
-  const main = await appears(task, APPEAR_MS, signal);
+  const main = await waitForMain(task, PID_FILE_TIMEOUT_MS, signal);
   if (main !== undefined) return { ok, text, output, main };
-  return { ok: (await unitOf(spec, host, signal))?.state === 'active', text, output };
+  return { ok: (await findUnit(spec, host, signal))?.state === 'active', text, output };
 }
 
-async function startCommand(command: CommandSpec, task: StartTask, signal: AbortSignal): Promise<Started> {
+async function startCommand(
+  command: CommandSpec,
+  task: StartTask,
+  signal: AbortSignal,
+): Promise<StartResult> {
   const { host, spec } = task;
   const launched = await host.launch(command);
-  const hasFailed = async (): Promise<boolean> => ((await launched.look()).exitCode ?? 0) !== 0;
-  const main = await appears(task, spec.reloadTimeoutMs, signal, hasFailed);
-  const { exitCode, output } = await launched.look();
+  const hasFailed = async (): Promise<boolean> => ((await launched.poll()).exitCode ?? 0) !== 0;
+  const main = await waitForMain(task, spec.reloadTimeoutMs, signal, hasFailed);
+  const { exitCode, output } = await launched.poll();
   const name = commandTitle(command);
   if (main !== undefined) return { ok: true, text: `${name}: process ${main.pid}`, output, main, launched };
   // If confetd is stopping, the service may still come up.
-  if (!signal.aborted) await launched.end();
+  if (!signal.aborted) await launched.terminate();
   await launched.close();
   const problem =
     exitCode === undefined || exitCode === 0
-      ? `no process within ${seconds(spec.reloadTimeoutMs)}`
+      ? `no process within ${formatSeconds(spec.reloadTimeoutMs)}`
       : `exit ${exitCode}`;
   return { ok: false, text: `${name}: ${problem}`, output };
 }
 
-/** Waits for the main process. Resolves with undefined if the time is up, or `hasFailed` says that it won't come. */
-async function appears(
+/** Waits for the main process to appear. Resolves with undefined at the timeout, or as soon as `hasFailed` is true. */
+async function waitForMain(
   { host, find }: StartTask,
   ms: number,
   signal: AbortSignal,
@@ -106,35 +116,28 @@ async function appears(
     main = await find();
     return main !== undefined || (await hasFailed?.()) === true;
   };
-  await waitUntil(isDecided, ms, host.clock, signal);
+  await pollUntil(isDecided, ms, host.clock, signal);
   return main;
 }
 
-/** A service whose main process has ended. */
-export interface Ended {
-  readonly spec: ServiceSpec;
-  /** PID of the main process, if it is known. */
-  readonly endedPid: number | undefined;
-  /** On which the service listens. */
-  readonly addresses: readonly Address[];
-}
-
 /**
- * Finds workers that live on although their main process was killed. They keep the ports, so that the service can't be
- * started. They are in the process group of the main process, unless it was started in the foreground.
+ * Finds workers that have outlived their main process. They hold on to the ports, which keeps the service from
+ * starting. They are in the main process's group, unless it was started in the foreground.
  */
-export async function orphansOf(ended: Ended, { processes, sockets }: Host): Promise<readonly ProcessInfo[]> {
-  const { spec, endedPid, addresses } = ended;
+async function findOrphans({ spec, exitedPid, addresses, host }: StartTask): Promise<readonly ProcessInfo[]> {
+  const { processes, sockets } = host;
   const ports = new Set(addresses.map(({ port }) => port));
-  const needed = (await sockets.listeners()).filter(({ port }) => ports.has(port));
-  const own = (await processes.all()).filter((one) => isMainOf(spec, one));
-  const pids = new Set(own.map(({ pid }) => pid));
+  const blockingListeners = (await sockets.listeners()).filter(({ port }) => ports.has(port));
+  const processesOfService = (await processes.all()).filter((candidate) => runsProgram(spec, candidate));
+  const pids = new Set(processesOfService.map(({ pid }) => pid));
   const orphans: ProcessInfo[] = [];
-  for (const one of own) {
-    const isOrphan = !pids.has(one.parent) && isWorkerOf(spec, await processes.commandLine(one.pid));
-    const nothing = new Set<number>();
-    const opened = isOrphan ? await sockets.openedBy(one.pid).catch(() => nothing) : nothing;
-    if (one.group === endedPid || needed.some(({ inode }) => opened.has(inode))) orphans.push(one);
+  for (const candidate of processesOfService) {
+    const isOrphan =
+      !pids.has(candidate.parent) && isWorker(spec, await processes.commandLine(candidate.pid));
+    const none = new Set<number>();
+    const opened = isOrphan ? await sockets.openedBy(candidate.pid).catch(() => none) : none;
+    if (candidate.group === exitedPid || blockingListeners.some(({ inode }) => opened.has(inode)))
+      orphans.push(candidate);
   }
   return orphans;
 }

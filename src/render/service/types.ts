@@ -7,22 +7,28 @@ import type { CommandSpec } from '../../lib/subprocess/index.js';
 export interface ServiceSpec {
   /** Name of the recipe, such as `nginx`. */
   readonly name: string;
-  /** Equal for all files that one running service reads, and different for two services with the same recipe. */
+  /** The same for all files of one service instance, and different for two instances of one recipe. */
   readonly id: string;
-  /** The main file. A process whose command line names another one is another instance. */
+  /** The main configuration file. A process whose command line names a different one belongs to another instance. */
   readonly config?: string | undefined;
-  /** Names of the main process's program, as in /proc/PID/comm. A PID file that names another program is wrong. */
+  /**
+   * Possible program names of the main process, as in /proc/PID/comm. A PID file that names any other program is
+   * ignored.
+   */
   readonly programs: readonly string[];
   readonly pidFile: string | undefined;
-  /** Its systemd unit, where the host uses systemd. */
+  /** The systemd unit, if the host uses systemd. */
   readonly unit: string | undefined;
-  /** The resource sets a PID file but no unit. If the recipe's unit has another PID file, it is another instance's. */
+  /**
+   * Whether `unit` is only the recipe's default, while the resource sets its own PID file. If that unit has a different
+   * PID file, it belongs to another instance.
+   */
   readonly isUnitAssumed?: boolean;
   /** The file to which the service writes its errors. */
   readonly logFile: string | undefined;
   /**
-   * A signal goes to the main process. `restart` is for a service that reads its file only when it starts. Undefined if
-   * the service notices by itself that the file has changed.
+   * How to reload the service. A signal is sent to the main process. `restart` is for a service that reads its files
+   * only at startup. Undefined if the service detects changed files by itself.
    */
   readonly reload:
     | { readonly command: CommandSpec }
@@ -30,8 +36,8 @@ export interface ServiceSpec {
     | 'restart'
     | undefined;
   /**
-   * Regular expressions for what the service reads only when it starts. If they find something else in a file than
-   * before, the service is restarted instead of reloaded.
+   * Regular expressions for settings that the service reads only at startup. If their matches in a file change, the
+   * service is restarted instead of reloaded.
    */
   readonly restartFor: readonly string[];
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
@@ -43,27 +49,32 @@ export interface ServiceSpec {
    */
   readonly listen: readonly string[];
   readonly proof: Proof;
-  /** What the service must answer after each change, unless it didn't before the change either. */
+  /** Must succeed after each change, unless it already failed before the change. */
   readonly probe: Probe | undefined;
-  /** Time limit for the reload or start command. */
+  /** Timeout of the reload or start command. */
   readonly reloadTimeoutMs: number;
-  /** Time in which the service has to take a small configuration. A slow check extends it. */
+  /**
+   * Time within which the service must load a small configuration. It is extended if the check of the files is slow.
+   */
   readonly proofTimeoutMs: number;
 }
 
-/** The observation that shows whether a service has taken its new configuration. */
+/** How to verify that a service has loaded its new configuration: the `proof` of a recipe. */
 export type Proof =
-  /** The reload command fails if the service refuses the configuration. */
+  /** The reload command fails if the service rejects the configuration. */
   | { readonly type: 'exit' }
-  /** New child processes of the main process whose command lines match the regular expression. */
+  /** The main process has started new workers: children whose command lines match the regular expression `title`. */
   | { readonly type: 'workers'; readonly title: string }
-  /** The service has opened its listening sockets anew. */
+  /** The service has reopened its listening sockets. */
   | { readonly type: 'sockets' }
-  /** A line that the service has written to its log file since the reload. */
+  /**
+   * The service has logged a line since the reload that matches `loaded`. A line that matches `refused` means that it
+   * rejected the configuration.
+   */
   | { readonly type: 'log'; readonly loaded: string; readonly refused: string | undefined }
   /**
-   * An answer of the service. It has taken the configuration when the text found by `changes` differs from the one
-   * before the reload, and refused it as soon as `refused` matches.
+   * The service is queried. It has loaded the configuration once the text that `changes` matches differs from that
+   * before the reload, and has rejected it as soon as `refused` matches.
    */
   | {
       readonly type: 'query';
@@ -74,13 +85,14 @@ export type Proof =
   /** HAProxy's master process counts successful and failed reloads. */
   | { readonly type: 'haproxy'; readonly socket: string };
 
+/** How to query a service for the configuration that it has loaded. */
 export type ProofQuery =
   | { readonly command: CommandSpec }
   | { readonly http: string }
   /** Sends a line to a Unix socket. */
   | { readonly socket: string; readonly send: string };
 
-/** Checks whether a service answers. All parts that are given must succeed. */
+/** A health check of a service. All parts that are defined must succeed. */
 export interface Probe {
   /** A URL; any status from 200 to 399 is a success. */
   readonly http: string | undefined;
@@ -88,7 +100,7 @@ export interface Probe {
   readonly tcp: string | undefined;
   /** Must exit with 0. */
   readonly command: CommandSpec | undefined;
-  /** Time limit for all parts together. A part that fails is repeated until then. */
+  /** Timeout for all parts together. A part that fails is retried until then. */
   readonly timeoutMs: number;
 }
 
@@ -100,47 +112,51 @@ export interface FileChange {
   readonly after: Buffer | undefined;
 }
 
+/** A request to activate files. */
 export interface ServiceChange {
-  /** The files in place now, compared with those that the service has taken before. */
+  /** The files that are in place, each with the content that the service loaded last. */
   readonly files: readonly FileChange[];
   /**
-   * `change`: the files are new. `restore`: the service has refused the new files, and the previous ones are in place
-   * again.
+   * `change`: the files are new. `rollback`: the service has rejected the new files, and the previous ones are back in
+   * place.
    */
   readonly purpose: 'change' | 'rollback';
   /**
-   * Whether the service may already have read these files, or newer ones, because confetd ended while it took them. How
-   * it answered before the reload then says nothing.
+   * Whether confetd exited during an earlier attempt, so that the service may already have read these files or newer
+   * ones. A probe before the reload is then no valid baseline.
    */
   readonly isResumed?: boolean;
-  /** How long the service has to stay healthy after it has taken the files; by default, it is looked at once. */
+  /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
   /**
    * Records on disk that confetd is about to stop the service, to start it again with the new files. Never rejects. The
-   * record is deleted when `apply` has ended.
+   * record is deleted when `apply` resolves.
    */
   readonly recordRestart?: () => Promise<void>;
-  /** Whether there is such a record: confetd has ended during a restart, and nobody else will start the service. */
+  /** Whether such a record exists: confetd exited during a restart, and nothing else will start the service. */
   readonly isRestarting?: boolean;
-  /** Applied to the parts of reasons and steps that quote the service or its files. The output is left to the caller. */
+  /**
+   * Redacts the parts of reasons and steps that quote the service or its files. The caller must redact `output` itself.
+   */
   readonly redact?: (text: string) => string;
 }
 
 /** What a service did with a change. */
 export interface ServiceResult {
   /**
-   * `loaded`: it runs with the files. `refused`: it doesn't, and may have ended. `stopped`: somebody has stopped it, so
-   * it was left alone and reads the files when it starts. `unproven`: it was told to reload, but this host doesn't
-   * show whether it did.
+   * - `active`: the service runs with the files.
+   * - `rejected`: it doesn't, and may have exited.
+   * - `stopped`: it was stopped on purpose and has been left stopped; it will read the files when it starts.
+   * - `unverified`: there is no way to tell on this host whether it has loaded the files.
    */
   readonly status: 'active' | 'rejected' | 'stopped' | 'unverified';
   /** One sentence for the operator, such as `2 new workers after 0.2 s`. */
   readonly reason: string;
-  /** The last lines that the service or its command has written about it; '' if there are none. */
+  /** The last lines that the service or its command wrote during the change; '' if there are none. */
   readonly output: string;
-  /** False if the service doesn't know of the change, so that a restored file needs no reload. */
+  /** Whether the service may have seen the change. If not, a rollback needs no reload. */
   readonly notified: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
@@ -155,11 +171,11 @@ export interface ServiceStep {
   readonly durationMs: number;
 }
 
-/** A service on this host. Only one call runs at a time. No call rejects, and each ends within its time limits. */
+/** A service on this host. Calls are serialized, never reject, and are bounded by timeouts. */
 export interface Service {
   /**
-   * Called before the files are swapped. Returns what would harm the service although its own check accepts it, such
-   * as a new port that belongs to another process.
+   * Called before the files are swapped. Describes a conflict that the service's own check doesn't detect, such as a
+   * new port that another process listens on. Resolves with undefined if there is none.
    */
   findConflict(files: readonly FileChange[]): Promise<string | undefined>;
   /**
@@ -168,15 +184,15 @@ export interface Service {
    * until min_reload_interval has passed. Services without this method always reload.
    */
   needsReload?(files: readonly FileChange[]): Promise<boolean>;
-  /** Makes the service use the files that are in place, and proves that it does. */
+  /** Activates the files that are in place, and verifies that the service has loaded them. */
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult>;
 }
 
-/** Returns the service; the same object for the same `id`. */
+/** Returns the service for a spec: always the same object for the same `id`. */
 export type Services = (spec: ServiceSpec) => Service;
 
 /**
- * Default that prevents a burst of changes from causing a burst of reloads: a proxy keeps its old workers until their
- * connections end.
+ * The default of min_reload_interval. It keeps a burst of changes from causing a burst of reloads, after each of which
+ * a proxy keeps its old workers until their connections close.
  */
 export const MIN_RELOAD_INTERVAL_MS = 1_000;

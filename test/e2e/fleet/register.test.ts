@@ -153,7 +153,7 @@ test(
 
     third.pause();
     await ttlPasses();
-    await child.until(() => lastLine().includes("the store doesn't answer"), 'the loss');
+    await child.until(() => lastLine().includes("the store doesn't respond"), 'the loss');
     third.resume();
     await child.until(() => lastLine() === '/a: registered', 'its return');
     expect((await read())?.value.toString()).toBe('b');

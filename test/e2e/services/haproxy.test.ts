@@ -149,8 +149,8 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       return service.findConflict([{ dest: file, before: readFileSync(file), after }]);
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
-    expect(await obstacle(`127.0.0.1:${taken}`)).toMatch(new RegExp(`^port ${taken} is taken by ${mine}$`));
-    expect(await obstacle(`127.0.0.1:${taken - 1}-${taken}`)).toMatch(new RegExp(`^port ${taken} is taken`));
+    expect(await obstacle(`127.0.0.1:${taken}`)).toMatch(new RegExp(`^port ${taken} is in use by ${mine}$`));
+    expect(await obstacle(`127.0.0.1:${taken - 1}-${taken}`)).toMatch(new RegExp(`^port ${taken} is in use`));
     expect(await obstacle(socket)).toBe(
       `another process listens on ${socket}, and HAProxy would take its place`,
     );

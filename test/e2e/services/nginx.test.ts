@@ -116,7 +116,7 @@ http {
     const text = configuration('second', `listen 127.0.0.1:${taken};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
     expect(await service.findConflict(files)).toMatch(
-      new RegExp(`^port ${taken} is taken by \\S+ \\(process ${process.pid}\\)$`),
+      new RegExp(`^port ${taken} is in use by \\S+ \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
     expect(result).toMatchObject({ status: 'rejected' });

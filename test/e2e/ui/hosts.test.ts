@@ -236,7 +236,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   });
 
   test('show the files that they report as waiting, and why', async () => {
-    const reason = 'waits for its turn in the rollout of nginx';
+    const reason = 'waits for a slot in the rollout of nginx';
     await report(daemon, [
       { name: 'web9', files, waiting: [{ dest: '/etc/nginx/nginx.conf', revision: 1, reason }] },
     ]);

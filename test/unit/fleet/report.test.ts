@@ -67,7 +67,7 @@ test('the list of a host’s files is sorted and has a limited size', () => {
 });
 
 test('a report names 200 waiting files, and only counts very many', () => {
-  const waiting = 'waits for its turn in the rollout of nginx';
+  const waiting = 'waits for a slot in the rollout of nginx';
   const report = (length: number) =>
     buildReport(
       status(

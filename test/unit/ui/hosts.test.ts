@@ -225,7 +225,7 @@ test('times are relative to the serving host, and clocks may differ', () => {
 describe('a host that waits for its turn', () => {
   const late = (name: string, pending = 1) => {
     const view = host(name, ['/a', '/b', '/db.conf', '/web.conf']);
-    const waiting = [{ dest: '/web.conf', revision: 3, reason: 'waits for its turn in the rollout of web' }];
+    const waiting = [{ dest: '/web.conf', revision: 3, reason: 'waits for a slot in the rollout of web' }];
     return viewOf({ ...view.host, report: { ...view.host.report, waiting, pending } as HostReport });
   };
 

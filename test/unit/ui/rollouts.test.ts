@@ -52,9 +52,7 @@ test('a rollout that was resumed is shown as long as hosts wait for their turn',
     host('b', 10, true, true, [{ dest: '/x', revision: 3, reason }]),
   ];
   const running = [rollout('running')];
-  expect(coursesOf(running, waits('waits for its turn in the rollout of nginx'))).toMatchObject([
-    { done: 1 },
-  ]);
+  expect(coursesOf(running, waits('waits for a slot in the rollout of nginx'))).toMatchObject([{ done: 1 }]);
   expect(coursesOf(running, waits('waits for min_reload_interval'))).toEqual([]);
 });
 

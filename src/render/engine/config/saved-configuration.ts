@@ -1,7 +1,9 @@
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
+import * as v from 'valibot';
 import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
+import { isRecord } from '../../../lib/text/index.js';
 import type { ConfdFile } from '../../confdir/index.js';
 import type { StateDirectory } from '../target/state-directory.js';
 import type { TemplateTexts } from './saved-templates.js';
@@ -21,13 +23,14 @@ const NOTE = 'configuration';
 const MAX_LENGTH = 32 * 1024 * 1024;
 
 /** Version 1. Template paths are relative to the template directory, and each text is stored once. */
-interface Document {
-  readonly version: number;
-  readonly files: readonly ConfdCopy[];
-  readonly texts: readonly string[];
+const DocumentSchema = v.object({
+  version: v.literal(1),
+  files: v.array(v.object({ name: v.string(), text: v.string(), env: v.custom<ConfdCopy['env']>(isRecord) })),
+  texts: v.array(v.string()),
   /** Template → its files → index in `texts`. */
-  readonly templates: Readonly<Record<string, Readonly<Record<string, number>>>>;
-}
+  templates: v.record(v.string(), v.record(v.string(), v.number())),
+});
+type Document = v.InferOutput<typeof DocumentSchema>;
 
 /**
  * The last valid version of conf.d and its templates, kept in the state directory for a restart that finds an error
@@ -101,12 +104,11 @@ export class SavedConfiguration {
   }
 
   #parse(content: string): Configuration {
-    const document = JSON.parse(content) as Document;
-    if (document.version !== 1) throw new Error(`its version is ${document.version}, expected 1`);
+    const document: unknown = JSON.parse(content);
+    const { version } = v.parse(v.object({ version: v.optional(v.unknown()) }, 'it is damaged'), document);
+    if (version !== 1) throw new Error(`its version is ${String(version)}, expected 1`);
+    if (!v.is(DocumentSchema, document)) throw new Error('it is damaged');
     const { files, texts, templates } = document;
-    for (const { name, text, env } of files)
-      if (typeof name !== 'string' || typeof text !== 'string' || typeof env !== 'object' || env === null)
-        throw new Error('it is damaged');
     const read = Object.entries(templates).map(([template, parts]) => {
       const found = Object.entries(parts).map(
         ([path, index]) => [join(this.#directory, path), texts[index] ?? ''] as const,

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { findGroup, findUser } from '../../../lib/node/index.js';
 
 /** Looks up the numeric IDs of users and groups by name; undefined if there is no such name. */
 export interface Accounts {
@@ -6,18 +6,12 @@ export interface Accounts {
   group(name: string): Promise<number | undefined>;
 }
 
-/** Reads the host's own files. Accounts from LDAP or another name service must be given by number. */
-export const fileAccounts: Accounts = {
-  user: (name) => lookUp('/etc/passwd', name),
-  group: (name) => lookUp('/etc/group', name),
+/** Asks the host's name service, so accounts from LDAP and the like work too. A number stands for itself. */
+export const hostAccounts: Accounts = {
+  user: async (name) => parseId(name) ?? (await findUser(name)),
+  group: async (name) => parseId(name) ?? (await findGroup(name)),
 };
 
-/** Both files have lines of the form `name:password:number:…` (passwd(5), group(5)). */
-async function lookUp(path: string, name: string): Promise<number | undefined> {
-  if (/^\d+$/.test(name)) return Number(name);
-  for (const line of (await readFile(path, 'utf8')).split('\n')) {
-    const [entry, , number] = line.split(':');
-    if (entry === name && number !== undefined && /^\d+$/.test(number)) return Number(number);
-  }
-  return undefined;
+function parseId(name: string): number | undefined {
+  return /^\d+$/.test(name) ? Number(name) : undefined;
 }

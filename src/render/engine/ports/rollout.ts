@@ -1,40 +1,46 @@
-/** A host asks whether it may change the files of a service now. */
+/** A host's request for a rollout slot: the permission to change the files of a service now. */
 export interface SlotRequest {
-  /** Hosts with the same name take turns. */
+  /** The name of the rollout. All hosts that use the same name share its slots. */
   readonly rollout: string;
   /** Revision of the newest change that affects the files; 0 if it isn't known. */
   readonly revision: number;
-  /** The revision of the keys that the files were made from. */
+  /** The revision of the keys that the files were rendered from. */
   readonly observedRevision: number;
   /** This host has received all changes since this revision. It doesn't know which keys were deleted before. */
   readonly watchedSince: number;
-  /** The keys that the files may be made from. */
+  /** The keys that the files may depend on. */
   readonly subtrees: readonly string[];
   /** Number of keys in the subtrees. */
   readonly keyCount: number;
-  /** Whether the files in place lack a change of a key. Otherwise, only this host's own configuration has changed. */
+  /**
+   * Whether a key has changed since the files in place were rendered. If not, only this host's configuration has
+   * changed.
+   */
   readonly hasKeyChange: boolean;
-  /** Number of hosts that may have their turn at the same time. */
+  /** Number of hosts that may hold a slot at the same time. */
   readonly parallel: number;
-  /** Upper limit for the duration of a turn, including the time in which the service has to stay healthy. */
+  /** Maximum time for which the slot is held, including the time for which the service must stay healthy. */
   readonly limitMs: number;
 }
 
 export type SlotDecision =
-  /** `revision`: that of the rollout, whose keys are the same as those that the files were made from; 0 if there is none. */
+  /**
+   * `revision` is the rollout's, at which the keys equal those that the files were rendered from; 0 if no slot is
+   * needed.
+   */
   | { readonly status: 'granted'; readonly revision: number }
-  /** `wait`: it will be this host's turn; `held`: only if an operator or a newer change decides so. */
+  /** `pending`: a slot will become available. `blocked`: not until an operator intervenes or a newer change arrives. */
   | { readonly status: 'pending' | 'blocked'; readonly reason: string; readonly retryMs: number };
 
-/** The turns of this host in the rollouts of the fleet. */
+/** Acquires and releases this host's slots in the rollouts of the fleet. */
 export interface RolloutSlots {
-  /** Never rejects: if the store doesn't answer, the files stay as they are. */
+  /** Never rejects: if the store doesn't respond, the decision is `pending`. */
   acquire(request: SlotRequest): Promise<SlotDecision>;
   /**
-   * Ends a turn that was granted. `failure`: why the previous files are back; '' if the change has succeeded, and
-   * undefined if nothing was changed.
+   * Releases a slot. `failure` is why the change was rolled back, '' if it succeeded, or undefined if nothing was
+   * changed.
    */
   release(rollout: string, failure: string | undefined): Promise<void>;
-  /** Sets the function that is called when it may be this host's turn in a rollout in which it waits. */
+  /** Sets the listener that is called when a slot may have become available in a rollout that this host waits for. */
   onAvailable(listener: (rollout: string) => void): void;
 }

@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import { messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { StateDirectory } from '../target/state-directory.js';
@@ -12,6 +13,9 @@ const MAX_LOOK_MS = 3_600_000;
 const LATEST_END_MS = Date.UTC(9999, 11, 31);
 /** Stands for all destinations. */
 const ALL = '';
+
+/** An entry that isn't a number is ignored. */
+const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(v.number()), undefined)), {});
 
 export interface PausesOptions {
   readonly states: StateDirectory;
@@ -33,10 +37,9 @@ export class Pauses {
   async load(): Promise<void> {
     const { states, log } = this.#options;
     try {
-      const parsed: unknown = JSON.parse((await states.note(NOTE)) ?? '{}');
-      if (typeof parsed !== 'object' || parsed === null) return;
+      const parsed = v.parse(PausesSchema, JSON.parse((await states.note(NOTE)) ?? '{}'));
       for (const [dest, until] of Object.entries(parsed))
-        if (typeof until === 'number' && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
+        if (until !== undefined && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
     } catch (error) {
       this.#until.clear();
       log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');

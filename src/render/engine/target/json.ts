@@ -1,48 +1,45 @@
+import * as v from 'valibot';
 import { isRecord } from '../../../lib/text/index.js';
 
-/**
- * Readers for saved JSON. Each also declares the type of what it reads. A missing or invalid value becomes a default, so
- * that one such value does not make the whole file unreadable.
- */
-export type Reader<T> = (json: unknown) => T;
+// Lenient schemas for saved JSON. A missing or invalid value falls back to a default, so that one such value doesn't make
+// the whole file unreadable.
 
-export type Json = Readonly<Record<string, unknown>>;
-
-/** What {@link object} reads with these fields. */
-export type Fields<Readers> = {
-  readonly [Name in keyof Readers]: Readers[Name] extends Reader<infer T> ? T : never;
+/** The type of an object with these entries. */
+export type Fields<Entries extends v.ObjectEntries> = {
+  readonly [Name in keyof Entries]: v.InferOutput<Entries[Name]>;
 };
 
-export const number: Reader<number> = (json) =>
-  typeof json === 'number' && Number.isFinite(json) ? json : 0;
+export const number = v.fallback(v.pipe(v.number(), v.finite()), 0);
 
-export const text: Reader<string> = (json) => (typeof json === 'string' ? json : '');
+export const text = v.fallback(v.string(), '');
 
-export const flag: Reader<boolean> = (json) => json === true;
+export const flag = v.fallback(v.boolean(), false);
 
 /** One of these words; by default the first. */
 export function word<const Words extends readonly [string, ...string[]]>(
   ...words: Words
-): Reader<Words[number]> {
-  return (json) => words.find((one) => one === json) ?? words[0];
+): v.GenericSchema<unknown, Words[number]> {
+  return v.fallback(v.picklist(words), words[0]);
 }
 
-/** Undefined if it isn't an object. */
-export function object<Readers extends Record<string, Reader<unknown>>>(
-  readers: Readers,
-): Reader<Fields<Readers> | undefined> {
-  return (json) => (isRecord(json) ? fieldsOf(readers, json) : undefined);
+/** Undefined if the value isn't an object. */
+export function object<Entries extends v.ObjectEntries>(
+  entries: Entries,
+): v.GenericSchema<unknown, Fields<Entries> | undefined> {
+  // v.object alone would accept an array.
+  const record: v.GenericSchema = v.pipe(v.unknown(), v.check(isRecord), v.object(entries));
+  return v.fallback(record, () => undefined) as v.GenericSchema<unknown, Fields<Entries> | undefined>;
 }
 
-export function fieldsOf<Readers extends Record<string, Reader<unknown>>>(
-  readers: Readers,
-  json: Json,
-): Fields<Readers> {
-  const fields = Object.entries(readers).map(([name, read]) => [name, read(json[name])]);
-  return Object.fromEntries(fields) as Fields<Readers>;
-}
-
-/** What isn't a list is an empty one. */
-export function list<T>(item: Reader<T | undefined>): Reader<readonly T[]> {
-  return (json) => (Array.isArray(json) ? json.map(item).filter((one) => one !== undefined) : []);
+/** Empty if the value isn't an array. Items that `item` reads as undefined are dropped. */
+export function list<T>(
+  item: v.GenericSchema<unknown, T | undefined>,
+): v.GenericSchema<unknown, readonly T[]> {
+  return v.fallback(
+    v.pipe(
+      v.array(item),
+      v.transform((items) => items.filter((value) => value !== undefined)),
+    ),
+    () => [],
+  );
 }

@@ -1,5 +1,6 @@
+import * as v from 'valibot';
 import type { ServiceStep } from '../../service/index.js';
-import { type Fields, fieldsOf, flag, type Json, list, number, object, text, word } from './json.js';
+import { type Fields, flag, list, number, object, text, word } from './json.js';
 
 /** The result of a command's last run. */
 const COMMAND = {
@@ -79,7 +80,7 @@ const SWAP = {
    * The previous file: its attributes if its content was saved next to the state, `none` if there was no file,
    * otherwise undefined.
    */
-  former: (json: unknown) => (json === 'none' ? 'none' : attributes(json)),
+  former: v.fallback(v.union([v.literal('none'), attributes]), () => undefined),
   /** The value of `reload` before the swap. */
   reloadBefore: word('none', 'pending'),
 };
@@ -133,6 +134,8 @@ const STATE = {
   refused: object(REFUSAL),
 };
 
+const StateSchema = v.object(STATE);
+
 /**
  * What is known about a destination across restarts. After a crash between any two steps of a swap, the next start
  * runs at most one reload too many, and never one too few.
@@ -145,6 +148,6 @@ export function newState(dest: string): DestinationState {
   return fromJson(dest, { reload: 'none' });
 }
 
-export function fromJson(dest: string, json: Json): DestinationState {
-  return { version: 1, dest, ...fieldsOf(STATE, json) };
+export function fromJson(dest: string, json: Readonly<Record<string, unknown>>): DestinationState {
+  return { version: 1, dest, ...v.parse(StateSchema, json) };
 }

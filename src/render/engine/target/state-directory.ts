@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { isRecord, parseJson } from '../../../lib/text/index.js';
@@ -106,7 +107,7 @@ export class StateDirectory {
       const parsed = parseJson((await this.note(name).catch(() => undefined)) ?? '');
       // Otherwise it may be damaged, which `load` reports. No file is removed on the basis of a damaged state.
       if (isRecord(parsed) && parsed.version === 1 && isRecord(parsed.item))
-        found.push(fromJson(text(parsed.dest), parsed));
+        found.push(fromJson(v.parse(text, parsed.dest), parsed));
     }
     return found;
   }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FileChange } from '../types.js';
-import { type Backend, readConfiguration, type ServerLine, serverOf } from './configuration.js';
+import { type Backend, parseConfiguration, parseServerLine, type ServerLine } from './configuration.js';
 import type { Server } from './server.js';
 
 /** The servers of one backend that differ between two files. */
@@ -9,12 +9,12 @@ export interface BackendChange {
   readonly before: readonly ServerLine[];
   readonly after: readonly ServerLine[];
   readonly added: readonly Server[];
-  readonly altered: readonly Alteration[];
+  readonly modified: readonly ServerModification[];
   readonly removed: readonly ServerLine[];
 }
 
-/** Only the address, the weight and `disabled` differ. */
-export interface Alteration {
+/** A server of which only the address, the weight or `disabled` has changed. */
+export interface ServerModification {
   readonly before: Server;
   readonly after: Server;
 }
@@ -22,83 +22,86 @@ export interface Alteration {
 /** With more changes than this, a reload takes less time. */
 const MAX_CHANGES = 100;
 
-/** Algorithms for which neither the order nor the number of a server matters, so that a later reload changes nothing. */
-const WITHOUT_ORDER = /^(roundrobin|leastconn|random)\b/;
+/**
+ * Balancing algorithms that depend on neither the position nor the ID of a server, so that a later reload changes
+ * nothing.
+ */
+const ORDER_INDEPENDENT = /^(roundrobin|leastconn|random)\b/;
 
 /**
- * When a server with such a keyword goes down or up, also because of a command, HAProxy ends connections that a reload
+ * When a server with such a keyword goes down or up, also because of a command, HAProxy closes connections that a reload
  * would keep.
  */
-const ENDS_CONNECTIONS = /\bon-marked-(?:down|up)\b/;
+const CLOSES_CONNECTIONS = /\bon-marked-(?:down|up)\b/;
 
 /**
- * Compares files with those that HAProxy runs with. Returns undefined if a reload is needed, or asked for although
- * nothing has changed.
+ * Returns the changes of servers between the loaded files and the new ones. Returns undefined if a reload is needed:
+ * because something else has changed, or because nothing has, in which case the reload was requested explicitly.
  */
 export function serverChanges(files: readonly FileChange[]): readonly BackendChange[] | undefined {
-  const different = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
-  if (different.length === 0) return undefined;
+  const changedFiles = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
+  if (changedFiles.length === 0) return undefined;
   const changes: BackendChange[] = [];
-  for (const file of different) {
-    const before = file.before && readConfiguration(file.before);
-    const after = file.after && readConfiguration(file.after);
+  for (const file of changedFiles) {
+    const before = file.before && parseConfiguration(file.before);
+    const after = file.after && parseConfiguration(file.after);
     if (before === undefined || after === undefined) return undefined;
-    if (before.frame.join('\n') !== after.frame.join('\n')) return undefined;
-    for (const [at, backend] of after.backends.entries()) {
-      const change = compare(before.backends[at]?.servers ?? [], backend);
+    if (before.otherLines.join('\n') !== after.otherLines.join('\n')) return undefined;
+    for (const [index, backend] of after.backends.entries()) {
+      const change = compareBackend(before.backends[index]?.servers ?? [], backend);
       if (change === undefined) return undefined;
-      if (countOf(change) > 0) changes.push(change);
+      if (countChanges(change) > 0) changes.push(change);
     }
   }
-  return changes.reduce((sum, change) => sum + countOf(change), 0) > MAX_CHANGES ? undefined : changes;
+  return changes.reduce((sum, change) => sum + countChanges(change), 0) > MAX_CHANGES ? undefined : changes;
 }
 
-function compare(before: readonly ServerLine[], backend: Backend): BackendChange | undefined {
+function compareBackend(before: readonly ServerLine[], backend: Backend): BackendChange | undefined {
   const { name, settings, servers: after } = backend;
   const old = new Map(before.map((line) => [line.name, line]));
   const names = new Set(after.map((line) => line.name));
-  // A name that occurs twice says nothing about which of the two is meant.
+  // Duplicate names are ambiguous.
   if (old.size < before.length || names.size < after.length) return undefined;
-  const hasOrder = !WITHOUT_ORDER.test(settings.balance);
-  if (hasOrder && [...old.keys()].join() !== [...names].join()) return undefined;
+  const isOrderSensitive = !ORDER_INDEPENDENT.test(settings.balance);
+  if (isOrderSensitive && [...old.keys()].join() !== [...names].join()) return undefined;
   const added: Server[] = [];
-  const altered: Alteration[] = [];
+  const modified: ServerModification[] = [];
   for (const line of after) {
     const previous = old.get(line.name);
     if (previous !== undefined && isSame(previous, line)) continue;
-    const server = serverOf(line);
+    const server = parseServerLine(line);
     if (server === undefined) return undefined;
     if (previous === undefined) {
       // A server that was added without a reload gets no cookie.
       if (settings.cookie || !server.canBeAdded) return undefined;
       added.push(server);
     } else {
-      const known = serverOf(previous);
-      if (known === undefined || !canBecome(known, server, hasOrder)) return undefined;
-      // The defaults may contain such a keyword.
-      if (known.disabled !== server.disabled && !settings.known) return undefined;
-      if (!isDeepStrictEqual(known, server)) altered.push({ before: known, after: server });
+      const oldServer = parseServerLine(previous);
+      if (oldServer === undefined || !canModify(oldServer, server, isOrderSensitive)) return undefined;
+      // Unknown defaults may contain `on-marked-down` or `on-marked-up`.
+      if (oldServer.disabled !== server.disabled && !settings.known) return undefined;
+      if (!isDeepStrictEqual(oldServer, server)) modified.push({ before: oldServer, after: server });
     }
   }
   const removed = before.filter((line) => !names.has(line.name));
   for (const { text, settings } of removed)
-    if (!settings.known || ENDS_CONNECTIONS.test(`${settings.defaultServer} ${text}`)) return undefined;
-  return { name, before, after, added, altered, removed };
+    if (!settings.known || CLOSES_CONNECTIONS.test(`${settings.defaultServer} ${text}`)) return undefined;
+  return { name, before, after, added, modified, removed };
 }
 
 function isSame(before: ServerLine, after: ServerLine): boolean {
   return before.text === after.text && before.settings.defaultServer === after.settings.defaultServer;
 }
 
-function canBecome(before: Server, after: Server, hasOrder: boolean): boolean {
+function canModify(before: Server, after: Server, isOrderSensitive: boolean): boolean {
   const options = after.options.join(' ');
   return (
     before.options.join(' ') === options &&
-    (before.weight === after.weight || (after.weight !== undefined && !hasOrder)) &&
-    (!ENDS_CONNECTIONS.test(options) || isDeepStrictEqual({ ...before, weight: after.weight }, after))
+    (before.weight === after.weight || (after.weight !== undefined && !isOrderSensitive)) &&
+    (!CLOSES_CONNECTIONS.test(options) || isDeepStrictEqual({ ...before, weight: after.weight }, after))
   );
 }
 
-function countOf({ added, altered, removed }: BackendChange): number {
-  return added.length + altered.length + removed.length;
+function countChanges({ added, modified, removed }: BackendChange): number {
+  return added.length + modified.length + removed.length;
 }

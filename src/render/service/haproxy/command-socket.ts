@@ -1,6 +1,6 @@
 import type { Sockets } from '../host.js';
 
-/** What `show proc` says about HAProxy's processes. */
+/** The parsed output of `show proc`. */
 export interface ProcessList {
   /** Number of reloads, including those that failed. */
   readonly reloads: number;
@@ -10,12 +10,12 @@ export interface ProcessList {
   readonly workers: readonly number[];
 }
 
-/** A server as it is in the running process. */
+/** The state of a server in the running process. */
 export interface RunningServer {
   readonly address: string;
   readonly port: number;
   readonly weight: number;
-  /** Whether it is in maintenance because of the file or an operator. */
+  /** Whether the file or an operator has put the server into maintenance. */
   readonly disabled: boolean;
 }
 
@@ -28,10 +28,10 @@ export async function processList(
   sockets: Pick<Sockets, 'request'>,
   signal: AbortSignal,
 ): Promise<ProcessList | undefined> {
-  const answer = await sockets.request(path, 'show proc\n', signal);
-  const [, reloads, failed = 0] = /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(answer) ?? [];
+  const response = await sockets.request(path, 'show proc\n', signal);
+  const [, reloads, failed = 0] = /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(response) ?? [];
   if (reloads === undefined) return undefined;
-  const [current = ''] = answer.split('# old workers');
+  const [current = ''] = response.split('# old workers');
   const workers = [...current.matchAll(/^(\d+)\s+worker\s/gm)].map(([, pid]) => Number(pid));
   return { reloads: Number(reloads), failed: Number(failed), workers };
 }
@@ -50,28 +50,32 @@ export class CommandSocket {
   }
 
   /**
-   * Runs commands in the worker, one after the other, and resolves with all that it says. Rejects a command with a
-   * separator, an escape or a payload: the names in it come from a rendered file, and so from keys.
+   * Runs commands in the worker, in order, and resolves with their combined output. Rejects a command that contains a
+   * separator, an escape or a payload marker: the names in it come from a rendered file, and thus from keys.
    */
   async run(commands: readonly string[], signal: AbortSignal): Promise<string> {
     if (commands.some((command) => /[;\\<\r\n]/.test(command)))
       throw new Error("a name in the file contains a character that can't be sent to HAProxy");
-    const answer = await this.#sockets.request(this.#path, `${this.#prefix}${commands.join('; ')}\n`, signal);
-    return answer.replace(/\n+/g, '\n').trim();
+    const response = await this.#sockets.request(
+      this.#path,
+      `${this.#prefix}${commands.join('; ')}\n`,
+      signal,
+    );
+    return response.replace(/\n+/g, '\n').trim();
   }
 
   /** The servers of a backend by their names. */
   async servers(backend: string, signal: AbortSignal): Promise<ReadonlyMap<string, RunningServer>> {
     const lines = (await this.run([`show servers state ${backend}`], signal)).split('\n');
-    const titles = lines
+    const columns = lines
       .find((line) => line.startsWith('# '))
       ?.slice(2)
       .split(' ');
-    if (titles === undefined) throw new Error(`unexpected answer from HAProxy: ${lines[0]}`);
+    if (columns === undefined) throw new Error(`unexpected response from HAProxy: ${lines[0]}`);
     const rows = lines.filter((line) => /^\d+ /.test(line)).map((line) => line.split(' '));
     return new Map(
       rows.map((row) => {
-        const field = (title: string): string => row[titles.indexOf(title)] ?? '';
+        const field = (column: string): string => row[columns.indexOf(column)] ?? '';
         return [
           field('srv_name'),
           {

@@ -1,9 +1,9 @@
-import { readServer, type Server } from './server.js';
+import { parseServer, type Server } from './server.js';
 
-/** A configuration file, with the servers of its backends apart from everything else. */
+/** A configuration file, split into the servers of its backends and everything else. */
 export interface Configuration {
   /** All other lines, without comments. */
-  readonly frame: readonly string[];
+  readonly otherLines: readonly string[];
   readonly backends: readonly Backend[];
 }
 
@@ -16,17 +16,17 @@ export interface Backend {
 export interface ServerLine {
   readonly name: string;
   readonly text: string;
-  /** The settings at this place: a `default-server` further below doesn't count. */
+  /** The settings in effect at this line: a `default-server` further down doesn't apply. */
   readonly settings: Settings;
 }
 
-/** What a backend has inherited from a `defaults` section, and then set itself, as far as servers depend on it. */
+/** The settings of a backend that affect its servers, including those inherited from a `defaults` section. */
 interface Settings {
   /** The keywords of all `default-server` lines so far. */
   readonly defaultServer: string;
   readonly balance: string;
   readonly cookie: boolean;
-  /** False if some of it may be in another file. */
+  /** False if some of the settings may come from another file. */
   readonly known: boolean;
 }
 
@@ -53,23 +53,23 @@ const SECTIONS: ReadonlySet<string> = new Set([
   'userlist',
 ]);
 
-const NOTHING_SET: Settings = { defaultServer: '', balance: 'roundrobin', cookie: false, known: true };
-const UNKNOWN: Settings = { ...NOTHING_SET, balance: 'unknown', known: false };
+const DEFAULT_SETTINGS: Settings = { defaultServer: '', balance: 'roundrobin', cookie: false, known: true };
+const UNKNOWN_SETTINGS: Settings = { ...DEFAULT_SETTINGS, balance: 'unknown', known: false };
 
 const QUOTES = /["'\\]/;
-/** A line that begins a section has no other characters. */
-const NAMES = /^[\w.:\s-]+$/;
+/** The characters that a section header can contain. */
+const SECTION_HEADER = /^[\w.:\s-]+$/;
 
 /**
  * Parses a file that HAProxy accepts. Returns undefined if it contains conditions, which only HAProxy can evaluate, or
  * if it isn't a configuration but a map, a Lua script or an error page, where a `#` doesn't begin a comment.
  */
-export function readConfiguration(file: Buffer): Configuration | undefined {
-  const frame: string[] = [];
+export function parseConfiguration(file: Buffer): Configuration | undefined {
+  const otherLines: string[] = [];
   const backends: Backend[] = [];
   const defaults = new Map<string, Settings>();
   /** Applies to sections without `from`. It may come from an earlier file. */
-  let latest = UNKNOWN;
+  let latest = UNKNOWN_SETTINGS;
   let settings = latest;
   let section = '';
   let name = '';
@@ -85,24 +85,24 @@ export function readConfiguration(file: Buffer): Configuration | undefined {
   for (const line of file.toString().split('\n')) {
     const text = withoutComment(line);
     if (text === '') continue;
-    const [, keyword = '', second = ''] = /^(\S+)\s*(\S*)/.exec(text) ?? [];
+    const [, keyword = '', argument = ''] = /^(\S+)\s*(\S*)/.exec(text) ?? [];
     if (keyword.startsWith('.')) return undefined;
-    if (section === '' && !(SECTIONS.has(keyword) && NAMES.test(text))) return undefined;
+    if (section === '' && !(SECTIONS.has(keyword) && SECTION_HEADER.test(text))) return undefined;
     if (keyword === 'server' && (section === 'backend' || section === 'listen')) {
-      servers.push({ name: second, text, settings });
+      servers.push({ name: argument, text, settings });
       continue;
     }
-    frame.push(text);
+    otherLines.push(text);
     if (SECTIONS.has(keyword)) {
       endSection();
       section = keyword;
       servers = [];
       const [, from] = /\sfrom\s+(\S+)/.exec(text) ?? [];
-      name = second === 'from' ? '' : second;
+      name = argument === 'from' ? '' : argument;
       const base = from === undefined ? latest : defaults.get(from);
-      // A defaults section begins anew unless it names another one.
-      settings = section === 'defaults' && from === undefined ? NOTHING_SET : (base ?? UNKNOWN);
-    } else if (keyword === 'balance') settings = { ...settings, balance: second };
+      // A defaults section inherits nothing unless it has `from`.
+      settings = section === 'defaults' && from === undefined ? DEFAULT_SETTINGS : (base ?? UNKNOWN_SETTINGS);
+    } else if (keyword === 'balance') settings = { ...settings, balance: argument };
     else if (keyword === 'cookie' || keyword === 'dynamic-cookie-key')
       settings = { ...settings, cookie: true };
     else if (keyword === 'default-server') {
@@ -111,18 +111,18 @@ export function readConfiguration(file: Buffer): Configuration | undefined {
     }
   }
   endSection();
-  return section === '' ? undefined : { frame, backends };
+  return section === '' ? undefined : { otherLines, backends };
 }
 
 /** Parses a `server` line. Returns undefined if only HAProxy understands it. */
-export function serverOf({ text, settings }: ServerLine): Server | undefined {
+export function parseServerLine({ text, settings }: ServerLine): Server | undefined {
   const { defaultServer, known } = settings;
   if (QUOTES.test(text) || QUOTES.test(defaultServer)) return undefined;
-  return readServer(known ? defaultServer.split(/\s+/).filter(Boolean) : undefined, text.split(/\s+/));
+  return parseServer(known ? defaultServer.split(/\s+/).filter(Boolean) : undefined, text.split(/\s+/));
 }
 
 function withoutComment(line: string): string {
   const comment = line.indexOf('#');
-  // In quotes and after a backslash, it may be another character like any other.
+  // In quotes or after a backslash, `#` may be an ordinary character.
   return (comment < 0 || QUOTES.test(line.slice(0, comment)) ? line : line.slice(0, comment)).trim();
 }

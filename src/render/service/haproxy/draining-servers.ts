@@ -1,15 +1,15 @@
+import { type Backoff, backoffMs } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { CommandSocket } from './command-socket.js';
 import type { Server } from './server.js';
 
-const FIRST_REST_MS = 50;
-const MAX_REST_MS = 10_000;
+const DELETE_BACKOFF: Backoff = { initialMs: 50, maxMs: 10_000 };
 
 /**
  * Servers that were removed while they had connections. They get no new ones, and HAProxy can delete them only after
- * the last one has ended. Names have the form `BACKEND/SERVER`.
+ * the last one has closed. Names have the form `BACKEND/SERVER`.
  */
-export class LeavingServers {
+export class DrainingServers {
   readonly #clock: Clock;
   readonly #servers = new Map<string, Server | undefined>();
   #stop = new AbortController();
@@ -32,14 +32,14 @@ export class LeavingServers {
     this.#servers.set(name, server);
   }
 
-  /** Returns a server that is needed again, and no longer deletes it. */
-  take(name: string): Server | undefined {
+  /** Returns a server that is back in the file, and cancels its deletion. */
+  reclaim(name: string): Server | undefined {
     const server = this.#servers.get(name);
     this.#servers.delete(name);
     return server;
   }
 
-  /** A reload ends the process that had them. */
+  /** Forgets all servers. Called before a reload, which replaces the process that has them. */
   clear(): void {
     this.#servers.clear();
   }
@@ -47,8 +47,8 @@ export class LeavingServers {
   /** Deletes every server that has no connections any more. */
   async delete(socket: CommandSocket, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#servers) {
-      const answer = await socket.run([`del server ${name}`], signal);
-      if (!answer.includes('still has connections')) this.#servers.delete(name);
+      const response = await socket.run([`del server ${name}`], signal);
+      if (!response.includes('still has connections')) this.#servers.delete(name);
       else if (server !== undefined) {
         // Idle connections count too, and HAProxy keeps them for seconds. It closes them when the address changes.
         const address = `set server ${name} addr ${server.address} port`;
@@ -57,13 +57,13 @@ export class LeavingServers {
     }
   }
 
-  /** Deletes them in the background, until `pause` is called. */
-  deleteLater(socket: CommandSocket): void {
+  /** Keeps trying to delete the servers, with backoff, until `pause` is called. */
+  deleteInBackground(socket: CommandSocket): void {
     const { signal } = this.#stop;
     const run = async (): Promise<void> => {
-      for (let ms = FIRST_REST_MS; this.size > 0 && !signal.aborted; ms = Math.min(ms * 2, MAX_REST_MS)) {
-        await sleep(this.#clock, ms, signal);
-        // If HAProxy doesn't answer now, it may do so later.
+      for (let retries = 0; this.size > 0 && !signal.aborted; retries++) {
+        await sleep(this.#clock, backoffMs(retries, DELETE_BACKOFF), signal);
+        // A failure is retried in the next iteration.
         if (!signal.aborted) await this.delete(socket, signal).catch(() => {});
       }
     };

@@ -6,7 +6,7 @@ export interface Server {
   /** An IP address in its shortest form, as HAProxy writes it. */
   readonly address: string;
   readonly port: number;
-  /** This and `disabled` are undefined if the file doesn't say it and another file may. */
+  /** `weight` and `disabled` are undefined if this file doesn't set them and another file might. */
   readonly weight: number | undefined;
   readonly disabled: boolean | undefined;
   /** All other keywords with their arguments, those of `default-server` first. */
@@ -17,8 +17,8 @@ export interface Server {
 
 const DEFAULT_WEIGHT = 1;
 
-/** What `add server` accepts and does in the same way as the file, with the number of arguments. */
-const FOR_NEW_SERVERS: Readonly<Record<string, number>> = {
+/** Keywords that `add server` accepts with the same effect as in the file, each with its number of arguments. */
+const DYNAMIC_KEYWORDS: Readonly<Record<string, number>> = {
   alpn: 1,
   backup: 0,
   'ca-file': 1,
@@ -52,8 +52,10 @@ const FOR_NEW_SERVERS: Readonly<Record<string, number>> = {
   weight: 1,
 };
 
-/** What only a reload can give to a server. Its address and weight can be changed nevertheless. */
-const FROM_FILES_ONLY: Readonly<Record<string, number>> = {
+/**
+ * Keywords that a server can only get through a reload. The address and weight of such a server can still be changed.
+ */
+const RELOAD_ONLY_KEYWORDS: Readonly<Record<string, number>> = {
   cookie: 1,
   crt: 1,
   id: 1,
@@ -68,38 +70,38 @@ const FROM_FILES_ONLY: Readonly<Record<string, number>> = {
   verifyhost: 1,
 };
 
-/** Words that mean themselves in a command: HAProxy separates commands by semicolons and has its own escapes. */
-const PLAIN = /^[\w.:/@%+,=()*[\]-]+$/;
+/** Words that need no escaping in a command. HAProxy separates commands by semicolons and has its own escapes. */
+const SAFE_WORD = /^[\w.:/@%+,=()*[\]-]+$/;
 
 /**
- * Parses the words of a `server` line. Returns undefined if anything in it isn't known here. `inherited` are the words
- * of `default-server`, or undefined if they aren't known.
+ * Parses the words of a `server` line. Returns undefined if it has an unknown keyword, a host name or a special
+ * character. `inherited` are the words of `default-server`, or undefined if they aren't known.
  */
-export function readServer(
+export function parseServer(
   inherited: readonly string[] | undefined,
   words: readonly string[],
 ): Server | undefined {
-  const [, name = '', where = '', ...own] = words;
-  const [, host = '', port] = /^(.*):(\d+)$/.exec(where) ?? [];
+  const [, name = '', endpoint = '', ...own] = words;
+  const [, host = '', port] = /^(.*):(\d+)$/.exec(endpoint) ?? [];
   const address = host.replace(/^\[(.*)\]$/, '$1');
   const family = isIP(address);
   const keywords = [...(inherited ?? []), ...own];
-  if (port === undefined || family === 0 || ![name, ...keywords].every((word) => PLAIN.test(word)))
+  if (port === undefined || family === 0 || ![name, ...keywords].every((word) => SAFE_WORD.test(word)))
     return undefined;
   let weight = inherited === undefined ? undefined : DEFAULT_WEIGHT;
   let disabled = inherited === undefined ? undefined : false;
   let canBeAdded = inherited !== undefined;
   const options: string[] = [];
-  for (let at = 0; at < keywords.length; ) {
-    const keyword = keywords[at] ?? '';
-    const count = FOR_NEW_SERVERS[keyword] ?? FROM_FILES_ONLY[keyword];
+  for (let index = 0; index < keywords.length; ) {
+    const keyword = keywords[index] ?? '';
+    const count = DYNAMIC_KEYWORDS[keyword] ?? RELOAD_ONLY_KEYWORDS[keyword];
     if (count === undefined) return undefined;
-    const next = at + 1 + count;
-    if (keyword === 'weight') weight = Number(keywords[at + 1]);
+    const next = index + 1 + count;
+    if (keyword === 'weight') weight = Number(keywords[index + 1]);
     else if (keyword === 'disabled' || keyword === 'enabled') disabled = keyword === 'disabled';
-    else options.push(...keywords.slice(at, next));
-    canBeAdded &&= keyword in FOR_NEW_SERVERS;
-    at = next;
+    else options.push(...keywords.slice(index, next));
+    canBeAdded &&= keyword in DYNAMIC_KEYWORDS;
+    index = next;
   }
   return {
     name,

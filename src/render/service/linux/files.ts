@@ -35,8 +35,8 @@ export const hostFiles: HostFiles = {
     try {
       const { file, stats } = openLog(path);
       try {
-        const start = Math.max(startOf(stats.size, from), stats.size - MAX_TAIL_BYTES);
-        return (await part(file, start, stats.size)).toString();
+        const start = Math.max(offsetAfterRotation(stats.size, from), stats.size - MAX_TAIL_BYTES);
+        return (await readRange(file, start, stats.size)).toString();
       } finally {
         closeSync(file);
       }
@@ -57,8 +57,8 @@ export const hostFiles: HostFiles = {
     }
     const { file, stats } = opened;
     try {
-      const start = startOf(stats.size, from);
-      const bytes = await part(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
+      const start = offsetAfterRotation(stats.size, from);
+      const bytes = await readRange(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
       // A line that is longer than the maximum is cut.
       const length = bytes.lastIndexOf('\n') + 1 || (bytes.length === MAX_LINES_BYTES ? bytes.length : 0);
       return { text: bytes.toString('utf8', 0, length), end: start + length };
@@ -80,17 +80,17 @@ export const hostFiles: HostFiles = {
   },
 };
 
-/** Lines of a log are shown to operators, so it must not be a link to a file that only root may read. */
+/** Doesn't follow links: log lines are shown to operators, and a link could point at a file that only root may read. */
 function openLog(path: string): OpenFile {
   return openFile(path, constants.O_RDONLY, { follow: false });
 }
 
-/** A file that is shorter than before was rotated. */
-function startOf(size: number, from: number): number {
+/** A file that has become shorter was rotated, and is read from its beginning. */
+function offsetAfterRotation(size: number, from: number): number {
   return size < from ? 0 : from;
 }
 
-async function part(file: number, start: number, end: number): Promise<Buffer> {
+async function readRange(file: number, start: number, end: number): Promise<Buffer> {
   const { buffer, bytesRead } = await promisify(read)(file, Buffer.alloc(end - start), 0, end - start, start);
   return buffer.subarray(0, bytesRead);
 }

@@ -8,13 +8,13 @@ import { launcher } from './launch.js';
 import { linuxProcesses } from './processes.js';
 import { linuxSockets } from './sockets.js';
 
-/** This host, as /proc shows it. */
+/** The real {@link Host}, based on /proc. */
 export function linuxHost(clock: Clock): Host {
   return {
     clock,
     run: commandRunner(clock),
     launch: launcher(clock),
-    // A probe asks whether a service answers. Its certificate is rarely made out to the address that is probed.
+    // A probe only tests liveness, and a service's certificate is rarely issued for the probed address.
     http: httpClient(undefined, () => Promise.resolve({ rejectUnauthorized: false })),
     processes: linuxProcesses,
     sockets: linuxSockets,

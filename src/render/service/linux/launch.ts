@@ -13,9 +13,9 @@ const DRAIN_MS = 100;
 const MAX_READ_BYTES = 64 * 1024;
 
 /**
- * Runs the command given as its arguments, and writes its exit code to descriptor 3. The first output goes to standard
- * output and the rest is discarded, so that a daemon that stays in the foreground never fills a disk. All of this goes
- * on without confetd: the daemon never loses the reader of its output.
+ * Runs the command given as its arguments, and writes its exit code to descriptor 3. The first 64 KiB of output go to
+ * standard output and the rest is discarded, so that a daemon in the foreground never fills a disk. The pipeline
+ * outlives confetd, so the daemon never gets SIGPIPE.
  */
 const SCRIPT =
   '{ "$@" 3>&-; echo $? >&3; } 2>&1 | { exec 3>&-; dd bs=4096 count=16 2>/dev/null; exec cat >/dev/null; }';
@@ -23,14 +23,14 @@ const SCRIPT =
 /** The real {@link Launch}. */
 export function launcher(clock: Clock): Launch {
   return async (command) => {
-    const words = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
+    const argv = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
     const directory = await mkdtemp(join(tmpdir(), 'confetd-start-'));
     const output = await open(join(directory, 'output'), 'w+');
     const status = await open(join(directory, 'status'), 'w+');
     // The descriptors remain usable, and nothing is left behind if confetd is killed.
     await rm(directory, { recursive: true });
     const child = withChildStartLock(() =>
-      spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...words], {
+      spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...argv], {
         detached: true,
         env: commandEnvironment(),
         stdio: ['ignore', output.fd, 'ignore', status.fd],
@@ -43,14 +43,14 @@ export function launcher(clock: Clock): Launch {
     const drained = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     child.unref();
     return {
-      async look() {
+      async poll() {
         if (failure !== undefined) return { exitCode: 127, output: failure };
-        const code = await textOf(status);
-        if (code === '') return { exitCode: undefined, output: await textOf(output) };
+        const code = await readText(status);
+        if (code === '') return { exitCode: undefined, output: await readText(output) };
         await withTimeout(clock, DRAIN_MS, drained);
-        return { exitCode: Number(code), output: await textOf(output) };
+        return { exitCode: Number(code), output: await readText(output) };
       },
-      async end() {
+      async terminate() {
         if (child.pid !== undefined) await killProcessGroup(child.pid, KILL_GRACE_MS, clock);
       },
       async close() {
@@ -60,7 +60,7 @@ export function launcher(clock: Clock): Launch {
   };
 }
 
-async function textOf(file: FileHandle): Promise<string> {
+async function readText(file: FileHandle): Promise<string> {
   const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_READ_BYTES), 0, MAX_READ_BYTES, 0);
   return buffer.toString('utf8', 0, bytesRead);
 }

@@ -7,8 +7,8 @@ import type { Processes, ProcessInfo } from '../host.js';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
 
-/** Number of files that are read in one turn of the event loop, which takes about 2 ms. */
-const SLICE = 64;
+/** Number of files read in one iteration of the event loop, which takes about 2 ms. */
+const SLICE_SIZE = 64;
 /** Linux counts start times in hundredths of a second on all architectures. */
 const TICK_MS = 10;
 
@@ -22,11 +22,11 @@ export const linuxProcesses: Processes = {
 
   children: async (pid) => (await all()).filter(({ parent }) => parent === pid),
 
-  // Some daemons write their title over the words, and leave zeros or spaces behind it.
+  // Some daemons overwrite their arguments with a title, padded with NULs or spaces.
   commandLine: (pid) => Promise.resolve(read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd()),
 
   otherUser(pid) {
-    // Not the owner of /proc/PID: a process can make that root.
+    // The owner of /proc/PID isn't reliable: a process can make it root.
     const [, uid] = /^Uid:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
     return Promise.resolve(uid === undefined || isTrusted(Number(uid)) ? undefined : Number(uid));
   },
@@ -36,14 +36,14 @@ export const linuxProcesses: Processes = {
   errorFile(pid) {
     const link = `/proc/${pid}/fd/2`;
     const path = readLink(link);
-    // The mode shows that the process may write the file. Otherwise it could name one that only root may read.
-    const isWritten = (lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o200;
+    // Require a descriptor that is open for writing. Otherwise a process could name a file that only root may read.
+    const isWritable = (lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o200;
     // In a mount namespace of its own, a process can give its file the path of any other.
     const isFile = path.startsWith('/') && !path.startsWith('/dev/') && isSameFile(link, path);
-    return Promise.resolve(isFile && isWritten ? path : undefined);
+    return Promise.resolve(isFile && isWritable ? path : undefined);
   },
 
-  hasOpen: async (pid, path) => (await openFilesOf(pid)).includes(orElse(() => realpathSync(path), path)),
+  hasOpen: async (pid, path) => (await listOpenFiles(pid)).includes(orElse(() => realpathSync(path), path)),
 
   namespacePids(pid) {
     const [, pids] = /^NSpid:\s*(.*)$/m.exec(read(`/proc/${pid}/status`)) ?? [];
@@ -57,7 +57,7 @@ export const linuxProcesses: Processes = {
 
   handles(pid, signal) {
     const bit = 1n << BigInt(constants.signals[signal] - 1);
-    // A signal that is blocked waits until the process asks for it.
+    // A blocked signal stays pending until the process accepts it, so it is safe to send too.
     const status = read(`/proc/${pid}/status`);
     const masks = [...status.matchAll(/^Sig(?:Cgt|Ign|Blk):\s*(\w+)$/gm)];
     return Promise.resolve(status === '' || masks.some(([, mask]) => (BigInt(`0x${mask}`) & bit) !== 0n));
@@ -65,14 +65,14 @@ export const linuxProcesses: Processes = {
 
   signal({ pid, started }, signal) {
     if (find(pid)?.started !== started)
-      throw Object.assign(new Error(`process ${pid} has ended`), { code: 'ESRCH' });
+      throw Object.assign(new Error(`process ${pid} has exited`), { code: 'ESRCH' });
     process.kill(pid, signal);
   },
 };
 
-function isSameFile(one: string, other: string): boolean {
+function isSameFile(path: string, otherPath: string): boolean {
   try {
-    const [a, b] = [statSync(one, { bigint: true }), statSync(other, { bigint: true })];
+    const [a, b] = [statSync(path, { bigint: true }), statSync(otherPath, { bigint: true })];
     return a.dev === b.dev && a.ino === b.ino;
   } catch {
     return false;
@@ -80,8 +80,8 @@ function isSameFile(one: string, other: string): boolean {
 }
 
 /** Returns the inodes of the sockets that a process has open. */
-export async function socketsOf(pid: number): Promise<ReadonlySet<number>> {
-  const files = await openFilesOf(pid);
+export async function socketInodes(pid: number): Promise<ReadonlySet<number>> {
+  const files = await listOpenFiles(pid);
   return new Set(
     files.flatMap((file) => {
       const [, inode] = /^socket:\[(\d+)\]$/.exec(file) ?? [];
@@ -90,8 +90,8 @@ export async function socketsOf(pid: number): Promise<ReadonlySet<number>> {
   );
 }
 
-/** Returns the paths of the files that a process has open. Others have names such as `socket:[123]`. */
-async function openFilesOf(pid: number): Promise<readonly string[]> {
+/** Returns the targets of a process's file descriptors: paths, or names such as `socket:[123]`. */
+async function listOpenFiles(pid: number): Promise<readonly string[]> {
   const directory = `/proc/${pid}/fd`;
   try {
     return await runInSlices(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
@@ -122,14 +122,14 @@ function find(pid: number): ProcessInfo | undefined {
   };
 }
 
-/** Collects the results of many short actions, and lets the event loop have its turn in between. */
+/** Maps the items and drops undefined results, yielding to the event loop after each slice. */
 async function runInSlices<Item, Result>(
   items: readonly Item[],
   action: (item: Item) => Result | undefined,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
-  for (const [at, item] of items.entries()) {
-    if (at % SLICE === SLICE - 1) await setImmediate();
+  for (const [index, item] of items.entries()) {
+    if (index % SLICE_SIZE === SLICE_SIZE - 1) await setImmediate();
     const result = action(item);
     if (result !== undefined) results.push(result);
   }

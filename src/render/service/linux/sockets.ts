@@ -6,13 +6,16 @@ import { endianness } from 'node:os';
 import { systemError } from '../../../lib/index.js';
 import { describeUser, withSocket } from '../../../lib/node/index.js';
 import type { Listener, Sockets } from '../host.js';
-import { socketsOf } from './processes.js';
+import { socketInodes } from './processes.js';
 
-const MAX_ANSWER_BYTES = 16 << 20;
+const MAX_RESPONSE_BYTES = 16 << 20;
+const CHUNK_BYTES = 64 * 1024;
+/** States in /proc/net: a TCP socket that listens, and a UDP socket without a peer. */
+const LISTENING_STATE = { tcp: '0A', udp: '07' } as const;
 
 export const linuxSockets: Sockets = {
-  listeners: (pid) => listenersOf(pid ?? 'self'),
-  openedBy: socketsOf,
+  listeners: (pid) => readListeners(pid ?? 'self'),
+  openedBy: socketInodes,
 
   async request(path, text, signal, owner) {
     // Links below the root directory of a process are resolved as that process sees them.
@@ -25,66 +28,66 @@ export const linuxSockets: Sockets = {
     });
   },
 
-  connect: (host, port, signal) => settled(connect({ host, port }), 'connect', signal),
+  connect: (host, port, signal) => awaitEventAndClose(connect({ host, port }), 'connect', signal),
 };
 
 async function exchange(path: string, name: string, text: string, signal: AbortSignal): Promise<string> {
-  // The writing side is closed while the answer is still to come.
+  // Half-open, because the writing side is closed before the response arrives.
   const socket = connect({ path, allowHalfOpen: true });
   const chunks: Buffer[] = [];
   let size = 0;
   socket.on('data', (chunk) => {
     chunks.push(chunk);
     size += chunk.length;
-    if (size > MAX_ANSWER_BYTES) socket.destroy(new Error(`the answer of ${name} is too long`));
+    if (size > MAX_RESPONSE_BYTES) socket.destroy(new Error(`the response of ${name} is too long`));
   });
   socket.end(text);
-  await settled(socket, 'end', signal);
+  await awaitEventAndClose(socket, 'end', signal);
   return Buffer.concat(chunks).toString();
 }
 
 /** Resolves at an event, rejects if the socket fails or the signal aborts, and closes the socket in any case. */
-async function settled(socket: Socket, event: 'connect' | 'end', signal: AbortSignal): Promise<void> {
-  // Nobody waits for a later error, which would otherwise end the process.
+async function awaitEventAndClose(
+  socket: Socket,
+  event: 'connect' | 'end',
+  signal: AbortSignal,
+): Promise<void> {
+  // An unhandled later error would crash the process.
   socket.on('error', () => undefined);
   try {
     await once(socket, event, { signal });
   } catch (error) {
-    throw signal.aborted ? new Error('no answer in time') : error;
+    throw signal.aborted ? new Error('no response in time') : error;
   } finally {
     socket.destroy();
   }
 }
 
-const CHUNK_BYTES = 64 * 1024;
-/** States in /proc/net: a TCP socket that listens, and a UDP socket without a peer. */
-const WAITING = { tcp: '0A', udp: '07' } as const;
-
 /** Reads the listeners in the network namespace of a process. */
-export async function listenersOf(pid: number | 'self'): Promise<readonly Listener[]> {
+async function readListeners(pid: number | 'self'): Promise<readonly Listener[]> {
   const found = await Promise.all(
     ['tcp', 'tcp6', 'udp', 'udp6'].map((file) =>
-      read(`/proc/${pid}/net/${file}`, file.startsWith('tcp') ? 'tcp' : 'udp'),
+      readTable(`/proc/${pid}/net/${file}`, file.startsWith('tcp') ? 'tcp' : 'udp'),
     ),
   );
   return found.flat();
 }
 
-/** Reads in pieces, because the table also contains every connection of a busy host. */
-async function read(path: string, protocol: Listener['protocol']): Promise<readonly Listener[]> {
+/** Reads in chunks and stops early, because the table also lists every connection of a busy host. */
+async function readTable(path: string, protocol: Listener['protocol']): Promise<readonly Listener[]> {
   const found: Listener[] = [];
   const file = await open(path).catch(() => undefined);
   // A kernel without IPv6 has no such table.
   if (file === undefined) return found;
   try {
     const chunk = Buffer.alloc(CHUNK_BYTES);
-    let rest = '';
+    let partialLine = '';
     for (;;) {
       const { bytesRead } = await file.read(chunk, 0, CHUNK_BYTES);
-      const lines = (rest + chunk.toString('latin1', 0, bytesRead)).split('\n');
-      rest = lines.pop() ?? '';
-      const listeners = lines.map((line) => parse(line, protocol));
-      found.push(...listeners.filter((one) => one !== undefined));
+      const lines = (partialLine + chunk.toString('latin1', 0, bytesRead)).split('\n');
+      partialLine = lines.pop() ?? '';
+      const listeners = lines.map((line) => parseListener(line, protocol));
+      found.push(...listeners.filter((listener) => listener !== undefined));
       // The kernel lists all listening TCP sockets before the connections.
       if (bytesRead === 0 || (protocol === 'tcp' && lines.length > 1 && listeners.at(-1) === undefined))
         return found;
@@ -95,19 +98,19 @@ async function read(path: string, protocol: Listener['protocol']): Promise<reado
 }
 
 /** Parses `number: address:port peer:port state … inode`, in which all addresses are hexadecimal. */
-function parse(line: string, protocol: Listener['protocol']): Listener | undefined {
+function parseListener(line: string, protocol: Listener['protocol']): Listener | undefined {
   const [, local = '', , state, , , , , , inode] = line.trim().split(/\s+/);
   const [address = '', port = ''] = local.split(':');
-  if (state !== WAITING[protocol]) return undefined;
-  return { protocol, address: addressOf(address), port: Number.parseInt(port, 16), inode: Number(inode) };
+  if (state !== LISTENING_STATE[protocol]) return undefined;
+  return { protocol, address: parseAddress(address), port: Number.parseInt(port, 16), inode: Number(inode) };
 }
 
 /** The kernel writes an address as words of 32 bits in the byte order of the machine. */
-function addressOf(hex: string): string {
+function parseAddress(hex: string): string {
   const bytes = Buffer.from(hex, 'hex');
   if (endianness() === 'LE') bytes.swap32();
   if (bytes.length === 4) return bytes.join('.');
-  const groups = Array.from({ length: 8 }, (_, at) => bytes.readUInt16BE(at * 2).toString(16));
-  // A URL has the shortest form of an address.
+  const groups = Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(index * 2).toString(16));
+  // URL normalizes an IPv6 address to its shortest form.
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }

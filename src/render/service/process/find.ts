@@ -1,57 +1,57 @@
 import { messageOf } from '../../../lib/index.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
-import { isMainOf, searchMain } from './search.js';
-import { noAnswerFor, stateText, type Unit, unitOf } from './systemd.js';
+import { runsProgram, searchByProgram } from './search.js';
+import { describeUnit, describeUnresponsiveSystemd, findUnit, type Unit } from './systemd.js';
 
 /** Whether a service is running, and as which process. */
 export type ProcessLookup =
   | {
       readonly state: 'running';
       readonly main: ProcessInfo;
-      /** Whether its PID file names it. It removes the file when it is stopped. */
+      /** Whether the process was found through its PID file, which a service removes when it stops cleanly. */
       readonly hasPidFile: boolean;
     }
   /** A unit that did its work when it was started, such as nftables.service, and has no process. */
   | { readonly state: 'oneshot'; readonly unit: Unit }
   | NotRunning
-  /** It can't be said which process it is. */
+  /** The main process can't be identified. */
   | { readonly state: 'unknown'; readonly reason: string };
 
 export interface NotRunning {
-  /** `ended`: by itself, or it was killed. `stopped`: on purpose, or it was never started. */
+  /** `crashed`: the service exited by itself or was killed. `stopped`: it was stopped on purpose, or never started. */
   readonly state: 'crashed' | 'stopped';
   readonly reason: string;
   readonly unit: Unit | undefined;
-  /** PID of the main process that has ended, if it is known. */
-  readonly endedPid: number | undefined;
+  /** PID of the main process that has exited, if it is known. */
+  readonly exitedPid: number | undefined;
 }
 
 /**
- * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `last` is the main
+ * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `lastMain` is the main
  * process when it was last seen.
  */
 export async function findMainProcess(
   spec: ServiceSpec,
   host: Host,
-  last: ProcessInfo | undefined,
+  lastMain: ProcessInfo | undefined,
   signal: AbortSignal,
 ): Promise<ProcessLookup> {
   const file = await readPidFile(spec, host);
   if (file.main !== undefined) return { state: 'running', main: file.main, hasPidFile: true };
   if (file.isAmbiguous === true) return { state: 'unknown', reason: file.problem };
 
-  const unit = await unitOf(spec, host, signal);
+  const unit = await findUnit(spec, host, signal);
   const unitMain = unit?.mainPid === undefined ? undefined : await host.processes.find(unit.mainPid);
   if (unitMain !== undefined) return { state: 'running', main: unitMain, hasPidFile: false };
 
-  const { certain, possible } = await searchMain(spec, host, last);
-  // The others are other instances if the PID file shows that the service has ended, or if the service has settings of
-  // its own, which change its ID. A restart would even end them, such as the dnsmasq of libvirt.
+  const { certain, possible } = await searchByProgram(spec, host, lastMain);
+  // Uncertain candidates belong to other instances if the PID file shows that the service has crashed, or if the
+  // service has custom settings, which change its ID. A restart must never guess, because it would terminate another
+  // instance, such as libvirt's dnsmasq.
   const mayGuess = !file.stale && spec.id === spec.name && spec.reload !== 'restart';
-  const credible = await withoutImitators(certain, unit, host);
-  const candidates =
-    credible.length > 0 || !mayGuess ? credible : await withoutImitators(possible, unit, host);
+  const trusted = await withoutImpostors(certain, unit, host);
+  const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutImpostors(possible, unit, host);
   const [main, ...others] = candidates;
   if (main !== undefined && others.length === 0) return { state: 'running', main, hasPidFile: false };
   if (main !== undefined) {
@@ -61,39 +61,39 @@ export async function findMainProcess(
   }
 
   if (unit?.state === 'active') return { state: 'oneshot', unit };
-  if (unit?.state === 'unknown') return { state: 'unknown', reason: noAnswerFor(unit) };
+  if (unit?.state === 'unknown') return { state: 'unknown', reason: describeUnresponsiveSystemd(unit) };
 
-  const endedPid = file.endedPid ?? last?.pid;
+  const exitedPid = file.exitedPid ?? lastMain?.pid;
   const [program] = spec.programs;
   if (unit === undefined && program === undefined) {
     const reason = `systemd has no unit ${spec.unit}`;
-    return { state: 'stopped', reason, unit, endedPid };
+    return { state: 'stopped', reason, unit, exitedPid };
   }
   if (unit === undefined && program !== undefined && !(await host.files.hasProgram(program))) {
     const missing = `the program ${program} isn't installed here`;
-    if (!file.stale) return { state: 'stopped', reason: missing, unit, endedPid };
+    if (!file.stale) return { state: 'stopped', reason: missing, unit, exitedPid };
     const reason = `${file.problem}, and ${missing}: ${spec.name} seems to run in another container, where confetd can't reload it`;
     return { state: 'unknown', reason };
   }
-  const ended = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
+  const hasCrashed = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
-  const reason = `${unit === undefined ? file.problem : stateText(unit)}${hint}`;
-  return { state: ended ? 'crashed' : 'stopped', reason, unit, endedPid };
+  const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;
+  return { state: hasCrashed ? 'crashed' : 'stopped', reason, unit, exitedPid };
 }
 
 /**
- * Any account can give its process the name and the options of a service. If systemd says that the service is down, such
- * a process must not get the unit restarted, or judge the files.
+ * Any user can give a process the name and the options of a service. If systemd reports the service as down, such a
+ * process must neither cause a restart of the unit nor decide whether the files are accepted.
  */
-async function withoutImitators(
+async function withoutImpostors(
   found: readonly ProcessInfo[],
   unit: Unit | undefined,
   { processes }: Host,
 ): Promise<readonly ProcessInfo[]> {
   if (unit === undefined || unit.state === 'active') return found;
   const users = await Promise.all(found.map(({ pid }) => processes.otherUser(pid)));
-  return found.filter((_process, at) => users[at] === undefined);
+  return found.filter((_process, index) => users[index] === undefined);
 }
 
 function pidFileHint({ name }: ServiceSpec): string {
@@ -104,11 +104,11 @@ interface PidFile {
   readonly main?: ProcessInfo;
   /** Why the file doesn't lead to the main process. */
   readonly problem: string;
-  /** The service has written the file since the last boot, and didn't remove it, as it does when it is stopped. */
+  /** Whether the file was written since the last boot and left behind. A service that stops cleanly removes it. */
   readonly stale: boolean;
-  /** The process that it names, which has ended. */
-  readonly endedPid?: number;
-  /** It names a process in each of several containers. */
+  /** The PID in the file, if that process has exited. */
+  readonly exitedPid?: number;
+  /** Whether the PID matches a process in more than one container. */
   readonly isAmbiguous?: boolean;
 }
 
@@ -125,48 +125,51 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
     const pid = Number(digits);
     const stale = file.changedMs > host.clock.wallMs() - (await host.processes.uptimeMs());
     const named = await host.processes.find(pid);
-    const mayName = (processes: readonly ProcessInfo[]) => belongTo(file.otherUser, processes, host);
+    const mayName = (processes: readonly ProcessInfo[]) => allBelongTo(file.otherUser, processes, host);
     const foreign = {
       problem: `the PID file ${path} belongs to user ${file.otherUser}, but names process ${pid} of another user`,
       stale: false,
     };
-    if (named !== undefined && isMainOf(spec, named))
+    if (named !== undefined && runsProgram(spec, named))
       return (await mayName([named])) ? { main: named, problem: '', stale: false } : foreign;
-    const [contained, ...others] = await containedAs(pid, spec, host);
+    const [containerized, ...others] = await findInContainers(pid, spec, host);
     if (others.length > 0) {
       const problem = `the PID file ${path} names process ${pid}, and ${others.length + 1} containers run ${spec.name} as that process: set a reload_cmd for the right one`;
       return { problem, stale: false, isAmbiguous: true };
     }
-    if (contained !== undefined)
-      return (await mayName([contained])) ? { main: contained, problem: '', stale: false } : foreign;
-    const who = named === undefined ? "which doesn't exist" : `which is ${named.program}`;
-    const problem = `the PID file ${path} names process ${pid}, ${who}`;
+    if (containerized !== undefined)
+      return (await mayName([containerized])) ? { main: containerized, problem: '', stale: false } : foreign;
+    const detail = named === undefined ? "which doesn't exist" : `which is ${named.program}`;
+    const problem = `the PID file ${path} names process ${pid}, ${detail}`;
     if (named !== undefined) return { problem, stale };
-    // What is left of the process group is ended before the service is started again.
-    const left = (await host.processes.all()).filter(({ group }) => group === pid);
-    return (await mayName(left)) ? { problem, stale, endedPid: pid } : foreign;
+    // The rest of this process group will be terminated before the service is started, so the file's owner must own it.
+    const survivors = (await host.processes.all()).filter(({ group }) => group === pid);
+    return (await mayName(survivors)) ? { problem, stale, exitedPid: pid } : foreign;
   } catch (error) {
     return { problem: `the PID file ${path} can't be read (${messageOf(error)})`, stale: false };
   }
 }
 
-/** A user who can write a PID file must not get signals sent to the processes of others. Undefined stands for root. */
-async function belongTo(
+/**
+ * Whether `user` owns all of the processes; undefined stands for root. A user who can write a PID file must not be able
+ * to direct signals at other users' processes.
+ */
+async function allBelongTo(
   user: number | undefined,
   processes: readonly ProcessInfo[],
   host: Host,
 ): Promise<boolean> {
   if (user === undefined) return true;
   const users = await Promise.all(processes.map(({ pid }) => host.processes.otherUser(pid)));
-  return users.every((one) => one === user);
+  return users.every((uid) => uid === user);
 }
 
-/** Finds the processes that have a PID in their own container, and another one here. */
-async function containedAs(pid: number, spec: ServiceSpec, host: Host): Promise<readonly ProcessInfo[]> {
+/** Finds the service's processes that have `pid` inside their container, and a different PID on this host. */
+async function findInContainers(pid: number, spec: ServiceSpec, host: Host): Promise<readonly ProcessInfo[]> {
   const found: ProcessInfo[] = [];
-  for (const one of (await host.processes.all()).filter((each) => isMainOf(spec, each))) {
-    const pids = await host.processes.namespacePids(one.pid);
-    if (pids.length > 1 && pids.at(-1) === pid) found.push(one);
+  for (const candidate of (await host.processes.all()).filter((info) => runsProgram(spec, info))) {
+    const pids = await host.processes.namespacePids(candidate.pid);
+    if (pids.length > 1 && pids.at(-1) === pid) found.push(candidate);
   }
   return found;
 }

@@ -4,58 +4,58 @@ import { commandText } from '../../../lib/subprocess/index.js';
 import type { Host, Processes, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 
-/** The kernel keeps only so much of a program's name. */
+/** The kernel truncates program names to this length (TASK_COMM_LEN - 1). */
 const MAX_NAME_BYTES = 15;
 
 /** Whether a process runs the program of a service. */
-export function isMainOf(spec: ServiceSpec, { program }: ProcessInfo): boolean {
+export function runsProgram(spec: ServiceSpec, { program }: ProcessInfo): boolean {
   return spec.programs.some((name) => name.slice(0, MAX_NAME_BYTES) === program);
 }
 
-/** Whether a command line is that of a worker, as far as the proof of the service tells. */
-export function isWorkerOf({ proof }: ServiceSpec, commandLine: string): boolean {
+/** Whether a command line is that of a worker. Only services with a `workers` proof have a pattern for this. */
+export function isWorker({ proof }: ServiceSpec, commandLine: string): boolean {
   return proof.type === 'workers' && new RegExp(proof.title).test(commandLine);
 }
 
 /** Main processes that run the program of a service. There may also be other instances of it. */
-export interface Candidates {
-  /** Known to be the service by its command line or its log file. */
+interface Candidates {
+  /** Identified as this instance by the command line or the log file. */
   readonly certain: readonly ProcessInfo[];
   readonly possible: readonly ProcessInfo[];
 }
 
 /** Searches for the main process of a service by the name of its program. */
-export async function searchMain(
+export async function searchByProgram(
   spec: ServiceSpec,
   host: Host,
-  last: ProcessInfo | undefined,
+  lastMain: ProcessInfo | undefined,
 ): Promise<Candidates> {
   const { processes } = host;
-  const own = (await processes.all()).filter((one) => isMainOf(spec, one));
-  const pids = new Set(own.map(({ pid }) => pid));
+  const candidates = (await processes.all()).filter((info) => runsProgram(spec, info));
+  const pids = new Set(candidates.map(({ pid }) => pid));
   const certain: ProcessInfo[] = [];
   const possible: ProcessInfo[] = [];
-  for (const main of own) {
-    // A worker is a child of the main process. What is older than the last main process was there beside it.
-    if (pids.has(main.parent) || (last !== undefined && main.started < last.started)) continue;
+  for (const main of candidates) {
+    // Skip workers, and processes that already ran beside the last main process.
+    if (pids.has(main.parent) || (lastMain !== undefined && main.started < lastMain.started)) continue;
     // The host also sees the processes of its containers.
     if ((await processes.namespacePids(main.pid)).length > 1) continue;
     const commandLine = await processes.commandLine(main.pid);
-    // Workers live on when their main process is killed.
-    if (isWorkerOf(spec, commandLine)) continue;
-    const fits =
-      (await hasOptionsOf(spec, processes, main, commandLine)) ?? (await writesLogOf(spec, host, main));
-    if (fits === true) certain.push(main);
-    if (fits === undefined) possible.push(main);
+    // Workers outlive a main process that was killed.
+    if (isWorker(spec, commandLine)) continue;
+    const matches =
+      (await matchesStartOptions(spec, processes, main, commandLine)) ?? (await hasLogOpen(spec, host, main));
+    if (matches === true) certain.push(main);
+    if (matches === undefined) possible.push(main);
   }
   return { certain, possible };
 }
 
 /**
- * Whether a process has the log file of a service open. Undefined if that says nothing: syslog writes the files of some
- * services. A service that should have a PID file, but has none, needs better evidence.
+ * Whether a process has the service's log file open. Undefined if that is inconclusive: syslog writes the logs of some
+ * services. If the service should have a PID file, a log that isn't open rules the process out.
  */
-async function writesLogOf(
+async function hasLogOpen(
   { logFile, pidFile }: ServiceSpec,
   { processes, files }: Host,
   { pid }: ProcessInfo,
@@ -69,33 +69,33 @@ async function writesLogOf(
  * Compares the files that the options of the start command name, such as `-c /etc/nginx/nginx.conf`, with the command
  * line of a process. Returns undefined if they have no such option in common.
  */
-async function hasOptionsOf(
+async function matchesStartOptions(
   { startCmd, config }: ServiceSpec,
   processes: Processes,
   { pid }: ProcessInfo,
   commandLine: string,
 ): Promise<boolean | undefined> {
-  const actual = filesIn(commandLine);
-  const expected = [...filesIn(startCmd === undefined ? '' : commandText(startCmd))].filter(
+  const actual = parseFileOptions(commandLine);
+  const expected = [...parseFileOptions(startCmd === undefined ? '' : commandText(startCmd))].filter(
     ([option, path]) => path.startsWith('/') && actual.has(option),
   );
-  // The main file, and a directory that contains it. The other files, such as a socket, may have any name.
+  // Prefer options that name the main file or a directory above it. Other paths, such as a socket's, may differ.
   const main = expected.filter(([, path]) => config !== undefined && isWithin(path, config));
   const cwd = await processes.workingDirectory(pid);
-  // nginx looks for its files in the directory that another option names.
-  const places = [cwd, ...[...actual.values()].map((path) => resolve(cwd, path))];
-  let fits: boolean | undefined;
+  // nginx resolves its files against the directory that another option names.
+  const baseDirectories = [cwd, ...[...actual.values()].map((path) => resolve(cwd, path))];
+  let matches: boolean | undefined;
   for (const [option, path] of main.length > 0 ? main : expected) {
-    const own = actual.get(option) ?? '';
-    if (places.some((place) => resolve(place, own) === path)) fits = true;
+    const actualPath = actual.get(option) ?? '';
+    if (baseDirectories.some((base) => resolve(base, actualPath) === path)) matches = true;
     // A daemon may have left the directory in which it was started.
-    else if (own.startsWith('/') || cwd !== '/') return false;
+    else if (actualPath.startsWith('/') || cwd !== '/') return false;
   }
-  return fits;
+  return matches;
 }
 
 /** The values of options such as `-c nginx.conf`, `--config.file=/etc/a.yml` and `-c config_file=/etc/a.conf`. */
-function filesIn(command: string): ReadonlyMap<string, string> {
+function parseFileOptions(command: string): ReadonlyMap<string, string> {
   const options = command.matchAll(/(?<=\s)(-[\w.-]+[ =](?:\w+=)?)['"]?([^\s'"-][^\s'"]*)/g);
   return new Map([...options].map(([, option = '', path = '']) => [option.replaceAll('=', ' '), path]));
 }

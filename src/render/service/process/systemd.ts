@@ -3,28 +3,32 @@ import type { ServiceSpec } from '../types.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 
-/** By the values of UnitFileState. */
+/** Keyed by the values of systemd's UnitFileState. */
 const DISABLED_AS = new Map<string, Unit['disabledAs']>([
   ['masked', 'masked'],
   ['masked-runtime', 'masked'],
   ['disabled', 'disabled'],
 ]);
 
-/** What systemd knows of a service. */
+/** The state of a systemd unit. */
 export interface Unit {
   readonly name: string;
-  /** `active`, `inactive`, `failed`, `activating` and so on, or `unknown` if systemd doesn't answer. */
+  /** `active`, `inactive`, `failed`, `activating` and so on, or `unknown` if systemd doesn't respond. */
   readonly state: string;
   readonly mainPid: number | undefined;
-  /** What the operator has done to keep it from being started, if anything. A disabled unit can be started by hand. */
+  /** How the operator has disabled the unit, if at all. A unit that is merely disabled can still be started by hand. */
   readonly disabledAs: 'masked' | 'disabled' | undefined;
 }
 
 /**
- * Asks systemd for the unit of a service. Resolves with undefined if systemd doesn't know the unit, or if the unit is
- * that of another instance.
+ * Queries systemd for the unit of a service. Resolves with undefined if there is no such unit, or if it belongs to
+ * another instance.
  */
-export async function unitOf(spec: ServiceSpec, host: Host, signal: AbortSignal): Promise<Unit | undefined> {
+export async function findUnit(
+  spec: ServiceSpec,
+  host: Host,
+  signal: AbortSignal,
+): Promise<Unit | undefined> {
   const { unit, pidFile, isUnitAssumed } = spec;
   if (unit === undefined || !(await host.hasSystemd())) return undefined;
   const properties = 'LoadState,ActiveState,MainPID,PIDFile,UnitFileState';
@@ -38,11 +42,14 @@ export async function unitOf(spec: ServiceSpec, host: Host, signal: AbortSignal)
       return [line.slice(0, equals), line.slice(equals + 1)];
     }),
   );
-  // An answer about a unit that doesn't exist is a success, too.
+  // systemctl also succeeds for a unit that doesn't exist, so a failure means that systemd is unreachable.
   if (!ok) return { name: unit, state: 'unknown', mainPid: undefined, disabledAs: undefined };
   if (values.get('LoadState') === 'not-found') return undefined;
-  const itsFile = values.get('PIDFile') ?? '';
-  const hasOtherFile = itsFile !== '' && pidFile !== undefined && current(itsFile) !== current(pidFile);
+  const unitPidFile = values.get('PIDFile') ?? '';
+  const hasOtherFile =
+    unitPidFile !== '' &&
+    pidFile !== undefined &&
+    normalizeRunPath(unitPidFile) !== normalizeRunPath(pidFile);
   if (hasOtherFile && isUnitAssumed === true) return undefined;
   const mainPid = Number(values.get('MainPID'));
   return {
@@ -57,37 +64,38 @@ export async function unitOf(spec: ServiceSpec, host: Host, signal: AbortSignal)
  * Resolves with the name of the unit whose main process is `pid`, if that isn't the unit of `spec`. Rejects if the
  * process's control group can't be read.
  */
-export async function otherUnitOf(
+export async function findOwningUnit(
   pid: number,
   spec: ServiceSpec,
   host: Host,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const groups = await host.files.read(`/proc/${pid}/cgroup`);
-  // The line of cgroup v2, or systemd's of v1. A process that some unit has merely started is in that unit's group too.
+  // Matches the line of cgroup v2, or systemd's line of v1. Processes that a unit has merely spawned are in its cgroup
+  // too, hence the comparison with MainPID.
   const [, unit] = /^\d+:(?:name=systemd)?:.*\/([^/\n]+\.service)(?:\/|$)/m.exec(groups?.text ?? '') ?? [];
   if (unit === undefined || unit === spec.unit) return undefined;
-  const found = await unitOf({ ...spec, unit, isUnitAssumed: false }, host, signal);
+  const found = await findUnit({ ...spec, unit, isUnitAssumed: false }, host, signal);
   return found?.mainPid === pid ? unit : undefined;
 }
 
-/** Clears the unit's count of starts. systemd refuses a start above its limit, by default the sixth in ten seconds. */
+/** Clears the unit's count of starts. systemd rejects a start beyond its limit, by default the sixth in ten seconds. */
 export async function resetStartLimit({ name }: Unit, host: Host, signal: AbortSignal): Promise<void> {
   await host.run(['systemctl', 'reset-failed', '--', name], { timeoutMs: SYSTEMCTL_TIMEOUT_MS, signal });
 }
 
 /** Such as `nginx.service is failed and disabled`. */
-export function stateText({ name, state, disabledAs }: Unit): string {
+export function describeUnit({ name, state, disabledAs }: Unit): string {
   if (disabledAs === undefined) return `${name} is ${state}`;
   return disabledAs === 'masked' ? `${name} is masked` : `${name} is ${state} and disabled`;
 }
 
-/** Why a service can't be started or restarted while systemd doesn't answer. */
-export function noAnswerFor({ name }: Unit): string {
-  return `systemd doesn't answer, so it can't be said whether ${name} is running: try systemctl status ${name}`;
+/** Why a service can't be started or restarted while systemd doesn't respond. */
+export function describeUnresponsiveSystemd({ name }: Unit): string {
+  return `systemd doesn't respond, so it isn't known whether ${name} is running: try systemctl status ${name}`;
 }
 
 /** /var/run is the old name of /run. */
-function current(path: string): string {
+function normalizeRunPath(path: string): string {
   return path.replace(/^\/var\/run\//, '/run/');
 }

@@ -1,20 +1,22 @@
 import type { Host, ProcessInfo } from '../host.js';
 import { readJournal } from '../log-tail.js';
-import { matchesIn } from '../regex-search.js';
+import { findMatches } from '../regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 
-/** A service writes to its log whether it has taken a new configuration. */
-export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
+/** For a service that logs whether it has loaded a new configuration. */
+export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
   const { logFile = '' } = spec;
   const journal = (sinceMs: number): Promise<string> => readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES);
-  /** Syslog writes the files of some services, and others open theirs only when they have something to write. */
-  const writes = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
+  /**
+   * An open file isn't required: syslog writes the logs of some services, and others open theirs only to write a line.
+   */
+  const writesLog = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
     (await host.processes.hasOpen(pid, logFile)) ||
-    matchesIn(recent || (await journal(0)), proof.loaded).length > 0;
+    findMatches(recent || (await journal(0)), proof.loaded).length > 0;
   return {
     async captureBaseline(before) {
       if (logFile === '' && !(spec.unit !== undefined && (await host.hasSystemd())))
@@ -22,14 +24,14 @@ export function logEvidence(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       let position = await host.files.size(logFile);
       const sinceMs = host.clock.wallMs();
       const recent = await host.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
-      if (before !== undefined && !(await writes(before, recent.text)))
+      if (before !== undefined && !(await writesLog(before, recent.text)))
         throw new Error(`it doesn't write to ${logFile || "systemd's journal"}: set its log_file`);
       let hasLines = false;
       let failure: RegExpExecArray | undefined;
       let success: RegExpExecArray | undefined;
       const search = (text: string): void => {
-        if (proof.refused !== undefined) failure ??= matchesIn(text, proof.refused)[0];
-        success ??= matchesIn(text, proof.loaded)[0];
+        if (proof.refused !== undefined) failure ??= findMatches(text, proof.refused)[0];
+        success ??= findMatches(text, proof.loaded)[0];
       };
       return async (_main, signal) => {
         while (!signal.aborted) {

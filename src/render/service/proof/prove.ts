@@ -1,147 +1,157 @@
-import { messageOf } from '../../../lib/index.js';
+import { formatSeconds, messageOf } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { Address } from '../addresses.js';
 import type { Host, ProcessInfo } from '../host.js';
-import { seconds } from '../poll.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
-const FIRST_REST_MS = 20;
-const MAX_REST_MS = 200;
-/** Some services take a configuration and end a moment later. */
-const SETTLE_MS = 500;
+const INITIAL_POLL_INTERVAL_MS = 20;
+const MAX_POLL_INTERVAL_MS = 200;
+/** Less than a backoff's doubling, so that a reload is detected soon after it has finished. */
+const POLL_INTERVAL_GROWTH = 1.5;
+/** How long a service must keep running after its proof. Some load a configuration and exit a moment later. */
+const STABILITY_MS = 500;
 
-/** The reason when a change is no longer observed. */
-export const STOPPING = 'confetd is stopping and no longer watches it';
+/**
+ * A service counts as exited after this long without a main process. A shorter gap is normal while it re-executes
+ * itself.
+ */
+const MAX_GAP_MS = 300;
+const LIVENESS_INTERVAL_MS = 50;
 
-export interface ProofTask {
+/** The reason of a change that is unverified because confetd is shutting down. */
+export const STOPPING = 'confetd is stopping and no longer monitors it';
+
+interface ProofTask {
   readonly host: Host;
-  readonly judge: ProofPoll;
-  readonly find: FindAgain;
-  /** The service must listen on them. */
+  readonly poll: ProofPoll;
+  readonly find: RefindMain;
+  /** Addresses that the service must listen on. */
   readonly addresses: readonly Address[];
   readonly timeoutMs: number;
   /** See ServiceChange.redact. */
   readonly redact: (text: string) => string;
 }
 
-export interface Proven {
+interface ProofResult {
   readonly status: 'active' | 'rejected' | 'unverified';
   readonly reason: string;
   readonly output: string;
-  /** The main process at the end; undefined if the service has ended. */
+  /** The main process after the proof; undefined if the service has exited. */
   readonly main: ProcessInfo | undefined;
 }
 
-/** Watches a service after a reload until it is certain whether it has taken its files, or the time is up. */
-export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<Proven> {
+/** Polls a service after a reload until it has loaded or rejected its files, has exited, or the proof times out. */
+export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<ProofResult> {
   const { clock } = task.host;
   const start = clock.monotonicMs();
-  const watch = new MainWatch(main, task.find, clock);
-  const verdictWithin = (ms: number): Promise<PollResult> =>
-    withDeadline(clock, ms, signal, async (limit) => {
-      const { quote, ...verdict } = await verdictOf(task, watch, limit);
-      return quote === undefined
-        ? verdict
-        : { ...verdict, reason: `${verdict.reason} ${task.redact(quote)}` };
+  const monitor = new LivenessMonitor(main, task.find, clock);
+  const pollFor = (ms: number): Promise<PollResult> =>
+    withDeadline(clock, ms, signal, async (deadline) => {
+      const { quote, ...result } = await pollUntilFinal(task, monitor, deadline);
+      return quote === undefined ? result : { ...result, reason: `${result.reason} ${task.redact(quote)}` };
     });
-  const { state, reason, output = '' } = await verdictWithin(task.timeoutMs);
-  const taken = `${reason} after ${seconds(clock.monotonicMs() - start)}`;
-  if (!watch.hasEnded)
-    await watch.during(state === 'active' || state === 'unverified' ? SETTLE_MS : 0, signal);
-  if (watch.hasEnded) {
-    const ended = `it ended ${seconds(watch.seenMs - start)} after the reload`;
-    return { status: 'rejected', reason: ended, output, main: undefined };
+  const { state, reason, output = '' } = await pollFor(task.timeoutMs);
+  const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
+  if (!monitor.hasExited)
+    await monitor.checkFor(state === 'active' || state === 'unverified' ? STABILITY_MS : 0, signal);
+  if (monitor.hasExited) {
+    const exitReason = `it exited ${formatSeconds(monitor.lastSeenMs - start)} after the reload`;
+    return { status: 'rejected', reason: exitReason, output, main: undefined };
   }
-  if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, main: watch.main };
+  if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, main: monitor.main };
   if (state === 'active') {
-    // Some write that they reload before they write what is wrong, and systemd starts a unit that has ended again.
-    const later = await verdictWithin(SETTLE_MS);
-    if (later.state !== 'rejected') return { status: state, reason: taken, output, main: watch.main };
-    return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: watch.main };
+    // Poll once more: some services log the reload before its errors, and systemd restarts a unit that has exited.
+    const later = await pollFor(STABILITY_MS);
+    if (later.state !== 'rejected')
+      return { status: state, reason: activeReason, output, main: monitor.main };
+    return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
   }
-  if (state !== 'pending') return { status: state, reason, output, main: watch.main };
-  const late = `${reason} within ${seconds(task.timeoutMs)}`;
-  return { status: 'rejected', reason: late, output, main: watch.main };
+  if (state !== 'pending') return { status: state, reason, output, main: monitor.main };
+  const timeoutReason = `${reason} within ${formatSeconds(task.timeoutMs)}`;
+  return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };
 }
 
-/** Asks until the verdict is final, the service has ended or the time is up. */
-async function verdictOf(task: ProofTask, watch: MainWatch, limit: AbortSignal): Promise<PollResult> {
-  const { host, judge } = task;
-  let last: PollResult = { state: 'pending', reason: 'no answer' };
-  let restMs = FIRST_REST_MS;
-  while (!limit.aborted && !watch.hasEnded) {
-    if (await watch.look()) {
-      const asked = judge(watch.main, limit).catch(
+/** Polls until the result is final, the service has exited or the deadline has passed. */
+async function pollUntilFinal(
+  task: ProofTask,
+  monitor: LivenessMonitor,
+  deadline: AbortSignal,
+): Promise<PollResult> {
+  const { host, poll } = task;
+  let last: PollResult = { state: 'pending', reason: 'no response' };
+  let delayMs = INITIAL_POLL_INTERVAL_MS;
+  while (!deadline.aborted && !monitor.hasExited) {
+    if (await monitor.check()) {
+      const polled = poll(monitor.main, deadline).catch(
         (error): PollResult => ({ state: 'unverified', reason: messageOf(error) }),
       );
-      last = (await unlessAborted(asked, limit)) ?? last;
-      if (last.state === 'active') last = await withAddresses(last, task, watch.main);
+      last = (await unlessAborted(polled, deadline)) ?? last;
+      if (last.state === 'active') last = await requireListeners(last, task, monitor.main);
       if (last.state !== 'pending') break;
     }
-    await sleep(host.clock, restMs, limit);
-    restMs = Math.min(restMs * 1.5, MAX_REST_MS);
+    await sleep(host.clock, delayMs, deadline);
+    delayMs = Math.min(delayMs * POLL_INTERVAL_GROWTH, MAX_POLL_INTERVAL_MS);
   }
   return last;
 }
 
-/** Some services take a configuration although they can't listen on all of its addresses. */
-async function withAddresses(
-  taken: PollResult,
+/**
+ * Keeps a result pending until all addresses are bound: some services accept a configuration even if they can't bind
+ * them.
+ */
+async function requireListeners(
+  active: PollResult,
   { host, addresses }: ProofTask,
   main: ProcessInfo,
 ): Promise<PollResult> {
-  if (addresses.length === 0) return taken;
+  if (addresses.length === 0) return active;
   const ports = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
   const missing = addresses.find(({ port }) => !ports.has(port));
   return missing === undefined
-    ? taken
+    ? active
     : { state: 'pending', reason: 'nothing listens on port', quote: String(missing.port) };
 }
 
-/** While a service restarts, it has no main process for a moment. */
-const MAX_GAP_MS = 300;
-const REST_MS = 50;
+/** Finds the current main process of a service, which may have replaced `last`. */
+type RefindMain = (last: ProcessInfo) => Promise<ProcessInfo | undefined>;
 
-/** Finds the main process of a service again. It may be a new one. */
-export type FindAgain = (last: ProcessInfo) => Promise<ProcessInfo | undefined>;
-
-/** Watches whether a service is alive, also when its main process is replaced by another one. */
-export class MainWatch {
+/** Tracks whether a service is alive, even if its main process is replaced. */
+class LivenessMonitor {
   /** The main process when it was last seen. */
   main: ProcessInfo;
   /** Clock.monotonicMs() at that time. */
-  seenMs: number;
-  hasEnded = false;
-  readonly #find: FindAgain;
+  lastSeenMs: number;
+  hasExited = false;
+  readonly #find: RefindMain;
   readonly #clock: Clock;
 
-  constructor(main: ProcessInfo, find: FindAgain, clock: Clock) {
+  constructor(main: ProcessInfo, find: RefindMain, clock: Clock) {
     this.main = main;
-    this.seenMs = clock.monotonicMs();
+    this.lastSeenMs = clock.monotonicMs();
     this.#find = find;
     this.#clock = clock;
   }
 
   /** Whether the service has a main process at this moment. */
-  async look(): Promise<boolean> {
+  async check(): Promise<boolean> {
     const found = await this.#find(this.main);
     const now = this.#clock.monotonicMs();
     if (found === undefined) {
-      this.hasEnded = now - this.seenMs >= MAX_GAP_MS;
+      this.hasExited = now - this.lastSeenMs >= MAX_GAP_MS;
       return false;
     }
     this.main = found;
-    this.seenMs = now;
+    this.lastSeenMs = now;
     return true;
   }
 
-  /** Watches for a while, or until the service has ended. */
-  async during(ms: number, signal: AbortSignal): Promise<void> {
+  /** Keeps checking for `ms`, and beyond that while it is unclear whether the service has exited. */
+  async checkFor(ms: number, signal: AbortSignal): Promise<void> {
     const end = this.#clock.monotonicMs() + ms;
-    let running = await this.look();
-    while ((!running || this.#clock.monotonicMs() < end) && !this.hasEnded && !signal.aborted) {
-      await sleep(this.#clock, REST_MS, signal);
-      running = await this.look();
+    let running = await this.check();
+    while ((!running || this.#clock.monotonicMs() < end) && !this.hasExited && !signal.aborted) {
+      await sleep(this.#clock, LIVENESS_INTERVAL_MS, signal);
+      running = await this.check();
     }
   }
 }

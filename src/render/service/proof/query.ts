@@ -5,35 +5,39 @@ import type { Host } from '../host.js';
 import type { Proof, ProofQuery } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 
-/** Before a reload, the time limit of the proof ends a question earlier. */
-const BEFORE_MS = 60_000;
-/** A service may lose a question while it reloads. */
-const AFTER_MS = 3_000;
-const MAX_QUOTE = 100;
+/** An upper bound only: the timeout of the proof normally expires first. */
+const BASELINE_TIMEOUT_MS = 60_000;
+/** Short, because a service may drop a request while it reloads. */
+const POLL_TIMEOUT_MS = 3_000;
+const MAX_QUOTE_LENGTH = 100;
 
-/** A service tells in an answer which configuration it has taken. */
-export function answerEvidence(proof: Proof & { type: 'query' }, host: Host): ProofStrategy {
+/** For a service that reports its loaded configuration when queried. */
+export function queryStrategy(proof: Proof & { type: 'query' }, host: Host): ProofStrategy {
   const changes = new RegExp(proof.changes, 'gm');
   const refused = proof.refused === undefined ? undefined : new RegExp(proof.refused, 'gm');
   return {
     async captureBaseline(before, signal) {
-      const old = before === undefined ? '' : await ask(proof.query, host, BEFORE_MS, signal);
-      const oldState = found(changes, old);
+      const baseline =
+        before === undefined ? '' : await sendQuery(proof.query, host, BASELINE_TIMEOUT_MS, signal);
+      const oldState = extract(changes, baseline);
       if (before !== undefined && oldState === '')
-        throw new Error(`${nameOf(proof.query)} says nothing that matches ${proof.changes}`);
-      // A service may report an older failure until it has taken the next configuration.
-      const oldFailure = found(refused, old);
-      return async (_main, judgeSignal) => {
+        throw new Error(`${describeQuery(proof.query)} returns nothing that matches ${proof.changes}`);
+      // A service may keep reporting an earlier failure until it has loaded the next configuration.
+      const oldFailure = extract(refused, baseline);
+      return async (_main, pollSignal) => {
         let text: string;
         try {
-          text = await ask(proof.query, host, AFTER_MS, judgeSignal);
+          text = await sendQuery(proof.query, host, POLL_TIMEOUT_MS, pollSignal);
         } catch (error) {
-          return { state: 'pending', reason: `no answer from ${nameOf(proof.query)}: ${messageOf(error)}` };
+          return {
+            state: 'pending',
+            reason: `no response from ${describeQuery(proof.query)}: ${messageOf(error)}`,
+          };
         }
-        const failure = found(refused, text);
+        const failure = extract(refused, text);
         if (failure !== '' && failure !== oldFailure)
           return { state: 'rejected', reason: 'it reports', quote: quote(failure) };
-        const state = found(changes, text);
+        const state = extract(changes, text);
         if (state === '' || state === oldState)
           return { state: 'pending', reason: 'it still reports', quote: quote(oldState) };
         return { state: 'active', reason: 'it reports', quote: quote(state) };
@@ -42,37 +46,37 @@ export function answerEvidence(proof: Proof & { type: 'query' }, host: Host): Pr
   };
 }
 
-/** Returns the groups, or else the whole texts, of all matches. */
-function found(pattern: RegExp | undefined, text: string): string {
+/** Joins the first group of each match, or the whole match if the pattern has no group. */
+function extract(pattern: RegExp | undefined, text: string): string {
   return pattern === undefined
     ? ''
     : [...text.matchAll(pattern)].map((match) => match[1] ?? match[0]).join(' ');
 }
 
 function quote(text: string): string {
-  return `"${truncated(text, MAX_QUOTE)}"`;
+  return `"${truncated(text, MAX_QUOTE_LENGTH)}"`;
 }
 
-async function ask(
-  question: ProofQuery,
+async function sendQuery(
+  query: ProofQuery,
   host: Host,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<string> {
-  if ('http' in question) {
-    const url = new URL(question.http);
-    const answer = await host.http({ method: 'GET', url, timeoutMs }, signal);
-    if (answer === undefined) throw new Error(`no answer within ${timeoutMs / 1000} s`);
-    if (answer.status !== 200) throw new Error(`status ${answer.status}`);
-    return answer.text;
+  if ('http' in query) {
+    const url = new URL(query.http);
+    const response = await host.http({ method: 'GET', url, timeoutMs }, signal);
+    if (response === undefined) throw new Error(`no response within ${timeoutMs / 1000} s`);
+    if (response.status !== 200) throw new Error(`status ${response.status}`);
+    return response.text;
   }
-  if ('socket' in question) return host.sockets.request(question.socket, `${question.send}\n`, signal);
-  const { ok, outcome, output } = await host.run(question.command, { timeoutMs, signal });
+  if ('socket' in query) return host.sockets.request(query.socket, `${query.send}\n`, signal);
+  const { ok, outcome, output } = await host.run(query.command, { timeoutMs, signal });
   if (!ok && output === '') throw new Error(outcome);
   return output;
 }
 
-function nameOf(question: ProofQuery): string {
-  if ('http' in question) return question.http;
-  return 'socket' in question ? question.socket : commandTitle(question.command);
+function describeQuery(query: ProofQuery): string {
+  if ('http' in query) return query.http;
+  return 'socket' in query ? query.socket : commandTitle(query.command);
 }

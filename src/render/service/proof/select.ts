@@ -1,35 +1,35 @@
-import { haproxyEvidence } from '../haproxy/strategy.js';
+import { haproxyStrategy } from '../haproxy/strategy.js';
 import type { Host } from '../host.js';
 import type { ServiceSpec } from '../types.js';
-import { logEvidence } from './log.js';
-import { answerEvidence } from './query.js';
-import { socketsEvidence } from './sockets.js';
+import { logStrategy } from './log.js';
+import { queryStrategy } from './query.js';
+import { socketsStrategy } from './sockets.js';
 import type { ProofStrategy } from './strategy.js';
-import { workersEvidence } from './workers.js';
+import { workersStrategy } from './workers.js';
 
-/** Creates the evidence for the proof of a service. */
+/** Creates the strategy for the `proof` of a service's recipe. */
 export function createProofStrategy(spec: ServiceSpec, host: Host): ProofStrategy {
   const { proof } = spec;
   switch (proof.type) {
     case 'exit':
-      return exitEvidence(spec);
+      return exitStrategy(spec);
     case 'workers':
-      return workersEvidence(proof.title, host);
+      return workersStrategy(proof.title, host);
     case 'sockets':
-      return socketsEvidence(host);
+      return socketsStrategy(host);
     case 'query':
-      return answerEvidence(proof, host);
+      return queryStrategy(proof, host);
     case 'log':
-      return logEvidence(proof, spec, host);
+      return logStrategy(proof, spec, host);
     case 'haproxy':
-      return haproxyEvidence(proof.socket, host);
+      return haproxyStrategy(proof.socket, host);
   }
 }
 
-/** A reload command that fails ends the attempt before this evidence is asked. */
-function exitEvidence({ reload }: ServiceSpec): ProofStrategy {
-  if (reload === undefined) return unprovenEvidence('it reads them by itself');
-  if (reload !== 'restart' && 'signal' in reload) return unprovenEvidence('a signal has no result');
+/** The exit code is the proof. A reload command that fails ends the attempt before the first poll. */
+function exitStrategy({ reload }: ServiceSpec): ProofStrategy {
+  if (reload === undefined) return unverifiableStrategy('it reads them by itself');
+  if (reload !== 'restart' && 'signal' in reload) return unverifiableStrategy('a signal has no result');
   const reloaded = reload === 'restart' ? 'it was restarted' : 'the reload command succeeded';
   return {
     captureBaseline: (main) => {
@@ -39,6 +39,6 @@ function exitEvidence({ reload }: ServiceSpec): ProofStrategy {
   };
 }
 
-function unprovenEvidence(why: string): ProofStrategy {
-  return { captureBaseline: () => Promise.reject(new Error(why)) };
+function unverifiableStrategy(reason: string): ProofStrategy {
+  return { captureBaseline: () => Promise.reject(new Error(reason)) };
 }

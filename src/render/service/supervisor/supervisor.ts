@@ -1,6 +1,7 @@
 import type { Clock, Log, Random, Timer } from '../../../lib/io/index.js';
 import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
-import type { ChildExit, ExecChild, ExecSettings, StartChild } from './settings.js';
+import type { ChildExit, ExecChild, StartChild } from './child.js';
+import type { ExecSettings } from './settings.js';
 
 export interface SupervisorPorts {
   readonly clock: Clock;
@@ -10,28 +11,27 @@ export interface SupervisorPorts {
 }
 
 /**
- * Signals that are forwarded to the child. SIGTERM and SIGINT stop the daemon, which then ends the child; SIGHUP
+ * Signals that are forwarded to the child. SIGTERM and SIGINT stop the daemon, which then terminates the child; SIGHUP
  * reloads the daemon's configuration.
  */
 export const FORWARDED_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH', 'SIGCONT', 'SIGALRM'] as const;
 
 /** Grace period for processes that the child has left running after it exited. */
-const LEFT_BEHIND_MS = 1_000;
+const ORPHAN_GRACE_MS = 1_000;
 
 /**
  * Supervises one child that uses the files: starts it when they are complete, signals or restarts it when they change,
- * and ends it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started the
+ * and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started the
  * daemon can react.
  */
 export class Supervisor {
   readonly #settings: ExecSettings;
   readonly #ports: SupervisorPorts;
-  /** Resolves when the child exits without having been told to. */
+  /** Resolves when the child exits by itself. */
   readonly exited: Promise<ChildExit>;
-  #endedByItself: (end: ChildExit) => void = () => undefined;
+  #resolveExited: (exit: ChildExit) => void = () => undefined;
   #child: ExecChild | undefined;
-  /** Timer of a delayed reload. */
-  #waiting: Timer | undefined;
+  #reloadTimer: Timer | undefined;
   /** Clock.monotonicMs() of the last reload. */
   #reloadedAtMs = Number.NEGATIVE_INFINITY;
   #restarting: Promise<void> | undefined;
@@ -41,7 +41,7 @@ export class Supervisor {
     this.#settings = settings;
     this.#ports = ports;
     this.exited = new Promise((resolve) => {
-      this.#endedByItself = resolve;
+      this.#resolveExited = resolve;
     });
   }
 
@@ -53,20 +53,20 @@ export class Supervisor {
   /** Called when files have changed. One reload covers all changes until it begins, or until a new child starts. */
   changed(): void {
     if (this.#child === undefined || this.#stopping !== undefined) return;
-    if (this.#waiting !== undefined || this.#restarting !== undefined) return;
+    if (this.#reloadTimer !== undefined || this.#restarting !== undefined) return;
     const { clock, random } = this.#ports;
-    const restMs = this.#reloadedAtMs + MIN_RELOAD_INTERVAL_MS - clock.monotonicMs();
-    const delayMs = Math.max(restMs, random.float() * this.#settings.splayMs);
+    const rateLimitMs = this.#reloadedAtMs + MIN_RELOAD_INTERVAL_MS - clock.monotonicMs();
+    const delayMs = Math.max(rateLimitMs, random.float() * this.#settings.splayMs);
     if (delayMs <= 0) this.#reload();
-    else this.#waiting = clock.schedule(delayMs, () => this.#reload());
+    else this.#reloadTimer = clock.schedule(delayMs, () => this.#reload());
   }
 
-  /** Forwards a signal. It is ignored before the child has started and while it is being ended. */
+  /** Forwards a signal. It is ignored before the child has started and while it is being terminated. */
   signal(signal: NodeJS.Signals): void {
     if (this.#stopping === undefined && this.#restarting === undefined) this.#child?.signal(signal);
   }
 
-  /** Ends the child gracefully. Resolves with undefined if there was none. */
+  /** Terminates the child gracefully. Resolves with undefined if there was none. */
   stop(): Promise<ChildExit | undefined> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -78,9 +78,9 @@ export class Supervisor {
   }
 
   async #stop(): Promise<ChildExit | undefined> {
-    this.#waiting?.cancel();
+    this.#reloadTimer?.cancel();
     await this.#restarting;
-    return this.#child === undefined ? undefined : this.#end(this.#child);
+    return this.#child === undefined ? undefined : this.#terminate(this.#child);
   }
 
   #launch(): void {
@@ -88,18 +88,18 @@ export class Supervisor {
     const child = this.#ports.start(command);
     this.#child = child;
     this.#ports.log.info({ command, pid: child.pid }, 'started the supervised command');
-    void child.exited.then((end) => {
+    void child.exited.then((exit) => {
       if (this.#child !== child || this.#stopping !== undefined || this.#restarting !== undefined) return;
       const { log } = this.#ports;
-      log.error({ command, ...end }, end.failure ?? 'the supervised command has exited');
-      this.#waiting?.cancel();
+      log.error({ command, ...exit }, exit.failure ?? 'the supervised command has exited');
+      this.#reloadTimer?.cancel();
       // Processes that the child started must not outlive it.
-      void child.killProcessGroup(LEFT_BEHIND_MS).then(() => this.#endedByItself(end));
+      void child.killProcessGroup(ORPHAN_GRACE_MS).then(() => this.#resolveExited(exit));
     });
   }
 
   #reload(): void {
-    this.#waiting = undefined;
+    this.#reloadTimer = undefined;
     this.#reloadedAtMs = this.#ports.clock.monotonicMs();
     const { reloadSignal } = this.#settings;
     if (reloadSignal !== undefined) {
@@ -113,7 +113,7 @@ export class Supervisor {
 
   async #restart(): Promise<void> {
     const child = this.#child;
-    if (child !== undefined) await this.#end(child);
+    if (child !== undefined) await this.#terminate(child);
     this.#restarting = undefined;
     if (this.#stopping !== undefined) {
       this.#child = undefined;
@@ -122,20 +122,20 @@ export class Supervisor {
     this.#launch();
   }
 
-  async #end(child: ExecChild): Promise<ChildExit> {
+  async #terminate(child: ExecChild): Promise<ChildExit> {
     const { clock, log } = this.#ports;
     const { killSignal, killTimeoutMs } = this.#settings;
     child.signal(killSignal);
     const timer = clock.schedule(killTimeoutMs, () => {
       log.warn(
         { killTimeoutMs, signal: killSignal },
-        'the supervised command did not end in time: killing it',
+        'the supervised command did not exit in time: killing it',
       );
       void child.killProcessGroup(0);
     });
-    const end = await child.exited;
+    const exit = await child.exited;
     timer.cancel();
-    await child.killProcessGroup(LEFT_BEHIND_MS);
-    return end;
+    await child.killProcessGroup(ORPHAN_GRACE_MS);
+    return exit;
   }
 }

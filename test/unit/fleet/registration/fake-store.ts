@@ -1,4 +1,4 @@
-import type { RegistrationStore, StoredKey } from '../../../../src/fleet/registration/types.js';
+import type { RegistrationStore, StoredKey } from '../../../../src/fleet/registration/store.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { type Clock, sleep } from '../../../../src/lib/io/clock.js';

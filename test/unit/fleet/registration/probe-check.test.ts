@@ -24,6 +24,6 @@ test('each check is one attempt within the timeout of the probe', async () => {
   const check = checks(clock)({ http, tcp: undefined, command: undefined, timeoutMs: 3_000 });
   expect(await check()).toBe(`${http}: status 500`);
   expect(await check()).toBeUndefined();
-  expect(await clock.until(check())).toBe(`${http}: no answer within 3 s`);
+  expect(await clock.until(check())).toBe(`${http}: no response within 3 s`);
   expect(clock.monotonicMs()).toBeLessThanOrEqual(3_000);
 });

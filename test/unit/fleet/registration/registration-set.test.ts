@@ -64,7 +64,7 @@ test('after a restart of the daemon, the keys are still there', async () => {
   const former = start(1);
   former.set([register('/a', '1')]);
   await clock.advance(3_000);
-  await clock.until(former.close('leave'));
+  await clock.until(former.close('detach'));
   await clock.advance(9_900);
   const next = start(2);
   next.set([register('/a', '1')]);
@@ -87,7 +87,7 @@ test('a store that does not answer delays neither new registrations nor the end 
   expect(store.get('/b')).toBeDefined();
   store.condition = 'cut off';
   const startMs = clock.monotonicMs();
-  await clock.until(set.close('leave'));
+  await clock.until(set.close('detach'));
   expect(clock.monotonicMs() - startMs).toBeLessThanOrEqual(1_000);
 });
 

@@ -213,7 +213,7 @@ describe('a registration', () => {
       Promise.reject(new ConfetdError('invalid_argument', 'etcdserver: user name is empty'));
     expect(await clock.until(registration.remove(5_000))).toBeUndefined();
     expect(describeFailedRemoval(registration.state)).toBe(
-      'the store refuses to remove the key, which remains until its lease expires: etcdserver: user name is empty',
+      'the store rejects the removal of the key, which remains until its lease expires: etcdserver: user name is empty',
     );
   });
 
@@ -251,7 +251,7 @@ describe('a key that exists already', () => {
     await clock.advance(20_000);
     expect(value()).toBe('10.0.0.5:8000');
     expect(next.state.reason).toContain('process 200 on this host');
-    await clock.until(former.leave(1_000));
+    await clock.until(former.detach(1_000));
     running.delete(200);
     await clock.advance(1_100);
     expect(value()).toBe(VALUE);
@@ -289,7 +289,7 @@ describe('a key that exists already', () => {
   it('stays when its registration is left to a successor, which takes it over without a gap', async () => {
     const former = register();
     await clock.advance(3_000);
-    await clock.until(former.leave(1_000));
+    await clock.until(former.detach(1_000));
     await clock.advance(9_000);
     expect(value()).toBe(VALUE);
     register({ value: '10.0.0.5:8002' });
@@ -307,7 +307,7 @@ describe('a key that exists already', () => {
     store.condition = 'no quorum';
     await clock.advance(10_000);
     store.condition = 'up';
-    await clock.until(registration.leave(5_000));
+    await clock.until(registration.detach(5_000));
     expect(value()).toBeUndefined();
   });
 });

@@ -51,7 +51,7 @@ test('an operator pauses a rollout, continues it, and ends the waiting', async (
   expect(await ask('a')).toMatchObject({ status: 'granted' });
   expect(await ask('b')).toMatchObject({
     status: 'pending',
-    reason: 'waits for its turn in the rollout of web',
+    reason: 'waits for a slot in the rollout of web',
   });
   await set('paused');
   expect(await ask('b')).toMatchObject({
@@ -122,7 +122,7 @@ describe('the files of a host are those of the rollout’s revision', () => {
     const held = {
       status: 'blocked',
       reason:
-        'the rollout was halted: its revision 9 was compacted before a had changed, so it can only go on with the newest keys; `confetctl rollout resume web` continues it',
+        'the rollout was halted: its revision 9 was compacted before a had changed, so it can only continue with the newest keys; `confetctl rollout resume web` continues it',
     };
     expect(await ask({ watchedSince: 12, observedRevision: 12 })).toMatchObject(held);
     expect(await clock.until(start('b', 2).acquire(REQUEST))).toMatchObject(held);
@@ -202,7 +202,7 @@ test('a newer change begins when the hosts that change to the previous one are r
   expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
   expect(await ask(start('b', 2), 6)).toMatchObject({
     status: 'pending',
-    reason: 'waits for its turn in the rollout of web',
+    reason: 'waits for a slot in the rollout of web',
   });
   await clock.until(a.release('web', ''));
   expect(await ask(start('b', 2), 6)).toMatchObject({ status: 'granted' });
@@ -243,7 +243,7 @@ describe('the end of a turn', () => {
     await clock.until(ended);
     expect(await ask(b, 6)).toMatchObject({
       status: 'pending',
-      reason: 'waits for its turn in the rollout of web',
+      reason: 'waits for a slot in the rollout of web',
     });
   });
 

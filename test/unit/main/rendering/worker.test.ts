@@ -11,7 +11,7 @@ import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import { RenderHost } from '../../../../src/main/rendering/host.js';
 import type { WorkerSettings } from '../../../../src/main/rendering/messages.js';
 import { serveRenderer } from '../../../../src/main/rendering/worker.js';
-import { fileAccounts } from '../../../../src/render/engine/ports/accounts.js';
+import { hostAccounts } from '../../../../src/render/engine/ports/accounts.js';
 import { NodeRenderFiles } from '../../../../src/render/engine/ports/node-files.js';
 import type { RenderEvent } from '../../../../src/render/engine/report/events.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
@@ -45,7 +45,7 @@ function hostOf(): RenderHost {
     clock,
     random: new NodeRandom(),
     files: new NodeRenderFiles(clock, silentLog),
-    accounts: fileAccounts,
+    accounts: hostAccounts,
     isWorldReadable: () => true,
     resolver: nodeResolver,
     run: commandRunner(clock),

@@ -5,10 +5,10 @@ import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import type { CommandOptions, CommandResult, RunCommand } from '../../../../src/lib/subprocess/types.js';
-import { Pending } from '../../../../src/render/hooks/event-queue.js';
+import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
 import { toHookBatch } from '../../../../src/render/hooks/hook-set.js';
 import type { HookEvent, HookInput } from '../../../../src/render/hooks/input.js';
-import { environmentOf, linesOf } from '../../../../src/render/hooks/input.js';
+import { hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.js';
 import { type HookOptions, HookRunner } from '../../../../src/render/hooks/runner.js';
 
 /** Time that passes when told. */
@@ -248,14 +248,14 @@ describe('the environment of a run', () => {
 
   it('holds the value as it is, up to 64 KiB', () => {
     const value = 'é'.repeat(32 * 1024);
-    expect(environmentOf(input(value)).ETCD_WATCH_VALUE).toBe(value);
-    expect(environmentOf(input(`${value}x`))).not.toHaveProperty('ETCD_WATCH_VALUE');
-    expect(environmentOf(input('a\0b'))).not.toHaveProperty('ETCD_WATCH_VALUE');
-    expect(environmentOf(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
+    expect(hookEnvironment(input(value)).ETCD_WATCH_VALUE).toBe(value);
+    expect(hookEnvironment(input(`${value}x`))).not.toHaveProperty('ETCD_WATCH_VALUE');
+    expect(hookEnvironment(input('a\0b'))).not.toHaveProperty('ETCD_WATCH_VALUE');
+    expect(hookEnvironment(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
   });
 
   it('leaves what no variable can hold to standard input', () => {
-    expect(JSON.parse(linesOf(input('a\0b')))).toEqual({
+    expect(JSON.parse(toJsonLines(input('a\0b')))).toEqual({
       type: 'put',
       action: 'set',
       key: '/k',
@@ -274,9 +274,9 @@ describe('Pending', () => {
       fc.property(
         fc.array(fc.constantFrom('/a', '/b', '/c', '/d', '/e', '/f'), { minLength: 1, maxLength: 60 }),
         (keys) => {
-          const pending = new Pending(limits);
+          const pending = new EventQueue(limits);
           for (const [at, key] of keys.entries()) pending.add({ revision: at, events: [put(key, at)] });
-          const taken = pending.take();
+          const taken = pending.drain();
           expect([taken?.count, taken?.dropped, taken?.revision]).toEqual([keys.length, 0, keys.length - 1]);
           const events = taken?.events ?? [];
           const revisions = events.map(({ modRevision }) => modRevision);
@@ -285,24 +285,24 @@ describe('Pending', () => {
             expect(events.findLast((event) => event.key === key)?.modRevision).toBe(keys.lastIndexOf(key));
           }
           if (keys.length <= 4) expect(events).toHaveLength(keys.length);
-          expect(pending.take()).toBeUndefined();
+          expect(pending.drain()).toBeUndefined();
         },
       ),
     );
   });
 
   it('holds a bounded number of keys and bytes, and counts what it dropped', () => {
-    const pending = new Pending(limits);
+    const pending = new EventQueue(limits);
     for (let at = 0; at < 1000; at++) pending.add({ revision: at, events: [put(`/k${at}`, at)] });
-    const many = pending.take();
+    const many = pending.drain();
     expect(many?.events.length).toBeLessThanOrEqual(12);
     expect(many?.events.at(-1)?.key).toBe('/k999');
     expect((many?.events.length ?? 0) + (many?.dropped ?? 0)).toBe(1000);
 
-    const large = new Pending({ ...limits, maxKeys: 1000 });
+    const large = new EventQueue({ ...limits, maxKeys: 1000 });
     for (let at = 0; at < 100; at++)
       large.add({ revision: at, events: [put(`/k${at}`, at, 'x'.repeat(2000))] });
-    const held = large.take();
+    const held = large.drain();
     expect(held?.events.reduce((sum, { value }) => sum + 2 * value.length, 0)).toBeLessThanOrEqual(
       160_000 + 4000,
     );

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { goReferences } from '../../../../src/render/preview/go-references.js';
 import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
-import { faultOf } from '../../../../src/render/preview/references.js';
+import { checkReference } from '../../../../src/render/preview/references.js';
 
 describe('literal keys of a template', () => {
   it('.tmpl: written behind a function, or piped into it, at any depth', () => {
@@ -40,7 +40,8 @@ describe('literal keys of a template', () => {
 
 describe('a literal key', () => {
   const sees = { name: 'r', prefix: '/p', subtrees: ['/p/app', '/p/sites/main'] };
-  const fault = (name: string, key: string, of = sees) => faultOf({ name, key, line: 1, column: 1 }, of);
+  const fault = (name: string, key: string, of = sees) =>
+    checkReference({ name, key, line: 1, column: 1 }, of);
 
   it.each([
     ['getv', '/app'],

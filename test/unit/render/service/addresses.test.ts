@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addedAddresses, addressesIn, conflicts } from '../../../../src/render/service/addresses.js';
+import { addedAddresses, conflicts, parseAddresses } from '../../../../src/render/service/addresses.js';
 import { webSpec } from './fake-web-server.js';
 
 const spec = { ...webSpec, listen: ['^\\s*listen\\s+([^\\s;]+)', 'bind (\\S+)'] };
@@ -14,7 +14,7 @@ test('addresses are found by the patterns of a service', () => {
     listen 127.0.0.1;
     bind *:85,:86,web.test:87,8000-8002
   `;
-  expect(addressesIn(Buffer.from(file), spec)).toEqual([
+  expect(parseAddresses(Buffer.from(file), spec)).toEqual([
     { host: undefined, port: 80 },
     { host: '10.0.0.1', port: 81 },
     { host: '::1', port: 84 },

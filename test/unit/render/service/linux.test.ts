@@ -34,7 +34,7 @@ async function until<T>(read: () => Promise<T | undefined>): Promise<T> {
   }
 }
 
-test('a process is found with its name, parent and command line until it has ended', async () => {
+test('a process is found with its name, parent and command line until it has exited', async () => {
   const program = join(directory, 'a ) b');
   copyFileSync('/bin/sleep', program);
   const child = spawn(program, ['1000']);
@@ -175,8 +175,8 @@ test('a program is found in PATH, and a missing one isn’t', async () => {
 describe('a launched command', () => {
   const exited = (launched: Awaited<ReturnType<typeof host.launch>>) =>
     until(async () => {
-      const look = await launched.look();
-      return look.exitCode === undefined ? undefined : look;
+      const poll = await launched.poll();
+      return poll.exitCode === undefined ? undefined : poll;
     });
 
   test('tells its exit code and what it has printed', async () => {
@@ -202,11 +202,11 @@ describe('a launched command', () => {
     const pid = Number(
       await until(() => host.files.read(join(directory, 'pid')).then((file) => file?.text || undefined)),
     );
-    const look = await launched.look();
-    expect(look.exitCode).toBeUndefined();
-    expect(look.output.length).toBeLessThanOrEqual(65_536);
+    const poll = await launched.poll();
+    expect(poll.exitCode).toBeUndefined();
+    expect(poll.output.length).toBeLessThanOrEqual(65_536);
     expect(await host.processes.find(pid)).toBeDefined();
-    await launched.end();
+    await launched.terminate();
     expect(await host.processes.find(pid)).toBeUndefined();
     await launched.close();
   });

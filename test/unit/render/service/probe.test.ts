@@ -39,7 +39,7 @@ test('a service that never answers, or a cancelled probe, hangs nobody', async (
   host.commands.set('ask web', () => new Promise(() => {}));
   expect(await run(host, { command: 'ask web' })).toMatchObject({
     ok: false,
-    text: 'ask web: no answer within 5 s',
+    text: 'ask web: no response within 5 s',
   });
   expect(await run(host, { command: 'ask web' }, AbortSignal.abort())).toMatchObject({ ok: false });
   expect(await run(host, { tcp: 'web' })).toMatchObject({ ok: false, text: 'web: expected HOST:PORT' });

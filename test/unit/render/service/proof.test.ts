@@ -28,26 +28,26 @@ describe('workers', () => {
 
   test('prove it when there are new ones, and the old ones no longer listen', async () => {
     const old = [worker(), worker(), worker()];
-    const judge = await mark(proof);
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'no new workers' });
+    const poll = await mark(proof);
+    expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'no new workers' });
     // One has crashed and was replaced.
     host.end(old[0]?.pid ?? 0);
     worker();
     const reason = '1 new worker, but old ones still listen';
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason });
+    expect(await poll(main, forever)).toEqual({ state: 'pending', reason });
     // One of them still has connections.
     old[1]?.sockets.clear();
     host.end(old[2]?.pid ?? 0);
     worker('web: cache manager');
-    expect(await judge(main, forever)).toEqual({ state: 'active', reason: '1 new worker' });
+    expect(await poll(main, forever)).toEqual({ state: 'active', reason: '1 new worker' });
   });
 
   test('with the PID of an old one are new', async () => {
     const { pid } = worker();
-    const judge = await mark(proof);
+    const poll = await mark(proof);
     host.end(pid);
     host.start('web', { pid, parent: main.pid, title: 'web: worker' });
-    expect(await judge(main, forever)).toMatchObject({ state: 'active' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'active' });
   });
 });
 
@@ -60,16 +60,16 @@ describe('a log file', () => {
     main.files.add(path);
     write('web is ready');
     write('error: an old one');
-    const judge = await mark(proof);
-    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    const poll = await mark(proof);
+    expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     write('web is ready');
-    expect(await judge(main, forever)).toEqual({
+    expect(await poll(main, forever)).toEqual({
       state: 'active',
       reason: 'it reports',
       quote: '"web is ready"',
     });
     write('error: line 3');
-    expect(await judge(main, forever)).toEqual({
+    expect(await poll(main, forever)).toEqual({
       state: 'rejected',
       reason: 'it reports',
       quote: '"line 3"',
@@ -92,20 +92,20 @@ describe('a log file', () => {
       createProofStrategy({ ...webSpec, proof, logFile: log }, host).captureBaseline(main, forever);
 
     test('still shows what the service wrote first', async () => {
-      let judge = await judgeOf();
+      let poll = await judgeOf();
       appendFileSync(log, `web is ready\n${noise}`);
-      expect(await judge(main, forever)).toMatchObject({ state: 'active' });
-      judge = await judgeOf();
+      expect(await poll(main, forever)).toMatchObject({ state: 'active' });
+      poll = await judgeOf();
       appendFileSync(log, `error: line 3\n${noise}web is ready\n`);
-      expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
+      expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
     });
 
     test('is read in whole lines, also after a rotation', async () => {
-      const judge = await judgeOf();
+      const poll = await judgeOf();
       appendFileSync(log, `${noise}error: li`);
-      expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+      expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
       appendFileSync(log, 'ne 3\n');
-      expect(await judge(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 3"' });
+      expect(await poll(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 3"' });
       const next = await judgeOf();
       writeFileSync(log, 'error: line 4\n');
       expect(await next(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 4"' });
@@ -120,10 +120,10 @@ describe('a log file', () => {
 
   test('may be written by syslog, or opened for each line', async () => {
     write('web is ready');
-    const judge = await mark(proof);
-    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    const poll = await mark(proof);
+    expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     write('error: line 3');
-    expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
   });
 
   test('may be the journal of systemd', async () => {
@@ -132,9 +132,9 @@ describe('a log file', () => {
     const journal = (sinceMs: number) =>
       `journalctl --unit=web.service --since=@${(sinceMs / 1000).toFixed(3)} --lines=1000 --output=cat --no-pager --quiet`;
     host.commands.set(journal(0), () => ({ output: 'web is ready\n' }));
-    const judge = await createProofStrategy(spec, host).captureBaseline(main, forever);
+    const poll = await createProofStrategy(spec, host).captureBaseline(main, forever);
     host.commands.set(journal(host.clock.wallMs()), () => ({ output: 'error: line 3\n' }));
-    expect(await judge(main, forever)).toMatchObject({ state: 'rejected' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
   });
 
   test('proves nothing if the service doesn’t write to it', async () => {
@@ -151,29 +151,32 @@ describe('sockets', () => {
     const child = host.start('web', { parent: main.pid });
     host.listen(main, 22);
     host.listen(child, 23);
-    const judge = await mark({ type: 'sockets' });
-    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    const poll = await mark({ type: 'sockets' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     main.sockets.clear();
     host.listen(main, 22);
-    expect(await judge(main, forever)).toMatchObject({ state: 'pending' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     child.sockets.clear();
     host.listen(child, 24);
-    expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'listens anew on ports 22, 24' });
+    expect(await poll(main, forever)).toEqual({
+      state: 'active',
+      reason: 'reopened its listeners on ports 22, 24',
+    });
   });
 
   test('for UDP don’t count, because clients of a DNS server have them too', async () => {
     host.listen(main, 22);
-    const judge = await mark({ type: 'sockets' });
+    const poll = await mark({ type: 'sockets' });
     main.sockets.clear();
     host.listen(main, 40_000, { protocol: 'udp' });
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
+    expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
   });
 
   test('are missing if the service can listen nowhere', async () => {
     host.listen(main, 22);
-    const judge = await mark({ type: 'sockets' });
+    const poll = await mark({ type: 'sockets' });
     main.sockets.clear();
-    expect(await judge(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
+    expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
   });
 });
 
@@ -200,38 +203,40 @@ describe('an answer', () => {
     ],
   ])('of a %s tells what the service has taken, and what it has refused', async (_what, query, says) => {
     says('failures 1\nloaded_at 5\n');
-    const judge = await mark(answer(query));
-    expect(await judge(main, forever)).toEqual({
+    const poll = await mark(answer(query));
+    expect(await poll(main, forever)).toEqual({
       state: 'pending',
       reason: 'it still reports',
       quote: '"5"',
     });
     says('failures 2\nloaded_at 5\n');
-    expect(await judge(main, forever)).toEqual({
+    expect(await poll(main, forever)).toEqual({
       state: 'rejected',
       reason: 'it reports',
       quote: '"failures 2"',
     });
     says('failures 0\nloaded_at 6\n');
-    expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'it reports', quote: '"6"' });
+    expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'it reports', quote: '"6"' });
   });
 
   test('that is missing before the reload can’t prove anything', async () => {
     await expect(mark(answer({ http: url }))).rejects.toThrow('ECONNREFUSED');
     host.pages.set(url, () => ({ text: 'nothing' }));
-    await expect(mark(answer({ http: url }))).rejects.toThrow('says nothing that matches ^loaded_at (.*)$');
+    await expect(mark(answer({ http: url }))).rejects.toThrow(
+      'returns nothing that matches ^loaded_at (.*)$',
+    );
   });
 
   test('may be missing while the service starts', async () => {
-    const judge = await createProofStrategy(
+    const poll = await createProofStrategy(
       { ...webSpec, proof: answer({ http: url }) },
       host,
     ).captureBaseline(undefined, forever);
-    expect(await judge(main, forever)).toMatchObject({
+    expect(await poll(main, forever)).toMatchObject({
       state: 'pending',
       reason: expect.stringContaining(url),
     });
     host.pages.set(url, () => ({ text: 'loaded_at 5' }));
-    expect(await judge(main, forever)).toMatchObject({ state: 'active' });
+    expect(await poll(main, forever)).toMatchObject({ state: 'active' });
   });
 });

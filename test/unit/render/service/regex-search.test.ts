@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { addressesIn } from '../../../../src/render/service/addresses.js';
-import { takenSocket } from '../../../../src/render/service/haproxy/socket-conflict.js';
+import { parseAddresses } from '../../../../src/render/service/addresses.js';
+import { findSocketConflict } from '../../../../src/render/service/haproxy/socket-conflict.js';
 import { needsRestart } from '../../../../src/render/service/reload.js';
 import { webSpec } from './fake-web-server.js';
 import { SimulatedHost } from './simulated-host.js';
@@ -13,23 +13,23 @@ test.each(['\n', '\r\n', '\r', ' \t\n'])('blank lines are no work: %j', async (l
   const blank = line.repeat(100_000);
   const spec = { ...webSpec, listen: ['^\\s*listen (\\d+)'], restartFor: ['^\\s*user .*'] };
   const file = `${blank}  listen 80${blank}user web`;
-  expect(addressesIn(Buffer.from(file), spec)).toEqual([{ host: undefined, port: 80 }]);
+  expect(parseAddresses(Buffer.from(file), spec)).toEqual([{ host: undefined, port: 80 }]);
   expect(needsRestart(spec, change(file, `${file}2`))).toBe(true);
   expect(needsRestart(spec, change(file, `${file}\n`))).toBe(false);
 
   const host = new SimulatedHost();
   const main = host.start('haproxy');
   host.texts.set(`/proc/${main.pid}/net/unix`, '0: 00000002 00000000 00010000 0001 01 999 /run/web\n');
-  expect(await takenSocket(change('', `${blank}bind /run/web`), main, host)).toContain('/run/web');
+  expect(await findSocketConflict(change('', `${blank}bind /run/web`), main, host)).toContain('/run/web');
 });
 
 test('a pattern that takes too long finds nothing', () => {
   const spec = { ...webSpec, listen: ['^(?:\\d+)+;', '^listen (\\d+)'] };
   const file = Buffer.from(`${'1'.repeat(100)}\nlisten 80`);
-  expect(addressesIn(file, spec)).toEqual([{ host: undefined, port: 80 }]);
+  expect(parseAddresses(file, spec)).toEqual([{ host: undefined, port: 80 }]);
 });
 
 test('ranges of ports don’t fill the memory', () => {
   const file = Buffer.from('listen 1-65535\n'.repeat(20_000));
-  expect(addressesIn(file, { ...webSpec, listen: ['^listen (.*)'] })).toHaveLength(65_536);
+  expect(parseAddresses(file, { ...webSpec, listen: ['^listen (.*)'] })).toHaveLength(65_536);
 });

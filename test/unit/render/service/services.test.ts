@@ -52,14 +52,14 @@ describe('a change of a running service', () => {
     const old = web.main?.pid;
     expect(await apply('deadly')).toMatchObject({
       status: 'rejected',
-      reason: expect.stringMatching(/^it ended 0(\.\d+)? s after the reload$/),
+      reason: expect.stringMatching(/^it exited 0(\.\d+)? s after the reload$/),
     });
     const restored = await apply('first', { purpose: 'rollback' });
     expect(restored).toMatchObject({
       status: 'active',
       reason: expect.stringMatching(
         new RegExp(
-          `^it had ended \\(the PID file /run/web.pid names process ${old}, which doesn't exist\\) and was started again: 2 new workers`,
+          `^it had exited \\(the PID file /run/web.pid names process ${old}, which doesn't exist\\) and was started again: 2 new workers`,
         ),
       ),
     });
@@ -155,7 +155,7 @@ describe('a change of a running service', () => {
     web.main.preparedMs = Number.POSITIVE_INFINITY;
     expect(await apply('third')).toMatchObject({
       status: 'rejected',
-      reason: `SIGHUP would end web (process ${web.main.pid}), because it isn't prepared for it`,
+      reason: `SIGHUP would terminate web (process ${web.main.pid}), which has no handler for it`,
       notified: false,
     });
     expect(web.taken).toBe('second');
@@ -219,7 +219,7 @@ describe('a service that doesn’t answer', () => {
   test('isn’t reloaded, and refuses the change', async () => {
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
-      reason: "it didn't answer within 3 s, so it wasn't reloaded",
+      reason: "it didn't respond within 3 s, so it wasn't reloaded",
       notified: false,
       steps: [],
     });
@@ -311,7 +311,7 @@ describe('a taken port', () => {
     host.listen(other, 8080);
     host.listen(other, 53, { protocol: 'udp' });
     expect(await obstacle('listen 80\nlisten 8080')).toBe(
-      `port 8080 is taken by python3 (process ${other.pid})`,
+      `port 8080 is in use by python3 (process ${other.pid})`,
     );
     expect(await obstacle('listen 127.0.0.1:8080')).toContain('port 8080');
     expect(await obstacle('listen 53')).toBeUndefined();

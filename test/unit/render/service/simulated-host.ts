@@ -1,6 +1,6 @@
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
-import type { Host, Launched, Listener, ProcessInfo } from '../../../../src/render/service/host.js';
+import type { Host, LaunchedCommand, Listener, ProcessInfo } from '../../../../src/render/service/host.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 export interface SimulatedProcess extends ProcessInfo {
@@ -18,7 +18,7 @@ export interface SimulatedProcess extends ProcessInfo {
   onSignal: (signal: NodeJS.Signals) => void;
 }
 
-type Look = Awaited<ReturnType<Launched['look']>>;
+type Look = Awaited<ReturnType<LaunchedCommand['poll']>>;
 
 /** A host whose processes, ports, files and commands are what a test says. Time passes only in `clock`. */
 export class SimulatedHost implements Host {
@@ -94,7 +94,8 @@ export class SimulatedHost implements Host {
       ...more,
     });
     const failed = (outcome: string): CommandResult => result({ ok: false, outcome, exitCode: undefined });
-    if (answer === undefined) return Promise.resolve(failed(`not found: ${command.split(' ')[0]}`));
+    if (answer === undefined)
+      return Promise.resolve({ ...failed(`not found: ${command.split(' ')[0]}`), isUnavailable: true });
     return new Promise((resolve) => {
       const cancel = (): void => end(failed('cancelled'));
       const end = (outcome: CommandResult): void => {
@@ -110,12 +111,12 @@ export class SimulatedHost implements Host {
   readonly launch: Host['launch'] = (spec) => {
     const command = textOf(spec);
     this.ran.push(command);
-    const look = this.daemons.get(command) ?? (() => ({ exitCode: 127, output: `${command}: not found` }));
-    const first = look();
+    const poll = this.daemons.get(command) ?? (() => ({ exitCode: 127, output: `${command}: not found` }));
+    const first = poll();
     let last = first;
     return Promise.resolve({
-      look: () => Promise.resolve(last),
-      end: () => {
+      poll: () => Promise.resolve(last),
+      terminate: () => {
         last = { ...last, exitCode: 143 };
         return Promise.resolve();
       },

@@ -34,7 +34,7 @@ describe('a service that isn’t running', () => {
     expect(host.ran).toEqual([]);
   });
 
-  test('is started if it has ended by itself', async () => {
+  test('is started if it has exited by itself', async () => {
     web.crash();
     expect(await apply('second')).toMatchObject({ status: 'active' });
     expect(web.taken).toBe('second');
@@ -96,7 +96,7 @@ describe('a service that isn’t running', () => {
 
   test.each([
     ['nothing if it was stopped', 'stopped', () => web.main?.onSignal('SIGTERM')],
-    ['its file if it has ended by itself', 'rejected', () => web.crash()],
+    ['its file if it has exited by itself', 'rejected', () => web.crash()],
   ])('during the probe has refused %s', async (_what, status, end) => {
     setSpec({
       ...webSpec,
@@ -148,7 +148,7 @@ describe('a service that isn’t running', () => {
     const expected = {
       status: 'rejected',
       reason:
-        "systemd doesn't answer, so it can't be said whether web.service is running: try systemctl status web.service",
+        "systemd doesn't respond, so it isn't known whether web.service is running: try systemctl status web.service",
       notified: false,
       steps: [],
     };

@@ -142,7 +142,7 @@ function changeMs({ spec }: Reader, { healthyForMs }: Rollout, members: readonly
   return verifyMs + 2 * takeMs + healthyForMs;
 }
 
-/** See {@link RolloutTurns.end}. A pass that was interrupted says nothing about the change. */
+/** See {@link RolloutSlots.release}. A pass that was interrupted says nothing about the change. */
 function failureIn(results: readonly Result[]): string | undefined {
   const failed = results.find(({ status }) => status === 'failed' || status === 'refused');
   if (failed !== undefined) return `${failed.target.resource.dest}: ${failed.reason}`;

@@ -85,7 +85,7 @@ test('fleet status: a host that lacks a change of its keys is pending, and all o
 });
 
 test('files that wait are named with their reason, also if their host has reported the revision before', async () => {
-  const reason = 'waits for its turn in the rollout of web';
+  const reason = 'waits for a slot in the rollout of web';
   const late = { waiting: [{ dest: '/a', revision: 40, reason }], pending: 1 };
   const hosts = { m1: {}, m2: late, m3: late };
   expect((await fleet(hosts, 'fleet', 'status')).stdout).toContain(

@@ -5,9 +5,9 @@ import { serverChanges } from '../../../../../src/render/service/haproxy/changes
 function changes(before: string, after: string): string | undefined {
   const found = serverChanges([{ dest: 'f', before: Buffer.from(before), after: Buffer.from(after) }]);
   return found
-    ?.flatMap(({ added, altered, removed }) => [
+    ?.flatMap(({ added, modified, removed }) => [
       ...added.map(({ name }) => `+${name}`),
-      ...altered.map(({ after }) => `~${after.name}`),
+      ...modified.map(({ after }) => `~${after.name}`),
       ...removed.map(({ name }) => `-${name}`),
     ])
     .join(' ');

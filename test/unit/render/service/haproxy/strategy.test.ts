@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { haproxyEvidence } from '../../../../../src/render/service/haproxy/strategy.js';
+import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { ProcessInfo } from '../../../../../src/render/service/host.js';
 import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
@@ -34,14 +34,14 @@ ${worker}            worker          ${failed}               0d00h00m13s     2.6
 /** The verdicts after a reload, for what the master process says then. */
 async function verdicts(...answers: readonly (string | undefined)[]): Promise<readonly PollResult[]> {
   host.talkers.set(MASTER, () => list(4, 0, 50));
-  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   const found: PollResult[] = [];
   for (const answer of answers) {
     host.talkers.set(MASTER, () => {
       if (answer === undefined) throw systemError('ECONNREFUSED');
       return answer;
     });
-    found.push(await host.outcome(judge(main, forever)));
+    found.push(await host.outcome(poll(main, forever)));
   }
   return found;
 }
@@ -49,7 +49,7 @@ async function verdicts(...answers: readonly (string | undefined)[]): Promise<re
 test('the master process says whether a reload has succeeded', async () => {
   expect(await verdicts(list(4, 0, 50), undefined, list(5, 0, 51))).toEqual([
     { state: 'pending', reason: 'no new worker process' },
-    { state: 'pending', reason: 'no answer from its master process' },
+    { state: 'pending', reason: 'no response from its master process' },
     { state: 'active', reason: 'a new worker process' },
   ]);
   expect(await verdicts(list(5, 1, 50))).toMatchObject([{ state: 'rejected' }]);
@@ -60,7 +60,7 @@ test('a reload waits for the end of another one, whose signal HAProxy would lose
     if (host.clock.monotonicMs() < 2_500) throw systemError('ECONNREFUSED');
     return list(4, 0, 50);
   });
-  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(host.clock.monotonicMs()).toBeGreaterThanOrEqual(2_500);
   expect(host.clock.monotonicMs()).toBeLessThan(2_600);
 });
@@ -69,18 +69,18 @@ test('without a master socket, only a new worker process shows a success, and a 
   const signals: string[] = [];
   main = host.start('haproxy', { onSignal: (signal) => void signals.push(signal) });
   const worker = host.start('haproxy', { parent: main.pid });
-  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
-  expect(await judge(main, forever)).toMatchObject({
+  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  expect(await poll(main, forever)).toMatchObject({
     state: 'pending',
     output: expect.stringContaining('-S /run/'),
   });
   expect(signals).toEqual([]);
   await host.clock.advance(2_000);
-  for (let round = 0; round < 3; round++) await judge(main, forever);
+  for (let round = 0; round < 3; round++) await poll(main, forever);
   expect(signals).toEqual(['SIGUSR2']);
   host.end(worker.pid);
   host.start('haproxy', { parent: main.pid });
-  expect(await judge(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
+  expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
 });
 
 test('a process of another user can name only that user’s socket', async () => {
@@ -90,16 +90,16 @@ test('a process of another user can name only that user’s socket', async () =>
     return list(4, 0, 50);
   });
   main = host.start('haproxy', { title: `haproxy -S ${MASTER}`, user: 99 });
-  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(asked).toEqual([]);
   host.owners.set(MASTER, 99);
-  await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
+  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(asked).toEqual(['show proc\n']);
 });
 
 test('without a master process, the reason says how to start HAProxy', async () => {
-  const judge = await host.outcome(haproxyEvidence(STATS, host).captureBaseline(main, forever));
-  expect(await judge(main, forever)).toMatchObject({
+  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  expect(await poll(main, forever)).toMatchObject({
     state: 'rejected',
     reason: expect.stringContaining('start it with haproxy -W -S /run/haproxy-master.sock'),
   });
@@ -117,9 +117,9 @@ test('a stats socket is enough to change servers', async () => {
   const file = (...names: readonly string[]): Buffer =>
     Buffer.from(`defaults\nbackend web\n${names.map((name) => `server ${name} 10.0.0.1:80\n`).join('')}`);
   const files = [{ dest: 'haproxy.cfg', before: file('a'), after: file('a', 'b') }];
-  const evidence = haproxyEvidence(STATS, host);
-  expect(await evidence.canUpdate?.(files, main, forever)).toBe(true);
-  expect(await evidence.update?.(files, main, forever)).toMatchObject({ complete: false });
+  const strategy = haproxyStrategy(STATS, host);
+  expect(await strategy.canUpdate?.(files, main, forever)).toBe(true);
+  expect(await strategy.update?.(files, main, forever)).toMatchObject({ complete: false });
   expect(asked.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
 });
 
@@ -137,15 +137,15 @@ test('after a refused command, a change counts as a reload until HAProxy accepts
   const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
   const heavier = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
   const comment = [{ dest: 'haproxy.cfg', before: file(''), after: file('# new') }];
-  const evidence = haproxyEvidence(STATS, host);
-  const canUpdate = () => evidence.canUpdate?.(heavier, main, forever);
+  const strategy = haproxyStrategy(STATS, host);
+  const canUpdate = () => strategy.canUpdate?.(heavier, main, forever);
 
   expect(await canUpdate()).toBe(true);
-  expect(await evidence.update?.(heavier, main, forever)).toMatchObject({ complete: false });
+  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: false });
   expect(await canUpdate()).toBe(false);
   // This needs no command, so it says nothing about them.
-  expect(await evidence.canUpdate?.(comment, main, forever)).toBe(true);
-  expect(await evidence.update?.(comment, main, forever)).toMatchObject({ complete: true });
+  expect(await strategy.canUpdate?.(comment, main, forever)).toBe(true);
+  expect(await strategy.update?.(comment, main, forever)).toMatchObject({ complete: true });
   expect(await canUpdate()).toBe(false);
 
   const refusing = main;
@@ -153,7 +153,7 @@ test('after a refused command, a change counts as a reload until HAProxy accepts
   expect(await canUpdate()).toBe(true);
   main = refusing;
   isAllowed = true;
-  expect(await evidence.update?.(heavier, main, forever)).toMatchObject({ complete: true });
+  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: true });
   expect(await canUpdate()).toBe(true);
 });
 
@@ -163,7 +163,7 @@ test('a Unix socket on which another process listens is an obstacle', async () =
   const files = [{ dest: 'haproxy.cfg', before, after }];
   const table = (path: string): string =>
     `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
-  const obstacle = () => haproxyEvidence(STATS, host).findConflict?.(files, main, forever);
+  const obstacle = () => haproxyStrategy(STATS, host).findConflict?.(files, main, forever);
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
   expect(await obstacle()).toContain('another process listens on /run/other.sock');
   // Another HAProxy's socket still has its temporary name there.

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { serverChanges } from '../../../../../src/render/service/haproxy/changes.js';
 import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
-import { LeavingServers } from '../../../../../src/render/service/haproxy/draining-servers.js';
+import { DrainingServers } from '../../../../../src/render/service/haproxy/draining-servers.js';
 import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
-import type { Update } from '../../../../../src/render/service/proof/strategy.js';
+import type { LiveUpdateResult } from '../../../../../src/render/service/proof/strategy.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
 
@@ -43,7 +43,7 @@ function stateOf(lines: Lines): State {
 class Rig {
   readonly haproxy = new FakeHaproxy();
   readonly clock = new VirtualClock();
-  readonly leaving = new LeavingServers(this.clock);
+  readonly draining = new DrainingServers(this.clock);
   readonly socket = new CommandSocket('/run/haproxy.sock', 'master', this.haproxy);
   #lines: Lines;
 
@@ -53,24 +53,24 @@ class Rig {
   }
 
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
-  async change(lines: Lines): Promise<Update | undefined> {
+  async change(lines: Lines): Promise<LiveUpdateResult | undefined> {
     const changes = serverChanges([
       { dest: 'haproxy.cfg', before: fileOf(this.#lines), after: fileOf(lines) },
     ]);
     this.#lines = lines;
-    await this.leaving.pause();
-    const update = changes && (await new ServerUpdate(this.socket, this.leaving, signal).run(changes));
+    await this.draining.pause();
+    const update = changes && (await new ServerUpdate(this.socket, this.draining, signal).run(changes));
     if (update?.complete !== true) {
-      this.leaving.clear();
+      this.draining.clear();
       this.#start(lines);
     }
-    this.leaving.deleteLater(this.socket);
+    this.draining.deleteInBackground(this.socket);
     return update;
   }
 
   /** The servers that are not about to be deleted. */
   state(): State {
-    const servers = [...this.haproxy.servers].filter(([name]) => !this.leaving.has(`web/${name}`));
+    const servers = [...this.haproxy.servers].filter(([name]) => !this.draining.has(`web/${name}`));
     return Object.fromEntries(
       servers.map(([name, { address, weight, maintenance, options }]) => [
         name,
@@ -125,7 +125,7 @@ test('a server without connections is deleted, and one with connections when the
   if (busy !== undefined) busy.connections = 1;
   expect(await rig.change({ a })).toEqual({
     complete: true,
-    text: 'servers without a reload: 2 removed; 1 removed before their last connection has ended',
+    text: 'servers without a reload: 2 removed; 1 still draining',
   });
   expect([...rig.haproxy.servers.keys()]).toEqual(['a', 'b']);
   expect(busy?.maintenance).toBe(true);

@@ -55,9 +55,9 @@ describe('the main process', () => {
   test('hasn’t ended if the PID file of another user names a process group of root', async () => {
     host.owners.set(PID_FILE, 33);
     host.texts.set(PID_FILE, '4711');
-    expect(await find()).toMatchObject({ state: 'crashed', endedPid: 4711 });
+    expect(await find()).toMatchObject({ state: 'crashed', exitedPid: 4711 });
     host.start('web', { group: 4711, title: 'web: worker' });
-    expect(await find()).toMatchObject({ state: 'stopped', endedPid: undefined });
+    expect(await find()).toMatchObject({ state: 'stopped', exitedPid: undefined });
   });
 
   test('is found by its PID in its container', async () => {

@@ -5,13 +5,13 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { Prng } from '../../../../../src/lib/prng.js';
-import { childStarter, shellExitCode } from '../../../../../src/render/service/supervisor/child.js';
 import {
   type ChildExit,
-  EXEC_DEFAULTS,
+  childStarter,
   type ExecChild,
-  type ExecSettings,
-} from '../../../../../src/render/service/supervisor/settings.js';
+  shellExitCode,
+} from '../../../../../src/render/service/supervisor/child.js';
+import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
 import { ManualClock } from '../../engine/rig.js';
 
