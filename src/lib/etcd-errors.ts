@@ -44,6 +44,7 @@ const ETCD_ERRORS = {
   roleNotFound: ['failed_precondition', 'role name not found'],
   roleNotGranted: ['failed_precondition', 'role is not granted to the user'],
   authFailed: ['invalid_argument', 'authentication failed, invalid user ID or password'],
+  noPassword: ['unknown', 'authentication failed, password was given for no password user'],
   authNotEnabled: ['failed_precondition', 'authentication is not enabled'],
   authOldRevision: ['invalid_argument', 'revision of auth store is old'],
   invalidAuthToken: ['unauthenticated', 'invalid auth token'],
@@ -60,15 +61,31 @@ const ETCD_ERRORS = {
 
 export type EtcdErrorName = keyof typeof ETCD_ERRORS;
 
+/** Many of etcd's errors share a code, so each also has the name under which it is listed above. */
+class EtcdError extends ConfetdError {
+  readonly etcdName: EtcdErrorName;
+
+  constructor(name: EtcdErrorName) {
+    super(ETCD_ERRORS[name][0], etcdMessage(name));
+    this.etcdName = name;
+  }
+}
+
 /** One of etcd's errors, as its clients know it. */
 export function etcdError(name: EtcdErrorName): ConfetdError {
-  const [code] = ETCD_ERRORS[name];
-  return new ConfetdError(code, etcdMessage(name));
+  return new EtcdError(name);
+}
+
+/** Whether {@link etcdError} created this error with one of these names. False for errors from another process. */
+export function isEtcdError(error: unknown, ...names: readonly EtcdErrorName[]): boolean {
+  return error instanceof EtcdError && names.includes(error.etcdName);
 }
 
 /** Only the message, for responses that contain it as text. */
 export function etcdMessage(name: EtcdErrorName): string {
-  return `etcdserver: ${ETCD_ERRORS[name][1]}`;
+  // etcd passes this error of its auth package to clients untranslated.
+  const prefix = name === 'noPassword' ? 'auth' : 'etcdserver';
+  return `${prefix}: ${ETCD_ERRORS[name][1]}`;
 }
 
 /** Looks up the message of a gRPC status, as etcd's `rpctypes.Error` does: many errors share one status code. */

@@ -38,7 +38,14 @@ export {
   systemCode,
   systemError,
 } from './errors.js';
-export { etcdError, etcdErrorName, etcdMessage, isRemoteEtcdError, RemoteEtcdError } from './etcd-errors.js';
+export {
+  etcdError,
+  etcdErrorName,
+  etcdMessage,
+  isEtcdError,
+  isRemoteEtcdError,
+  RemoteEtcdError,
+} from './etcd-errors.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
 export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';

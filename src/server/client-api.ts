@@ -16,12 +16,12 @@ import { Listener, type ListenerLimits } from './listener/listener.js';
 import { RequestBudget } from './listener/request-budget.js';
 import type { ListenerTls } from './listener/tls-files.js';
 import { maxReceiveBytes } from './methods/limits.js';
-import { createMethodTable, type MethodTable, type MethodTableParts } from './methods/table.js';
+import { createMethodTable, type MethodTable, type MethodTableDeps } from './methods/table.js';
 import { CallCounts } from './metrics/grpc-calls.js';
 import { registerClientTraffic } from './metrics/traffic.js';
 import { v2Routes } from './v2-http/routes.js';
 
-export interface ClientApiOptions extends MethodTableParts, Partial<Http2Limits> {
+export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> {
   readonly log: Log;
   readonly listener?: Partial<ListenerLimits>;
   /** For https:// URLs. */
@@ -40,7 +40,10 @@ export interface ClientApiOptions extends MethodTableParts, Partial<Http2Limits>
   readonly progressIntervalMs?: number;
 }
 
-/** The API for clients: the v3 services, also as JSON, and the HTTP paths, on any number of addresses. */
+/**
+ * A member's API for clients: etcd's v3 services over gRPC and JSON, the v2 API, health, metrics and the web page, on
+ * any number of addresses.
+ */
 export class ClientApi extends Listener {
   readonly #methods: MethodTable;
 
@@ -51,12 +54,12 @@ export class ClientApi extends Listener {
     const services = grpcServices(methods, context, options);
     const served = Object.values(services).filter((service) => service !== undefined);
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
-    const ports = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
-    const accounts = new AdminGroupGate(options.adminGroup, options.member.rules);
-    const requests = new RequestBudget(options.requestBudgetBytes);
+    const deps = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
+    const gate = new AdminGroupGate(options.adminGroup, options.member.rules);
+    const requestBudget = new RequestBudget(options.requestBudgetBytes);
     const grpc = new Http2Server({
-      requests,
-      serve: accounts.grpc(grpcServer([...served, reflection(served)], ports, counts)),
+      requestBudget,
+      serve: gate.grpc(grpcServer([...served, reflection(served)], deps, counts)),
       limits: { ...DEFAULT_HTTP2_LIMITS, ...options },
       clock,
       log,
@@ -67,13 +70,13 @@ export class ClientApi extends Listener {
     const page = options.page === undefined ? [] : pageRoutes(options.page);
     const http = httpRouter([...pathRoutes(methods.paths, PATH_FORMATTERS), ...gateway, ...v2, ...page], {
       maxBodyBytes: methods.limits.maxRequestBytes,
-      requests,
+      requestBudget,
       log,
     });
     super({
       grpc,
-      http: enforceBrowserPolicy(accounts.http(http), options.browsers),
-      admit: accounts.admit,
+      http: enforceBrowserPolicy(gate.http(http), options.browsers),
+      admit: gate.admit,
       clock,
       log,
       tls: options.tls,

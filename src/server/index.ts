@@ -1,4 +1,17 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Everything that accepts connections: from clients, from other members and from monitoring.
+ *
+ * A request passes through `listener/` (TCP, TLS, protocol detection), then `http2/` or `http/`, then one of the
+ * protocols `grpc/`, `json-gateway/` and `v2-http/`. The protocols never call the member or the renderer. They call the
+ * method table, `methods/table.ts`, in which each method states the permission that it requires; `authorization/`
+ * checks it before the handler runs. `peers/` receives Raft traffic, and `proxy/` forwards requests to a cluster.
+ *
+ * Unfinished requests and unsent responses are bounded in memory, so a slow client gets backpressure or is
+ * disconnected. An unexpected error is logged, and its details are not sent to the client.
+ *
+ * Start with `client-api.ts`, which assembles a member's client port. `peer-api.ts` does that for the peer port, and
+ * `render-api.ts` for a daemon without a member.
+ */
 
 export { AdminGroup } from './authorization/admin-group.js';
 export { ClientApi } from './client-api.js';
@@ -7,7 +20,7 @@ export { readPage } from './http/page-files.js';
 export { Exposure } from './listener/exposure.js';
 export { type ConfiguredAddress, hostPort, parseListenUrl } from './listener/listen-url.js';
 export { selfSignedCertificate } from './listener/self-signed.js';
-export { type ListenerTls, renewableTls, type TlsPorts, type TlsProtocol } from './listener/tls-files.js';
+export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from './listener/tls-files.js';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
 export type { RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';

@@ -15,7 +15,10 @@ import type { ApiVersions } from './methods/versions.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 
-/** In a lone member's refusal: its client URLs, percent-encoded and separated by commas. */
+/**
+ * In the response with which a single-member cluster rejects a request: its client URLs, percent-encoded and separated
+ * by commas.
+ */
 export const CLIENT_URLS_HEADER = 'confetd-client-urls';
 
 export interface PeerApiOptions {
@@ -34,7 +37,7 @@ export interface PeerApiOptions {
 
 /**
  * The API for other members: their gRPC service, the member list and the version of this member. It listens before the
- * member exists, because members query each other before they start. A lone member refuses all requests.
+ * member exists, because members query each other before they start. A single-member cluster rejects all requests.
  */
 export class PeerApi extends Listener {
   readonly #attached: { member?: MemberService };
@@ -59,7 +62,7 @@ export class PeerApi extends Listener {
       http: enforceBrowserPolicy((request, response) => {
         const clientUrls = attached.member?.singleMemberClientUrls;
         if (clientUrls === undefined) router(request, response);
-        else refuseAsLoneMember(response, clientUrls);
+        else rejectAsSingleMember(response, clientUrls);
       }, browsers),
       clock,
       log,
@@ -78,14 +81,14 @@ export class PeerApi extends Listener {
 /** A peer is not subject to users and roles, so the group applies here even while authentication is enabled. */
 function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<boolean> {
   return async (socket) => {
-    const reason = await group.refusal(socket);
-    if (reason !== undefined) log.warn({ reason }, 'refused a connection to the peer port (--admin-group)');
+    const reason = await group.denial(socket);
+    if (reason !== undefined) log.warn({ reason }, 'rejected a connection to the peer port (--admin-group)');
     return reason === undefined;
   };
 }
 
-/** A proxy knows only the peer URL, so the refusal says where clients are served. */
-function refuseAsLoneMember(response: ServerResponse, clientUrls: readonly string[]): void {
+/** A proxy knows only the peer URL, so the response includes the client URLs. */
+function rejectAsSingleMember(response: ServerResponse, clientUrls: readonly string[]): void {
   response.on('error', () => {});
   send(response, {
     ...text(403, 'this member has no peers, so its peer port serves nobody: use its client port\n'),

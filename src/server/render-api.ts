@@ -41,26 +41,26 @@ export class RenderApi extends Listener {
   constructor({ render, stores = [], browsers, logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
     const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
     const service = { definition: RenderService, handlers };
-    const accounts = new AdminGroupGate(adminGroup);
-    const serve = accounts.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
+    const gate = new AdminGroupGate(adminGroup);
+    const serve = gate.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
     const paths = renderPaths(render, registry, clock, logsIn || adminGroup !== undefined);
-    const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => hintFor(stores))];
+    const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => webPageHint(stores))];
     super({
       grpc: new Http2Server({
         serve,
         limits: DEFAULT_HTTP2_LIMITS,
-        requests: new RequestBudget(),
+        requestBudget: new RequestBudget(),
         clock,
         log,
       }),
       http: enforceBrowserPolicy(
-        accounts.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })),
+        gate.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })),
         browsers,
       ),
-      admit: accounts.admit,
+      admit: gate.admit,
       clock,
       log,
       tls,
@@ -68,9 +68,9 @@ export class RenderApi extends Listener {
   }
 }
 
-function hintFor([store]: readonly string[]): string {
-  const own = 'This confetd only renders files, and `confetctl render status` shows them.';
+function webPageHint([store]: readonly string[]): string {
+  const intro = 'This confetd only renders files, and `confetctl render status` shows them.';
   return store === undefined
-    ? own
-    : `${own} If its keys are in another confetd, that one has a web page with all hosts: ${store}/ui`;
+    ? intro
+    : `${intro} If its keys are in another confetd, that one has a web page with all hosts: ${store}/ui`;
 }

@@ -1,19 +1,22 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import { fail } from '../grpc/response.js';
+import { endWithError } from '../grpc/response.js';
 import { Status } from '../grpc/status.js';
 import { isMonitoring, isPageFile } from '../http/public-paths.js';
 import { json, send } from '../http/response.js';
 import type { ServeStream } from '../http2/stream.js';
 import type { AdminGroup } from './admin-group.js';
-import { restrict, restrictionOf } from './restricted-callers.js';
+import { restrict, restrictionMessage } from './restricted-callers.js';
 
 /** Whether the cluster requires its clients to log in. */
 export interface Authentication {
   readonly isEnabled: boolean;
   /** The listener may also be called if nothing has changed. */
   onChange(listener: () => void): unknown;
-  /** If `isEnabled` may be outdated: resolves when it is current, and keeps it so until the socket closes. */
+  /**
+   * For implementations whose `isEnabled` may be stale: resolves when it is current, and keeps it current until the
+   * socket closes.
+   */
   track?(socket: Socket): Promise<void>;
 }
 
@@ -21,32 +24,36 @@ const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
 
 /**
  * Enforces an {@link AdminGroup} on a client port, in front of all protocols. While authentication is disabled, the
- * clients that the group refuses get only health, metrics and the files of the web page, which contain no data.
+ * clients that the group denies get only health, metrics and the files of the web page, which contain no data.
  */
 export class AdminGroupGate {
-  readonly #group: Pick<AdminGroup, 'refusal'> | undefined;
+  readonly #group: Pick<AdminGroup, 'denial'> | undefined;
   readonly #authentication: Authentication | undefined;
   readonly #restricted = new Set<Socket>();
 
   /** Without a group, every client is served. Without `authentication`, it is never enabled. */
-  constructor(group: Pick<AdminGroup, 'refusal'> | undefined, authentication?: Authentication) {
+  constructor(group: Pick<AdminGroup, 'denial'> | undefined, authentication?: Authentication) {
     this.#group = group;
     this.#authentication = authentication;
     if (group === undefined || authentication === undefined) return;
     let wasEnabled = authentication.isEnabled;
     authentication.onChange(() => {
-      // Their streams and unfinished requests were admitted by permissions, which are no longer checked.
+      // The open streams and unfinished requests of these clients were authorized by permissions that are no longer
+      // checked.
       if (wasEnabled && !authentication.isEnabled) for (const socket of this.#restricted) socket.destroy();
       wasEnabled = authentication.isEnabled;
     });
   }
 
-  /** Must have resolved before a request of the connection is served. Keeps every connection, for health checks. */
+  /**
+   * Checks the account behind a new connection, and must resolve before any of its requests is served. A denied
+   * connection is marked as restricted, but stays open for health checks.
+   */
   readonly admit = async (socket: Socket): Promise<boolean> => {
-    const refusal = await this.#group?.refusal(socket);
+    const denial = await this.#group?.denial(socket);
     if (socket.destroyed) return false;
-    if (refusal === undefined) return true;
-    restrict(socket, refusal);
+    if (denial === undefined) return true;
+    restrict(socket, denial);
     this.#restricted.add(socket);
     socket.on('close', () => this.#restricted.delete(socket));
     await this.#authentication?.track?.(socket);
@@ -56,27 +63,27 @@ export class AdminGroupGate {
   grpc(serve: ServeStream): ServeStream {
     if (this.#group === undefined) return serve;
     return (stream) => {
-      const details = this.#refusal(stream.socket);
+      const details = this.#denial(stream.socket);
       if (details === undefined || HEALTH_METHOD.test(stream.headers.path)) serve(stream);
-      else fail(stream, { code: Status.PERMISSION_DENIED, details });
+      else endWithError(stream, { code: Status.PERMISSION_DENIED, details });
     };
   }
 
   http(serve: RequestListener): RequestListener {
     if (this.#group === undefined) return serve;
     return (request, response) => {
-      const message = this.#refusal(request.socket);
+      const message = this.#denial(request.socket);
       if (message === undefined || isMonitoring(request) || isPageFile(request)) {
         serve(request, response);
         return;
       }
-      const answer = json(403, { error: message, message, code: Status.PERMISSION_DENIED });
+      const reply = json(403, { error: message, message, code: Status.PERMISSION_DENIED });
       // The client's next connection is checked again, when its account may have joined the group.
-      send(response, { ...answer, headers: { Connection: 'close' } });
+      send(response, { ...reply, headers: { Connection: 'close' } });
     };
   }
 
-  #refusal(socket: object): string | undefined {
-    return this.#authentication?.isEnabled === true ? undefined : restrictionOf(socket);
+  #denial(socket: object): string | undefined {
+    return this.#authentication?.isEnabled === true ? undefined : restrictionMessage(socket);
   }
 }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { messageOf } from '../../lib/index.js';
+import { Mutex, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { Account, ConnectionOwner } from '../../lib/node/index.js';
 
-export interface AdminGroupPorts {
+export interface AdminGroupDeps {
   readonly clock: Clock;
   /** The user ID of this process. */
   readonly ownUid: number;
@@ -13,68 +13,67 @@ export interface AdminGroupPorts {
   readonly findGroup: (name: string) => Promise<number | undefined>;
 }
 
-/** How long a connection waits for the name service before it is refused. */
+/** How long a connection waits for the name service before it is denied. */
 const LOOKUP_TIMEOUT_MS = 3_000;
-/** Number of accounts that may wait for the name service. */
+/** Maximum number of accounts that wait for the name service. */
 const MAX_LOOKUPS = 1_000;
 
 /** `--admin-group`: decides which connections from this host may be served without authentication. */
 export class AdminGroup {
   readonly #name: string;
-  readonly #ports: AdminGroupPorts;
+  readonly #deps: AdminGroupDeps;
   /** Lookups in progress, by user ID. Results aren't kept, so a change of the group applies to the next connection. */
   readonly #lookups = new Map<number, Promise<string | undefined>>();
   /** One lookup runs at a time: a name service that hangs must not occupy the threads that write to the disk. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
-  constructor(name: string, ports: AdminGroupPorts) {
+  constructor(name: string, deps: AdminGroupDeps) {
     this.#name = name;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /**
-   * The message with which to refuse a client. Undefined for root, this process's account, members of the group, clients
-   * with a verified certificate, and other hosts. Never rejects.
+   * Returns the message with which to deny a client, or undefined for root, this process's account, members of the
+   * group, clients with a verified certificate, and other hosts. Never rejects.
    */
-  async refusal(socket: Socket): Promise<string | undefined> {
-    const { clock, ownUid, socketOwner } = this.#ports;
+  async denial(socket: Socket): Promise<string | undefined> {
+    const { clock, ownUid, socketOwner } = this.#deps;
     if ((socket as Partial<TLSSocket>).authorized === true) return undefined;
     const owner = socketOwner(socket);
     if (owner.kind === 'remote') return undefined;
     if (owner.kind === 'unknown')
-      return this.#message(`the owner of this connection is unknown (${owner.reason})`);
+      return this.#denialMessage(`the owner of this connection is unknown (${owner.reason})`);
     const { uid } = owner;
     if (uid === 0 || uid === ownUid) return undefined;
-    const lookup = this.#lookUp(uid)?.then((refusal) => ({ refusal }));
+    const lookup = this.#lookUpAccount(uid)?.then((denial) => ({ denial }));
     const result = lookup && (await withTimeout(clock, LOOKUP_TIMEOUT_MS, lookup));
-    if (result !== undefined) return result.refusal;
-    return this.#message(`the name service did not respond in time for user ID ${uid}`);
+    if (result !== undefined) return result.denial;
+    return this.#denialMessage(`the name service did not respond in time for user ID ${uid}`);
   }
 
-  /** Undefined if too many lookups are waiting. */
-  #lookUp(uid: number): Promise<string | undefined> | undefined {
+  /** Queues a membership check, or joins the one in progress. Returns undefined if the queue is full. */
+  #lookUpAccount(uid: number): Promise<string | undefined> | undefined {
     const pending = this.#lookups.get(uid);
     if (pending !== undefined || this.#lookups.size >= MAX_LOOKUPS) return pending;
-    const lookup = this.#queue
-      .then(() => this.#checkMembership(uid))
-      .catch((error: unknown) => this.#message(messageOf(error)))
+    const lookup = this.#mutex
+      .run(() => this.#checkMembership(uid))
+      .catch((error: unknown) => this.#denialMessage(messageOf(error)))
       .finally(() => this.#lookups.delete(uid));
     this.#lookups.set(uid, lookup);
-    this.#queue = lookup;
     return lookup;
   }
 
   async #checkMembership(uid: number): Promise<string | undefined> {
-    const account = await this.#ports.findAccount(uid);
-    if (account === undefined) return this.#message(`no account has the user ID ${uid}`);
-    const gid = await this.#ports.findGroup(this.#name);
-    if (gid === undefined) return this.#message("that group doesn't exist", account.name);
+    const account = await this.#deps.findAccount(uid);
+    if (account === undefined) return this.#denialMessage(`no account has the user ID ${uid}`);
+    const gid = await this.#deps.findGroup(this.#name);
+    if (gid === undefined) return this.#denialMessage("that group doesn't exist", account.name);
     return account.groups.includes(gid)
       ? undefined
-      : this.#message(`${account.name} isn't one`, account.name);
+      : this.#denialMessage(`${account.name} isn't one`, account.name);
   }
 
-  #message(reason: string, account = 'NAME'): string {
+  #denialMessage(reason: string, account = 'NAME'): string {
     const group = this.#name;
     return `confetd: on this host, only root and members of the group ${group} are served without authentication, and ${reason}: use sudo, or have root run \`adduser ${account} ${group}\``;
   }

@@ -10,51 +10,66 @@ import type { MemberService } from '../../store/index.js';
 
 type Member = Pick<MemberService, 'rules' | 'authenticator' | 'linearizable'>;
 
-/** A request before it is known who makes it. */
+/** A request whose caller hasn't been authenticated yet. */
 export interface AccessRequest<Request> {
   readonly credentials: Credentials;
   readonly permission: AccessPolicy<Request>;
   readonly request: Request;
-  /** The user of callers without credentials, if he exists. */
+  /** The user that callers without credentials act as; empty for none. */
   readonly guest: string;
-  /** The request needs no agreement of the cluster, so neither does its refusal. */
+  /** Whether the request is served from local state. If so, it is also denied from local state, without a quorum. */
   readonly isLocal: boolean;
 }
 
-/** Finds out who makes a request, and whether he may. */
+/**
+ * Authenticates the caller of a request, and checks the permission that the method table requires for it against the
+ * cluster's users and roles. `MemberGate` (methods/method.ts) calls this before each handler, whatever the protocol.
+ * Writes are checked again when they are applied, because permissions may change in between.
+ */
 export class Authorizer {
   readonly #member: Member;
-  #lastWithoutUser = ANONYMOUS;
+  #lastUnauthenticated = ANONYMOUS;
 
   constructor(member: Member) {
     this.#member = member;
   }
 
-  /** Throws or rejects with etcd's errors. Returns a promise only if it must wait. */
-  admit<Request>(applicant: AccessRequest<Request>): Author | Promise<Author> {
-    const { credentials, guest } = applicant;
+  /**
+   * Returns the authorized user. The result is a promise only if a password must be verified, or if the local
+   * permissions deny the request and may be stale.
+   * @throws etcd's errors for missing or invalid credentials, and `permission_denied`.
+   */
+  authorize<Request>(access: AccessRequest<Request>): Author | Promise<Author> {
+    const { credentials, guest } = access;
     const author = this.#member.authenticator.identify(credentials);
-    if (author instanceof Promise) return author.then((found) => this.#judge(found, applicant));
-    return this.#judge(author.user === '' && guest !== '' ? { ...author, user: guest } : author, applicant);
+    if (author instanceof Promise)
+      return author.then((identified) => this.#checkPermission(identified, access));
+    return this.#checkPermission(
+      author.user === '' && guest !== '' ? { ...author, user: guest } : author,
+      access,
+    );
   }
 
   /**
-   * The author while authentication is off. Usually the same object for each request of a client, because the log encodes
-   * each object once.
+   * Returns the author of a request while authentication is disabled. Consecutive requests of a client usually get the
+   * same object, because the log encodes each object only once.
    */
-  withoutUser(certificate: string): Author {
+  unauthenticatedAuthor(certificate: string): Author {
     if (certificate === '') return ANONYMOUS;
-    if (certificate !== this.#lastWithoutUser.certificate)
-      this.#lastWithoutUser = { ...ANONYMOUS, certificate };
-    return this.#lastWithoutUser;
+    if (certificate !== this.#lastUnauthenticated.certificate)
+      this.#lastUnauthenticated = { ...ANONYMOUS, certificate };
+    return this.#lastUnauthenticated;
   }
 
-  /** The author as far as he is known without waiting: for streams that were opened without authentication. */
-  identifyNow(credentials: Credentials): Author {
+  /**
+   * Identifies the caller of a stream that was opened before authentication was enabled. Returns the anonymous author
+   * if the credentials are invalid or can't be verified synchronously.
+   */
+  identifySync(credentials: Credentials): Author {
     try {
       const author = this.#member.authenticator.identify(credentials);
       if (!(author instanceof Promise)) return author;
-      // Its client connects again, and then there is time to wait.
+      // The client will reconnect, and its credentials are verified then.
       author.catch(() => {});
     } catch (error) {
       if (!(error instanceof ConfetdError)) throw error;
@@ -62,20 +77,20 @@ export class Authorizer {
     return ANONYMOUS;
   }
 
-  #judge<Request>(author: Author, applicant: AccessRequest<Request>): Author | Promise<Author> {
+  #checkPermission<Request>(author: Author, access: AccessRequest<Request>): Author | Promise<Author> {
     const { rules } = this.#member;
-    const { permission, request, isLocal } = applicant;
+    const { permission, request, isLocal } = access;
     try {
       requirePermission(rules, author.user, permission, request);
     } catch (error) {
       if (isLocal || !(error instanceof ConfetdError)) throw error;
-      return this.#reauthorize(author, applicant);
+      return this.#recheckAfterReadIndex(author, access);
     }
     return author.authRevision === rules.revision ? author : { ...author, authRevision: rules.revision };
   }
 
   /** The permission may have been granted through another member a moment ago. */
-  async #reauthorize<Request>(
+  async #recheckAfterReadIndex<Request>(
     author: Author,
     { permission, request }: AccessRequest<Request>,
   ): Promise<Author> {

@@ -6,33 +6,33 @@ import { type MemberGate, method } from '../methods/method.js';
 import type { RenderAuthorizer } from '../methods/render.js';
 import { denyIfRestricted } from './restricted-callers.js';
 
-/** The users of the cluster, in a daemon with a member. */
+/** Authorizes by the cluster's users and roles, in a daemon with a member. */
 export function memberRenderAuthorizer(
   gate: MemberGate,
   member: Pick<MemberService, 'rules' | 'hasVersions'>,
 ): RenderAuthorizer {
   const { rules } = member;
   const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
-    const ranges = rangesOf(subtree, access);
-    const others = ranges.filter((range) => !rules.allows(user, [range]));
-    return others.length < ranges.length && !others.some((range) => member.hasVersions(range));
+    const ranges = subtreeRanges(subtree, access);
+    const denied = ranges.filter((range) => !rules.allows(user, [range]));
+    return denied.length < ranges.length && !denied.some((range) => member.hasVersions(range));
   };
   return {
-    method: (row) => gate.method({ ...row, learner: () => true }),
+    method: (spec) => gate.method({ ...spec, learner: () => true }),
     allows({ user }, subtrees, access) {
       if (!rules.isEnabled || rules.isRoot(user)) return true;
       // A file without keys belongs to root.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
-    knowsCallers: () => rules.isEnabled,
+    authenticatesCallers: () => rules.isEnabled,
   };
 }
 
 /**
- * A subtree is a key and what is below it. A user with rights for only one of them needs no more if the other is empty.
- * That includes its history, which the differences of earlier changes would show.
+ * A subtree consists of two ranges: a key, and everything below it. Permission for one range is enough if the other has
+ * never had a key. History counts, because the diffs of earlier changes would reveal it.
  */
-function rangesOf(subtree: string, access: KeyAccess['access']): readonly KeyAccess[] {
+function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly KeyAccess[] {
   if (subtree === '') return [{ key: '\0', end: FROM_KEY_END, access }];
   const key = utf8ToByteString(subtree);
   // '0' follows '/' in byte order.
@@ -42,17 +42,17 @@ function rangesOf(subtree: string, access: KeyAccess['access']): readonly KeyAcc
   ];
 }
 
-/** Stands for those on this host who may control this daemon. */
+/** Represents the local callers that may control this daemon; compared by identity. */
 const LOCAL: Author = { ...ANONYMOUS };
 
 /**
- * A daemon without a member has no users, so only its own host changes what it does. Anyone who can connect sees its
- * files. But if it `logsIn` to its store, errors and differences would show keys that aren't for everyone. Then both are
- * left to root and its own account, who can read its credentials anyway.
+ * Authorizes by the origin of the connection, because a daemon without a member has no users. Only its own host may
+ * control it, and anyone who can connect sees its files. If the daemon `logsIn` to its store, errors and diffs could
+ * reveal protected keys, so both are limited to root and the daemon's account, which can read its credentials anyway.
  */
 export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
-  const authorOf = async (caller: Caller): Promise<Author> => {
-    // A proxy admits such callers if its cluster has users, but those mean nothing here.
+  const identify = async (caller: Caller): Promise<Author> => {
+    // A proxy admits restricted callers if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
     if (!logsIn) return LOCAL;
@@ -60,10 +60,10 @@ export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
   };
   const who = logsIn ? 'root or its own account on its host' : 'its own host';
   return {
-    method: (row) =>
+    method: (spec) =>
       method({
-        ...row,
-        run: async (request, _author, caller) => row.run(request, await authorOf(caller), caller),
+        ...spec,
+        run: async (request, _author, caller) => spec.run(request, await identify(caller), caller),
       }),
     allows(author, _subtrees, access) {
       if (author === LOCAL) return true;
@@ -74,7 +74,7 @@ export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
       );
     },
     // Without `logsIn`, any account on this host is served, also one that may not read the files.
-    knowsCallers: () => false,
+    authenticatesCallers: () => false,
   };
 }
 

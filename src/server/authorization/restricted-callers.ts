@@ -7,23 +7,26 @@ import type { Caller } from '../../store/auth/index.js';
  */
 export const REQUIRE_AUTHENTICATION = 'confetd-require-authentication';
 
-const refusals = new WeakMap<object, string>();
+const restrictions = new WeakMap<object, string>();
 
 /** Marks a connection that may be served only while authentication is enabled. */
-export function restrict(socket: object, refusal: string): void {
-  refusals.set(socket, refusal);
+export function restrict(socket: object, message: string): void {
+  restrictions.set(socket, message);
 }
 
 /**
- * The message with which a request is refused unless authentication is enabled; undefined if it isn't restricted.
- * `header` is the request's {@link REQUIRE_AUTHENTICATION}.
+ * Returns the message with which a request is denied unless authentication is enabled, or undefined if the request
+ * isn't restricted. `header` is the value of its {@link REQUIRE_AUTHENTICATION} header.
  */
-export function restrictionOf(socket: object, header?: unknown): string | undefined {
-  if (header === undefined) return refusals.get(socket);
+export function restrictionMessage(socket: object, header?: unknown): string | undefined {
+  if (header === undefined) return restrictions.get(socket);
   return 'confetd: authentication is disabled, so the proxy serves only root and members of its --admin-group';
 }
 
-/** To be called before a request runs without authentication. Throws `permission_denied` for a restricted caller. */
+/**
+ * Must be called before a request runs without authentication.
+ * @throws `permission_denied` for a restricted caller.
+ */
 export function denyIfRestricted({ restriction }: Caller): void {
   if (restriction !== undefined) throw new ConfetdError('permission_denied', restriction);
 }

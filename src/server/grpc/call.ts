@@ -9,12 +9,18 @@ import type { GrpcStatus } from './status.js';
 /** A streaming call as its handler sees it, whatever protocol the client uses. */
 export interface StreamCall<Response> {
   readonly caller: Caller;
-  /** Size of the responses that wait until the client has room for them. */
+  /** Size of the responses that are queued because of flow control. */
   readonly unsentBytes: number;
-  /** Whether too much waits for the client in all its calls. If so, {@link StreamHandler.sent} follows. */
-  mustWait(): boolean;
-  /** Calls back when the client has responded; never if it is gone. Only over HTTP/2. */
-  ping?(responded: () => void): void;
+  /**
+   * Whether too many responses are queued for this client, over all of its calls. If so, {@link StreamHandler.onReady}
+   * follows when that may have changed.
+   */
+  isBackpressured(): boolean;
+  /**
+   * Calls back when the client acknowledges an HTTP/2 ping; never if the connection is lost. Undefined for other
+   * protocols.
+   */
+  ping?(onAck: () => void): void;
   /** Has no effect after the end of the call. */
   send(response: Response): void;
   /** Ends the call after the responses sent so far. */
@@ -24,18 +30,18 @@ export interface StreamCall<Response> {
   resume(): void;
 }
 
-/** Receives what the client does, until the call has ended. */
+/** Receives the events of a call until it has ended. */
 export interface StreamHandler<Request> {
-  request(request: Request): void;
+  onMessage(request: Request): void;
   /** The client has sent its last request. */
-  requestsEnded(): void;
-  /** Some of the responses that had to wait have been sent. */
-  sent?(): void;
+  onHalfClose(): void;
+  /** Some of the queued responses have been sent. */
+  onReady?(): void;
   /**
-   * The client has left, or its deadline has passed. If work for it goes on, returns a promise that resolves at its end:
-   * until then it counts as one of the client's calls.
+   * The client has cancelled or disconnected, or the deadline has passed. If work for the call continues, returns a
+   * promise that resolves at its end; until then the call counts toward the client's limit of concurrent streams.
    */
-  left(): Promise<void> | undefined;
+  onCancel(): Promise<void> | undefined;
 }
 
 export type OpenStream<Request, Response> = (call: StreamCall<Response>) => StreamHandler<Request>;

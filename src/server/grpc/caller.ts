@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
-import { commonNameOf } from '../http/caller.js';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { peerCommonName } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
 
 /** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
@@ -10,7 +10,7 @@ const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forward
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {
   readonly #stream: Http2Stream;
-  #left: (() => void) | undefined;
+  #onCancel: (() => void) | undefined;
 
   constructor(stream: Http2Stream) {
     this.#stream = stream;
@@ -38,34 +38,34 @@ export class GrpcCaller implements Caller {
 
   get restriction(): string | undefined {
     const { socket, headers } = this.#stream;
-    return restrictionOf(socket, headers.get(REQUIRE_AUTHENTICATION));
+    return restrictionMessage(socket, headers.get(REQUIRE_AUTHENTICATION));
   }
 
   get credentials(): Credentials {
     const { headers } = this.#stream;
-    const sent = headers.get('token') ?? headers.get('authorization') ?? '';
+    const header = headers.get('token') ?? headers.get('authorization') ?? '';
     // python-etcd3 sends its token twice over TLS; like etcd, this reads the first one. The usual token isn't copied: V8
     // would have to hash it again to find its user.
-    const end = sent.indexOf(',');
-    return { token: end === -1 ? sent : sent.slice(0, end), certificate: this.certificate };
+    const end = header.indexOf(',');
+    return { token: end === -1 ? header : header.slice(0, end), certificate: this.certificate };
   }
 
   /** Empty for requests through a proxy or the JSON gateway of another server: the certificate would be theirs. */
   get certificate(): string {
-    const name = commonNameOf(this.#stream.socket);
+    const name = peerCommonName(this.#stream.socket);
     if (name === '') return name;
     const { headers } = this.#stream;
-    const isOwn = headers.get('via') === undefined && headers.get('grpcgateway-accept') === undefined;
-    return isOwn ? name : '';
+    const isDirect = headers.get('via') === undefined && headers.get('grpcgateway-accept') === undefined;
+    return isDirect ? name : '';
   }
 
-  onDisconnect(left: () => void): void {
-    if (this.#stream.isOver) left();
-    else this.#left = left;
+  onDisconnect(onCancel: () => void): void {
+    if (this.#stream.isClosed) onCancel();
+    else this.#onCancel = onCancel;
   }
 
-  /** To be called when the client has left, or its deadline has passed. */
-  leave(): void {
-    this.#left?.();
+  /** Must be called when the client has cancelled or disconnected, or the deadline has passed. */
+  cancel(): void {
+    this.#onCancel?.();
   }
 }

@@ -6,16 +6,16 @@ import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { MethodCounts } from '../metrics/grpc-calls.js';
 import type { Definition, OpenStream, StreamCall, StreamHandler } from './call.js';
 import { GrpcCaller } from './caller.js';
-import { begin, fail, succeed } from './response.js';
+import { endWithError, endWithOk, sendHeaders } from './response.js';
 import { type GrpcStatus, Status, toGrpcStatus } from './status.js';
 
-/** What all calls of a server share. */
-export interface CallPorts {
+/** The dependencies and limits that all calls of a server share. */
+export interface CallDeps {
   readonly clock: Clock;
   readonly log: Log;
   /** The largest message that is accepted, in bytes. */
   readonly maxReceiveBytes: number;
-  /** How long the first request of a call may take to arrive; by default, any time. */
+  /** How long the first request of a call may take to arrive; unlimited by default. */
   readonly firstRequestMs?: number;
 }
 
@@ -27,37 +27,40 @@ export interface ServedMethod {
 
 /** Unsent responses above which no more requests of the call are read. */
 const MAX_UNSENT_BYTES = 64 * 1024;
-const EXPIRED: GrpcStatus = { code: Status.DEADLINE_EXCEEDED, details: 'context deadline exceeded' };
+const DEADLINE_EXCEEDED: GrpcStatus = {
+  code: Status.DEADLINE_EXCEEDED,
+  details: 'context deadline exceeded',
+};
 
 /** A gRPC call over HTTP/2: decodes the requests for its handler, and encodes its responses and status. */
 export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
   readonly caller: GrpcCaller;
   readonly #stream: Http2Stream;
   readonly #method: ServedMethod;
-  readonly #ports: CallPorts;
+  readonly #deps: CallDeps;
   readonly #reader: MessageReader;
   readonly #handler: StreamHandler<unknown>;
-  readonly #beganMs: number;
+  readonly #startMs: number;
   #deadline: Timer | undefined;
-  #firstRequest: Timer | undefined;
-  /** The handler has a request. */
-  #hasBegun = false;
+  #firstRequestTimer: Timer | undefined;
+  #hasFirstRequest = false;
   #isPaused = false;
   #isUnzipping = false;
-  /** The handler knows that the client has sent everything. */
-  #knowsEnd = false;
-  /** The status has been decided, or the client has left. */
-  #isOver = false;
+  #isHalfClosed = false;
+  /** Whether the status has been decided, or the client has cancelled. */
+  #isEnded = false;
 
-  constructor(stream: Http2Stream, method: ServedMethod, ports: CallPorts) {
+  constructor(stream: Http2Stream, method: ServedMethod, deps: CallDeps) {
     this.#stream = stream;
     this.#method = method;
-    this.#ports = ports;
-    this.#beganMs = method.counts?.begin() ?? 0;
+    this.#deps = deps;
+    this.#startMs = method.counts?.begin() ?? 0;
     this.caller = new GrpcCaller(stream);
-    this.#reader = new MessageReader(ports.maxReceiveBytes);
-    if (ports.firstRequestMs !== undefined)
-      this.#firstRequest = ports.clock.schedule(ports.firstRequestMs, () => this.#abort(EXPIRED));
+    this.#reader = new MessageReader(deps.maxReceiveBytes);
+    if (deps.firstRequestMs !== undefined)
+      this.#firstRequestTimer = deps.clock.schedule(deps.firstRequestMs, () =>
+        this.#abort(DEADLINE_EXCEEDED),
+      );
     this.#handler = method.open(this);
   }
 
@@ -65,53 +68,54 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     return this.#stream.unsentBytes;
   }
 
-  mustWait(): boolean {
-    return this.#stream.mustWait();
+  isBackpressured(): boolean {
+    return this.#stream.isBackpressured();
   }
 
-  ping(responded: () => void): void {
-    this.#stream.ping(responded);
+  ping(onAck: () => void): void {
+    this.#stream.ping(onAck);
   }
 
-  /** Ends the call if it still goes on after this time. */
+  /** Sets the deadline of the call. */
   expireAfter(ms: number): void {
-    if (ms < 1) this.#abort(EXPIRED);
-    else if (!this.#isOver) this.#deadline = this.#ports.clock.schedule(ms, () => this.#abort(EXPIRED));
+    if (ms < 1) this.#abort(DEADLINE_EXCEEDED);
+    else if (!this.#isEnded)
+      this.#deadline = this.#deps.clock.schedule(ms, () => this.#abort(DEADLINE_EXCEEDED));
   }
 
-  data(bytes: Buffer): void {
+  onData(bytes: Buffer): void {
     if (bytes.length > 0) this.#reader.add(bytes);
     this.#read();
   }
 
-  sent(): void {
-    if (this.#isOver) return;
+  onReady(): void {
+    if (this.#isEnded) return;
     try {
-      this.#handler.sent?.();
+      this.#handler.onReady?.();
     } catch (error) {
-      this.#abort(toGrpcStatus(error, this.#ports.log));
+      this.#abort(toGrpcStatus(error, this.#deps.log));
     }
     this.#read();
   }
 
-  aborted(): void {
-    if (this.#isOver) return;
-    this.#ended(Status.CANCELLED);
-    this.#leave();
+  onAbort(): void {
+    if (this.#isEnded) return;
+    this.#markEnded(Status.CANCELLED);
+    this.#notifyCancel();
   }
 
   send(response: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isEnded) return;
     const message = framed(this.#method.definition.responseSerialize(response));
-    begin(this.#stream);
+    sendHeaders(this.#stream);
     this.#stream.write(message);
   }
 
   end(failure?: GrpcStatus): void {
-    if (this.#isOver) return;
-    this.#ended(failure?.code ?? Status.OK);
-    if (failure !== undefined) fail(this.#stream, failure);
-    else succeed(this.#stream);
+    if (this.#isEnded) return;
+    this.#markEnded(failure?.code ?? Status.OK);
+    if (failure !== undefined) endWithError(this.#stream, failure);
+    else endWithOk(this.#stream);
   }
 
   pause(): void {
@@ -124,42 +128,42 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     this.#read();
   }
 
-  get #mustWait(): boolean {
+  get #isBackpressured(): boolean {
     return (
       this.#isPaused ||
       this.#isUnzipping ||
       this.#stream.unsentBytes > MAX_UNSENT_BYTES ||
-      (!this.#hasBegun && this.#stream.mustWait())
+      (!this.#hasFirstRequest && this.#stream.isBackpressured())
     );
   }
 
-  /** Passes on what has arrived, as long as nothing has to wait. */
+  /** Passes the buffered messages to the handler until there is backpressure. */
   #read(): void {
     const stream = this.#stream;
     try {
-      while (!this.#mustWait && !this.#isOver) {
+      while (!this.#isBackpressured && !this.#isEnded) {
         const message = this.#reader.next();
         if (message === undefined) {
-          this.#readEnd();
+          this.#checkHalfClose();
           break;
         }
         if (this.#reader.format === 0) this.#decode(message);
         else this.#unzip(message);
       }
     } catch (error) {
-      this.#abort(toGrpcStatus(error, this.#ports.log));
+      this.#abort(toGrpcStatus(error, this.#deps.log));
     }
     this.#reader.detach();
-    stream.keep(this.#reader.bufferedBytes);
-    stream.pause(this.#mustWait);
+    stream.setRetainedBytes(this.#reader.bufferedBytes);
+    stream.setPaused(this.#isBackpressured);
   }
 
-  #readEnd(): void {
-    if (!this.#stream.hasRequest || this.#knowsEnd) return;
+  #checkHalfClose(): void {
+    if (!this.#stream.isRequestComplete || this.#isHalfClosed) return;
     if (this.#reader.bufferedBytes > 0)
       throw new ConfetdError('internal', 'the request ends within a message');
-    this.#knowsEnd = true;
-    this.#handler.requestsEnded();
+    this.#isHalfClosed = true;
+    this.#handler.onHalfClose();
   }
 
   #decode(message: Buffer): void {
@@ -169,14 +173,14 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     } catch (error) {
       throw new ConfetdError('internal', `grpc: error unmarshalling request: ${messageOf(error)}`);
     }
-    this.#hasBegun = true;
-    this.#firstRequest?.cancel();
-    this.#handler.request(request);
+    this.#hasFirstRequest = true;
+    this.#firstRequestTimer?.cancel();
+    this.#handler.onMessage(request);
   }
 
-  /** Handles gzip and deflate, which can be told from the data. */
+  /** Decompresses a message. zlib detects gzip or deflate from the data. */
   #unzip(message: Buffer): void {
-    const { maxReceiveBytes, log } = this.#ports;
+    const { maxReceiveBytes, log } = this.#deps;
     if (this.#reader.format !== 1)
       throw new ConfetdError('internal', `grpc: received unexpected payload format ${this.#reader.format}`);
     if ((this.#stream.headers.get('grpc-encoding') ?? 'identity') === 'identity')
@@ -184,37 +188,37 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     this.#isUnzipping = true;
     unzip(message, { maxOutputLength: maxReceiveBytes }, (error, unzipped) => {
       this.#isUnzipping = false;
-      if (this.#isOver) return;
+      if (this.#isEnded) return;
       try {
         if (systemCode(error) === 'ERR_BUFFER_TOO_LARGE')
           throw tooLarge(maxReceiveBytes + 1, maxReceiveBytes);
         if (error !== null)
           throw new ConfetdError('internal', `grpc: failed to decompress the message: ${error.message}`);
         this.#decode(unzipped);
-      } catch (refusal) {
-        this.#abort(toGrpcStatus(refusal, log));
+      } catch (failure) {
+        this.#abort(toGrpcStatus(failure, log));
       }
       this.#read();
     });
   }
 
-  /** Ends a call whose handler hasn't asked for it. */
+  /** Ends the call on the server's initiative, and cancels its handler. */
   #abort(status: GrpcStatus): void {
-    if (this.#isOver) return;
+    if (this.#isEnded) return;
     this.end(status);
-    this.#leave();
+    this.#notifyCancel();
   }
 
-  #leave(): void {
-    const remains = this.#handler.left();
-    if (remains !== undefined) this.#stream.occupy(remains);
-    this.caller.leave();
+  #notifyCancel(): void {
+    const remainingWork = this.#handler.onCancel();
+    if (remainingWork !== undefined) this.#stream.keepSlotUntil(remainingWork);
+    this.caller.cancel();
   }
 
-  #ended(code: Status): void {
-    this.#isOver = true;
+  #markEnded(code: Status): void {
+    this.#isEnded = true;
     this.#deadline?.cancel();
-    this.#firstRequest?.cancel();
-    this.#method.counts?.ended(code, this.#beganMs);
+    this.#firstRequestTimer?.cancel();
+    this.#method.counts?.ended(code, this.#startMs);
   }
 }

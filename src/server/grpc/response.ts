@@ -5,33 +5,33 @@ import { type GrpcStatus, Status } from './status.js';
 
 /** Without a dynamic table, the same blocks are valid on all connections. */
 const ENCODER = new HeaderEncoder();
-const HEAD = [':status', '200', 'content-type', 'application/grpc'] as const;
-const HEAD_BLOCK = ENCODER.encode(HEAD);
+const HEADERS = [':status', '200', 'content-type', 'application/grpc'] as const;
+const HEADERS_BLOCK = ENCODER.encode(HEADERS);
 const SUCCESS_BLOCK = ENCODER.encode(['grpc-status', '0']);
-/** Clients may refuse long headers. */
-const MAX_DETAILS = 4_000;
+/** Clients may reject long headers. */
+const MAX_DETAILS_LENGTH = 4_000;
 
 /** Sends the headers, unless they have been sent. */
-export function begin(stream: Http2Stream): void {
-  if (!stream.hasResponse) stream.respond(HEAD_BLOCK);
+export function sendHeaders(stream: Http2Stream): void {
+  if (!stream.headersSent) stream.respond(HEADERS_BLOCK);
 }
 
-export function succeed(stream: Http2Stream): void {
-  begin(stream);
+export function endWithOk(stream: Http2Stream): void {
+  sendHeaders(stream);
   stream.end(SUCCESS_BLOCK);
 }
 
-export function fail(stream: Http2Stream, status: GrpcStatus): void {
-  if (stream.hasResponse) stream.end(ENCODER.encode(trailers(status)));
-  else stream.respond(ENCODER.encode([...HEAD, ...trailers(status)]), true);
+export function endWithError(stream: Http2Stream, status: GrpcStatus): void {
+  if (stream.headersSent) stream.end(ENCODER.encode(trailers(status)));
+  else stream.respond(ENCODER.encode([...HEADERS, ...trailers(status)]), true);
 }
 
-/** Refuses a request that isn't gRPC. */
-export function refuse(stream: Http2Stream, httpStatus: number, details: string): void {
-  const fields = [':status', String(httpStatus), ...HEAD.slice(2)];
+/** Responds with an HTTP error to a request that isn't gRPC. */
+export function rejectNonGrpc(stream: Http2Stream, httpStatus: number, details: string): void {
+  const fields = [':status', String(httpStatus), ...HEADERS.slice(2)];
   stream.respond(ENCODER.encode([...fields, ...trailers({ code: Status.INTERNAL, details })]), true);
 }
 
 function trailers({ code, details }: GrpcStatus): readonly string[] {
-  return ['grpc-status', String(code), 'grpc-message', percentEncoded(details.slice(0, MAX_DETAILS))];
+  return ['grpc-status', String(code), 'grpc-message', percentEncoded(details.slice(0, MAX_DETAILS_LENGTH))];
 }

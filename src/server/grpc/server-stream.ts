@@ -5,8 +5,8 @@ import type { OpenStream, StreamContext } from './call.js';
 import { toGrpcStatus } from './status.js';
 
 /**
- * A handler for a method that responds with a stream. The next message is made when the client has received the
- * previous one. With `stallMs`, a client that receives nothing for this long is disconnected.
+ * Creates the handler of a server-streaming method. The next message is produced only when the previous one has been
+ * sent. With `stallMs`, the call is cancelled if the client receives nothing for that long.
  */
 export function serverStream<Request, Response>(
   method: StreamMethod<Request, Messages<Request, Response>>,
@@ -14,61 +14,61 @@ export function serverStream<Request, Response>(
   stallMs?: number,
 ): OpenStream<Request, Response> {
   return (call) => {
-    const ending = new AbortController();
-    const { signal } = ending;
-    let responded: Promise<void> | undefined;
-    /** Called when the client has received everything. */
-    let received = (): void => {};
-    const end = (reason: ConfetdError) => ending.abort(reason);
+    const abort = new AbortController();
+    const { signal } = abort;
+    let responding: Promise<void> | undefined;
+    /** Called when all queued responses have been sent. */
+    let onDrained = (): void => {};
+    const end = (reason: ConfetdError) => abort.abort(reason);
     const fail = (error: unknown) => call.end(toGrpcStatus(error, context.log));
 
     async function respond(request: Request): Promise<void> {
-      const judge = (): void => {
-        const refusal = admitted.refusal(request);
-        if (refusal !== undefined) end(refusal);
+      const checkPermission = (): void => {
+        const denial = stream.denial(request);
+        if (denial !== undefined) end(denial);
       };
-      const admitted = method(call.caller, {
+      const stream = method(call.caller, {
         end,
         *reauthorize(pace) {
-          judge();
+          checkPermission();
           if (pace.consume(1)) yield;
         },
       });
       try {
-        const ask = await admitted.admit(request);
-        for await (const message of ask(request, call.caller, signal)) {
-          // With very many streams, it takes turns until all have been judged after a change of permissions.
-          judge();
+        const handler = await stream.authorize(request);
+        for await (const message of handler(request, call.caller, signal)) {
+          // With very many streams, reauthorization after a change of permissions may not have reached this one yet.
+          checkPermission();
           signal.throwIfAborted();
           call.send(message);
-          if (call.unsentBytes > 0) await allReceived();
+          if (call.unsentBytes > 0) await waitForDrain();
         }
       } finally {
-        admitted.close();
+        stream.close();
       }
     }
 
-    async function allReceived(): Promise<void> {
-      const all = unlessAborted(new Promise((resolve) => (received = () => resolve(true))), signal);
-      if (await (stallMs === undefined ? all : withTimeout(context.clock, stallMs, all))) return;
+    async function waitForDrain(): Promise<void> {
+      const drained = unlessAborted(new Promise((resolve) => (onDrained = () => resolve(true))), signal);
+      if (await (stallMs === undefined ? drained : withTimeout(context.clock, stallMs, drained))) return;
       // If it has been aborted already, the first reason remains.
       end(new ConfetdError('cancelled', 'confetd: the client has stopped reading'));
       signal.throwIfAborted();
     }
 
     return {
-      request(request) {
-        // Whatever follows is ignored.
+      onMessage(request) {
+        // Further messages of the client are ignored.
         call.pause();
-        responded = respond(request).then(() => call.end(), fail);
+        responding = respond(request).then(() => call.end(), fail);
       },
-      requestsEnded: () => fail(new ConfetdError('internal', 'grpc: the call has no request')),
-      sent() {
-        if (call.unsentBytes === 0) received();
+      onHalfClose: () => fail(new ConfetdError('internal', 'grpc: the call has no request')),
+      onReady() {
+        if (call.unsentBytes === 0) onDrained();
       },
-      left() {
-        end(new ConfetdError('cancelled', 'confetd: the client has left'));
-        return responded;
+      onCancel() {
+        end(new ConfetdError('cancelled', 'confetd: the client has disconnected'));
+        return responding;
       },
     };
   };

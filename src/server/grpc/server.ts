@@ -8,8 +8,8 @@ import {
   type OpenStream,
   type UnaryHandler,
 } from './call.js';
-import { type CallPorts, IncomingCall, type ServedMethod } from './incoming-call.js';
-import { fail, refuse } from './response.js';
+import { type CallDeps, IncomingCall, type ServedMethod } from './incoming-call.js';
+import { endWithError, rejectNonGrpc } from './response.js';
 import { toGrpcStatus } from './status.js';
 import { unary } from './unary.js';
 
@@ -25,10 +25,10 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 };
 const ENCODINGS = new Set([undefined, 'identity', 'gzip', 'deflate']);
 
-/** Serves gRPC calls over HTTP/2. Refusals have the texts of Go's server. */
+/** Serves gRPC calls over HTTP/2 (grpc/doc/PROTOCOL-HTTP2.md). Protocol errors have the messages of grpc-go. */
 export function grpcServer(
   services: readonly GrpcService[],
-  ports: CallPorts,
+  deps: CallDeps,
   counts?: CallCounts,
 ): ServeStream {
   const methods = new Map<string, ServedMethod>();
@@ -37,12 +37,12 @@ export function grpcServer(
       const handler = handlers[name];
       const open = isStreaming(definition)
         ? (handler as OpenStream<unknown, unknown>)
-        : unary(handler as UnaryHandler<unknown, unknown>, ports.log);
+        : unary(handler as UnaryHandler<unknown, unknown>, deps.log);
       methods.set(definition.path, { definition, open, counts: counts?.of(definition) });
     }
   }
   return (stream) => {
-    if (!isGrpc(stream)) return;
+    if (!acceptGrpc(stream)) return;
     const { headers } = stream;
     try {
       const method = methods.get(headers.path);
@@ -51,24 +51,28 @@ export function grpcServer(
       if (!ENCODINGS.has(encoding))
         throw unimplemented(`grpc: Decompressor is not installed for grpc-encoding "${encoding}"`);
       const timeout = headers.get('grpc-timeout');
-      const timeoutMs = timeout === undefined ? undefined : millisecondsOf(timeout);
-      const call = new IncomingCall(stream, method, ports);
-      stream.receiveWith(call);
+      const timeoutMs = timeout === undefined ? undefined : parseTimeoutMs(timeout);
+      const call = new IncomingCall(stream, method, deps);
+      stream.setReceiver(call);
       if (timeoutMs !== undefined) call.expireAfter(timeoutMs);
     } catch (error) {
-      fail(stream, toGrpcStatus(error, ports.log));
+      endWithError(stream, toGrpcStatus(error, deps.log));
     }
   };
 }
 
-/** Refuses other requests. */
-function isGrpc(stream: Http2Stream): boolean {
+/** Returns whether the request is a gRPC call, and rejects it otherwise. */
+function acceptGrpc(stream: Http2Stream): boolean {
   const { headers } = stream;
   const type = headers.get('content-type') ?? '';
   if (headers.method !== 'POST')
-    refuse(stream, 405, `Received a HEADERS frame with :method "${headers.method}" which should be POST`);
+    rejectNonGrpc(
+      stream,
+      405,
+      `Received a HEADERS frame with :method "${headers.method}" which should be POST`,
+    );
   else if (type !== 'application/grpc' && !/^application\/grpc[+;]/.test(type))
-    refuse(stream, 415, `invalid gRPC request content-type "${type}"`);
+    rejectNonGrpc(stream, 415, `invalid gRPC request content-type "${type}"`);
   else return true;
   return false;
 }
@@ -86,7 +90,7 @@ function unimplemented(message: string): ConfetdError {
   return new ConfetdError('unimplemented', message);
 }
 
-function millisecondsOf(timeout: string): number {
+function parseTimeoutMs(timeout: string): number {
   const [, digits, unit = ''] = TIMEOUT.exec(timeout) ?? [];
   if (digits === undefined) throw new ConfetdError('internal', `malformed grpc-timeout: ${timeout}`);
   return Number(digits) * (UNIT_MS[unit] ?? 0);

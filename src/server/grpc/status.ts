@@ -1,4 +1,4 @@
-import { ConfetdError, etcdMessage, GRPC_STATUS, messageOf } from '../../lib/index.js';
+import { ConfetdError, GRPC_STATUS, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 /** The status codes of gRPC. */
 export const Status = {
@@ -22,7 +22,7 @@ export const Status = {
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
 
-/** How a call ended, as its client is told. */
+/** The result of a call, as it is sent to the client. */
 export interface GrpcStatus {
   readonly code: Status;
   readonly details: string;
@@ -55,13 +55,3 @@ export function toGrpcStatus(error: unknown, log: Log): GrpcStatus {
   log.error({ err: error, reason: messageOf(error) }, 'unexpected error in a request');
   return UNEXPECTED;
 }
-
-/** Why a watch isn't permitted, in the form that etcd's clients recognize. */
-export function watchRefusal(error: ConfetdError): string {
-  return `rpc error: code = ${codeName(GRPC_STATUS[error.code])} desc = ${error.message}`;
-}
-
-/** Cancellation reasons in watch responses, with etcd's texts. */
-export const WATCH_RANGE_EMPTY = 'mvcc: watcher range is empty';
-export const WATCH_ID_DUPLICATE = 'mvcc: duplicate watch ID provided on the WatchStream';
-export const WATCH_COMPACTED = etcdMessage('compacted');

@@ -2,7 +2,7 @@ import type { Log } from '../../lib/io/index.js';
 import type { OpenStream, StreamCall, StreamHandler, UnaryHandler } from './call.js';
 import { Status, toGrpcStatus } from './status.js';
 
-/** Calls with one request and one response, as streams. */
+/** Adapts a unary method to the interface of streaming calls. */
 export function unary(method: UnaryHandler<unknown, unknown>, log: Log): OpenStream<unknown, unknown> {
   return (call) => new UnaryCall(call, method, log);
 }
@@ -12,8 +12,8 @@ class UnaryCall implements StreamHandler<unknown> {
   readonly #method: UnaryHandler<unknown, unknown>;
   readonly #log: Log;
   #isActive = false;
-  /** Called at the end of the method if the client has left before. */
-  #ended: (() => void) | undefined;
+  /** Set if the client has cancelled, and called when the method settles. */
+  #onSettled: (() => void) | undefined;
 
   constructor(call: StreamCall<unknown>, method: UnaryHandler<unknown, unknown>, log: Log) {
     this.#call = call;
@@ -21,9 +21,9 @@ class UnaryCall implements StreamHandler<unknown> {
     this.#log = log;
   }
 
-  /** Every put passes through here: there is one callback, and no other promise. */
-  request(request: unknown): void {
-    // Whatever follows is ignored.
+  /** Every put passes through here, so this adds no promise to that of the method. */
+  onMessage(request: unknown): void {
+    // Further messages of the client are ignored.
     this.#call.pause();
     this.#isActive = true;
     try {
@@ -36,16 +36,16 @@ class UnaryCall implements StreamHandler<unknown> {
     }
   }
 
-  requestsEnded(): void {
+  onHalfClose(): void {
     this.#call.end({ code: Status.INTERNAL, details: 'grpc: the call has no request' });
   }
 
-  left(): Promise<void> | undefined {
-    return this.#isActive ? new Promise((resolve) => (this.#ended = resolve)) : undefined;
+  onCancel(): Promise<void> | undefined {
+    return this.#isActive ? new Promise((resolve) => (this.#onSettled = resolve)) : undefined;
   }
 
   #succeed(response: unknown): void {
-    this.#ended?.();
+    this.#onSettled?.();
     try {
       this.#call.send(response);
       this.#call.end();
@@ -55,7 +55,7 @@ class UnaryCall implements StreamHandler<unknown> {
   }
 
   #fail(error: unknown): void {
-    this.#ended?.();
+    this.#onSettled?.();
     this.#call.end(toGrpcStatus(error, this.#log));
   }
 }

@@ -3,7 +3,7 @@ import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { json, send } from './response.js';
 
-/** What a chunk costs besides its bytes. It counts, because a client decides how small the chunks are. */
+/** The memory overhead of a chunk. It is charged to the budget, because the client decides how small chunks are. */
 const CHUNK_OVERHEAD_BYTES = 512;
 
 /**
@@ -15,8 +15,8 @@ export class RequestBody {
   readonly #response: ServerResponse;
   readonly #maxBytes: number;
   readonly #budget: RequestBudget | undefined;
-  #isTaken = false;
-  /** Ends the reception with an error. */
+  #isRead = false;
+  /** Stops receiving, and rejects with the error. */
   #abort: (error: ConfetdError) => void = () => {};
 
   constructor(request: IncomingMessage, response: ServerResponse, maxBytes: number, budget?: RequestBudget) {
@@ -26,17 +26,17 @@ export class RequestBody {
     this.#budget = budget;
   }
 
-  /** Must be called in the turn in which the request arrived. Rejects if the body is too long or incomplete. */
+  /** Must be called synchronously when the request arrives. Rejects if the body is too long or incomplete. */
   async read(): Promise<Buffer> {
-    this.#isTaken = true;
-    if (this.#isAnnouncedTooLong()) throw this.#refusal();
+    this.#isRead = true;
+    if (this.#isDeclaredTooLong()) throw this.#tooLongError();
     const chunks: Buffer[] = [];
-    let heldBytes = 0;
+    let bufferedBytes = 0;
     try {
       await this.#receive((chunk) => {
         chunks.push(chunk);
-        heldBytes += chunk.length + CHUNK_OVERHEAD_BYTES;
-        this.#budget?.set(this, heldBytes);
+        bufferedBytes += chunk.length + CHUNK_OVERHEAD_BYTES;
+        this.#budget?.set(this, bufferedBytes);
       });
       const [first] = chunks;
       return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);
@@ -47,60 +47,60 @@ export class RequestBody {
     }
   }
 
-  /** For the budget: responds with status 429, and lets {@link read} reject. */
+  /** Called by the budget: responds with status 429, and makes {@link read} reject. */
   evict(): void {
     const message = 'confetd: too many unfinished requests, and this one is among the oldest: send it again';
-    const answer = json(429, { error: message, message, code: GRPC_STATUS.resource_exhausted });
-    send(this.#response, { ...answer, headers: { Connection: 'close' } });
+    const reply = json(429, { error: message, message, code: GRPC_STATUS.resource_exhausted });
+    send(this.#response, { ...reply, headers: { Connection: 'close' } });
     this.#abort(new ConfetdError('resource_exhausted', message));
   }
 
-  /** Refuses a request that announces a longer body; returns whether it did. */
-  refuse(): boolean {
-    if (!this.#isAnnouncedTooLong()) return false;
-    send(this.#response, json(413, { error: this.#refusal().message }));
+  /** Responds with status 413 if Content-Length exceeds the limit. Returns whether it did. */
+  rejectIfTooLong(): boolean {
+    if (!this.#isDeclaredTooLong()) return false;
+    send(this.#response, json(413, { error: this.#tooLongError().message }));
     return true;
   }
 
   /** Discards a body that nothing has read. */
   discard(): void {
     const { headers } = this.#request;
-    if (this.#isTaken || (headers['content-length'] ?? headers['transfer-encoding']) === undefined) return;
+    if (this.#isRead || (headers['content-length'] ?? headers['transfer-encoding']) === undefined) return;
     this.#receive(() => {}).catch((error: ConfetdError) => {
       if (this.#response.headersSent) this.#request.socket.destroy();
       else send(this.#response, json(413, { error: error.message }));
     });
   }
 
-  #isAnnouncedTooLong(): boolean {
+  #isDeclaredTooLong(): boolean {
     return Number(this.#request.headers['content-length'] ?? 0) > this.#maxBytes;
   }
 
-  #receive(take: (chunk: Buffer) => void): Promise<void> {
+  #receive(onChunk: (chunk: Buffer) => void): Promise<void> {
     const request = this.#request;
-    return new Promise((complete, failed) => {
-      const left = () => {
+    return new Promise((resolve, reject) => {
+      const onClose = () => {
         if (!request.readableEnded) this.#abort(new ConfetdError('cancelled', 'the client has disconnected'));
       };
       let bytes = 0;
       const receive = (chunk: Buffer) => {
         bytes += chunk.length;
-        if (bytes <= this.#maxBytes) take(chunk);
-        else this.#abort(this.#refusal());
+        if (bytes <= this.#maxBytes) onChunk(chunk);
+        else this.#abort(this.#tooLongError());
       };
       this.#abort = (error) => {
         request.off('data', receive);
-        failed(error);
+        reject(error);
       };
-      request.on('error', left);
-      request.on('close', left);
-      request.on('end', complete);
+      request.on('error', onClose);
+      request.on('close', onClose);
+      request.on('end', resolve);
       request.on('data', receive);
     });
   }
 
   /** The rest of the body isn't read, so the connection can't be used for another request. */
-  #refusal(): ConfetdError {
+  #tooLongError(): ConfetdError {
     if (!this.#response.headersSent) {
       this.#response.setHeader('Connection', 'close');
       this.#response.once('finish', () => this.#request.socket.destroySoon());

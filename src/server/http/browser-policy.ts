@@ -3,11 +3,12 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { TLSSocket } from 'node:tls';
+import { GRPC_STATUS } from '../../lib/index.js';
 import { hasBody } from './body.js';
 import { isMonitoring } from './public-paths.js';
-import { json, preset, type Reply, send, text } from './response.js';
+import { json, presetHeader, type Reply, send, text } from './response.js';
 
-/** What a browser may ask on behalf of the web sites that its user visits. */
+/** Limits the requests that a browser may send on behalf of the web sites that its user visits. */
 export interface BrowserPolicy {
   /** Web sites whose scripts may use the API, such as `http://example.com`, or `*` for all; by default none. */
   readonly origins?: readonly string[];
@@ -15,7 +16,7 @@ export interface BrowserPolicy {
   readonly hosts?: HostRule;
 }
 
-/** With the site at the end, these headers let scripts of other web sites use the API, as in etcd. */
+/** etcd's CORS headers, as alternating names and values. The allowed origin is appended as the last value. */
 const CORS = [
   'Access-Control-Allow-Headers',
   'accept, content-type, authorization',
@@ -36,19 +37,19 @@ export function enforceBrowserPolicy(
   return (request, response) => {
     const { origin = '' } = request.headers;
     const isAllowed = allowsAll || origins.includes(origin);
-    if (!allowsAll && origins.length > 0) preset(response, 'Vary', 'Origin');
-    if (isAllowed) preset(response, ...CORS, allowsAll ? '*' : origin);
-    const host = refusedHost(request, hosts);
+    if (!allowsAll && origins.length > 0) presetHeader(response, 'Vary', 'Origin');
+    if (isAllowed) presetHeader(response, ...CORS, allowsAll ? '*' : origin);
+    const host = disallowedHost(request, hosts);
     if (host !== undefined && !isMonitoring(request)) respond(request, response, misdirected(host));
     else if (origins.length > 0 && request.method === 'OPTIONS')
       respond(request, response, { status: 200, body: '' });
-    else if (!isAllowed && isChangeFromOtherSite(request)) respond(request, response, forbidden(origin));
+    else if (!isAllowed && isCrossSiteWrite(request)) respond(request, response, forbidden(origin));
     else serve(request, response);
   };
 }
 
-/** A read needs no refusal: without CORS headers, the browser keeps the response from the script. */
-function isChangeFromOtherSite({ method, headers }: IncomingMessage): boolean {
+/** Reads needn't be rejected: without CORS headers, the browser hides the response from the script. */
+function isCrossSiteWrite({ method, headers }: IncomingMessage): boolean {
   const { origin, host, 'sec-fetch-site': site } = headers;
   if (origin === undefined || method === 'GET' || method === 'HEAD') return false;
   // Behind a reverse proxy, this server may have another name than the browser knows.
@@ -57,30 +58,30 @@ function isChangeFromOtherSite({ method, headers }: IncomingMessage): boolean {
 }
 
 /** Closes the connection if there is a body, because nothing limits its length here. */
-function respond(request: IncomingMessage, response: ServerResponse, answer: Reply): void {
-  send(response, hasBody(request) ? { ...answer, headers: { Connection: 'close' } } : answer);
+function respond(request: IncomingMessage, response: ServerResponse, reply: Reply): void {
+  send(response, hasBody(request) ? { ...reply, headers: { Connection: 'close' } } : reply);
 }
 
 function misdirected(host: string): Reply {
   return text(
     421,
-    `confetd: requests to the host name ${JSON.stringify(host)} are refused: use TLS, or list all names and addresses that clients use in --host-whitelist\n`,
+    `confetd: requests to the host name ${JSON.stringify(host)} are rejected: use TLS, or list all names and addresses that clients use in --host-whitelist\n`,
   );
 }
 
 function forbidden(origin: string): Reply {
   const message = `confetd: pages of the web site ${origin} may not use this API: add it to --cors if they should`;
-  return json(403, { error: message, message, code: 7 });
+  return json(403, { error: message, message, code: GRPC_STATUS.permission_denied });
 }
 
-/** Decides about a host name in lower case, or an IP address without brackets. */
+/** Returns whether a host is allowed: a name in lower case, or an IP address without brackets. */
 export type HostRule = (host: string) => boolean;
 
 /** The name or address in an authority, without the port. */
 const HOST = /^\[?(.*?)\]?(?::\d*)?$/s;
 const ABSOLUTE_TARGET = /^[a-z]+:\/\/([^/?]*)/i;
 
-/** Accepts what no web site can own: IP addresses, names without a dot, and the given names of this host. */
+/** Accepts the hosts that no web site can own: IP addresses, names without a dot, and the given names of this host. */
 export function ownHosts(names: readonly string[]): HostRule {
   const isOwn = listedHosts(['localhost', ...names.filter((name) => name !== '*')]);
   // `name.` is a top-level domain, so it doesn't count as a name without a dot.
@@ -95,11 +96,11 @@ export function listedHosts(hosts: readonly string[]): HostRule {
 }
 
 /**
- * The host that a request is addressed to, if the rule refuses it. A web site can make its own name resolve to this
- * server (DNS rebinding), and then browsers let its scripts use the API. They don't do that over TLS, because the
- * certificate is for another name.
+ * Returns the host that a request is addressed to, if the rule disallows it. A web site can make its own name resolve
+ * to this server (DNS rebinding), and browsers then let its scripts use the API. That doesn't work over TLS, because
+ * the certificate is for another name.
  */
-export function refusedHost(
+export function disallowedHost(
   { socket, headers, url = '' }: IncomingMessage,
   allows: HostRule,
 ): string | undefined {

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import type { HttpRequest } from './router.js';
 
 /** The client of an HTTP request. */
@@ -22,24 +22,24 @@ export class HttpCaller implements Caller {
 
   get restriction(): string | undefined {
     const { headers, response } = this.request;
-    return restrictionOf(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
+    return restrictionMessage(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
   }
 
   get credentials(): Credentials {
     const { certificate } = this;
-    const login = loginOf(this.request.headers, this.address);
+    const login = parseBasicAuth(this.request.headers, this.address);
     return login === undefined ? { token: '', certificate } : { token: '', certificate, login };
   }
 
   /** Empty for requests through a proxy: the certificate would be that of the proxy. */
   get certificate(): string {
     const { headers, response } = this.request;
-    return headers.via === undefined ? commonNameOf(response.socket) : '';
+    return headers.via === undefined ? peerCommonName(response.socket) : '';
   }
 }
 
-/** A header that can't be understood is a login that fails, and not a missing one. */
-function loginOf({ authorization }: IncomingHttpHeaders, address: string): Credentials['login'] {
+/** A malformed header yields credentials that fail to log in, so that the request isn't treated as anonymous. */
+function parseBasicAuth({ authorization }: IncomingHttpHeaders, address: string): Credentials['login'] {
   if (authorization === undefined) return undefined;
   const [, encoded = ''] = /^basic +([\w+/=-]+)$/i.exec(authorization) ?? [];
   const [, user = '', password = ''] =
@@ -48,7 +48,7 @@ function loginOf({ authorization }: IncomingHttpHeaders, address: string): Crede
 }
 
 /** The common name in the certificate of a socket's peer; empty if there is none. */
-export function commonNameOf(socket: unknown): string {
+export function peerCommonName(socket: unknown): string {
   if (!(socket instanceof TLSSocket)) return '';
   const name: unknown = socket.getPeerCertificate().subject?.CN;
   return typeof name === 'string' ? name : '';
@@ -64,10 +64,10 @@ export class GatewayCaller extends HttpCaller {
     return { token: this.request.headers.authorization ?? '', certificate: '' };
   }
 
-  onDisconnect(left: () => void): void {
+  onDisconnect(onCancel: () => void): void {
     const { response } = this.request;
     response.once('close', () => {
-      if (!response.writableFinished) left();
+      if (!response.writableFinished) onCancel();
     });
   }
 }

@@ -3,35 +3,38 @@ import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { CheckResult } from '../methods/health.js';
 import type { PathMethods, PathResults } from '../methods/http-paths.js';
 import type { Method } from '../methods/method.js';
-import { readinessText } from './render-readiness.js';
+import { formatRenderReadiness } from './render-readiness.js';
 import type { Reply } from './response.js';
 import { json, text } from './response.js';
 import type { Route } from './router.js';
 
-/** How the result of each path's method is formatted. */
-export type PathFormatters<Answers> = {
-  readonly [Path in keyof Answers]: (answer: Answers[Path], query: URLSearchParams) => Reply;
+/** For each path, the function that formats the result of its method. */
+export type PathFormatters<Results> = {
+  readonly [Path in keyof Results]: (result: Results[Path], query: URLSearchParams) => Reply;
 };
 
 /** The routes for methods that need no input except a query: GET of a fixed path. */
-export function pathRoutes<Answers>(methods: PathMethods<Answers>, words: PathFormatters<Answers>): Route[] {
+export function pathRoutes<Results>(
+  methods: PathMethods<Results>,
+  formatters: PathFormatters<Results>,
+): Route[] {
   const routes: Route[] = [];
-  for (const path in methods) routes.push(routeOf(path, methods, words));
+  for (const path in methods) routes.push(pathRoute(path, methods, formatters));
   return routes;
 }
 
-function routeOf<Answers, Path extends keyof Answers & string>(
+function pathRoute<Results, Path extends keyof Results & string>(
   path: Path,
-  methods: PathMethods<Answers>,
-  words: PathFormatters<Answers>,
+  methods: PathMethods<Results>,
+  formatters: PathFormatters<Results>,
 ): Route {
-  const method = methods[path] as Method<URLSearchParams, Answers[Path]>;
+  const method = methods[path] as Method<URLSearchParams, Results[Path]>;
   return {
     path,
     verbs: ['GET'],
     serve: async (request) => {
       const query = new URLSearchParams(request.query);
-      return words[path](await method(query), query);
+      return formatters[path](await method(query), query);
     },
   };
 }
@@ -44,14 +47,14 @@ export const PATH_FORMATTERS: PathFormatters<PathResults> = {
       healthy ? 200 : 503,
       JSON.stringify({ health: String(healthy), ...(reason === undefined ? {} : { reason }) }),
     ),
-  '/livez': checksText,
-  '/livez/serializable_read': checksText,
-  '/readyz': checksText,
-  '/readyz/data_corruption': checksText,
-  '/readyz/linearizable_read': checksText,
-  '/readyz/non_learner': checksText,
-  '/readyz/serializable_read': checksText,
-  '/readyz/render': readinessText,
+  '/livez': formatChecks,
+  '/livez/serializable_read': formatChecks,
+  '/readyz': formatChecks,
+  '/readyz/data_corruption': formatChecks,
+  '/readyz/linearizable_read': formatChecks,
+  '/readyz/non_learner': formatChecks,
+  '/readyz/serializable_read': formatChecks,
+  '/readyz/render': formatRenderReadiness,
   '/version': ({ server, cluster, storage }) => ({
     ...json(200, { etcdserver: server, etcdcluster: cluster, storage }),
     headers: { [SHARED_KEYS_HEADER]: 'true' },
@@ -59,15 +62,15 @@ export const PATH_FORMATTERS: PathFormatters<PathResults> = {
   '/members': ({ header, members }) => ({
     status: 200,
     contentType: 'application/json',
-    // Without it, etcd's proxy doesn't accept the list.
+    // etcd's proxy rejects a list without this header.
     headers: { 'X-Etcd-Cluster-Id': (header?.clusterId ?? 0n).toString(16) },
     body: `[${members.map(memberJson).join(',')}]\n`,
   }),
   '/metrics': (metrics) => ({ status: 200, ...metrics }),
 };
 
-/** A line for each check if one has failed, or with `?verbose`. */
-function checksText(checks: readonly CheckResult[], query: URLSearchParams): Reply {
+/** Lists each check if one has failed, or with `?verbose`. */
+function formatChecks(checks: readonly CheckResult[], query: URLSearchParams): Reply {
   const lines = checks.map(({ name, failure }) =>
     failure === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`,
   );

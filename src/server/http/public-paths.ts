@@ -1,16 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 import { hasBody } from './body.js';
 
-// They match the target as sent, so that no decoding or cleaning of the path, here or behind a proxy, leads elsewhere.
+// These patterns match the raw request target, so that no decoding or normalization, here or behind a proxy, can make a
+// matching request reach another path.
 const MONITORING = /^\/(?:health|metrics|(?:livez|readyz)(?:\/\w+)?)(?:\?|$)/;
 const PAGE_FILE = /^\/(?:ui(?:\/(?:\w[\w.-]*)?)?)?(?:\?|$)/;
 
-/** Whether a request asks for health or metrics. */
+/** Whether a request is for health or metrics. */
 export function isMonitoring(request: IncomingMessage): boolean {
   return isRead(request) && MONITORING.test(request.url ?? '');
 }
 
-/** Whether a request asks for a static file of the web page. */
+/** Whether a request is for a static file of the web page. */
 export function isPageFile(request: IncomingMessage): boolean {
   return isRead(request) && PAGE_FILE.test(request.url ?? '');
 }

@@ -11,66 +11,68 @@ const MAX_LINES = 1_000;
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
  */
-export function readinessText(status: RenderStatusResponse | string, query: URLSearchParams): Reply {
-  const found = answer(status, query.get('dest'), isOn(query.get('verbose')));
+export function formatRenderReadiness(status: RenderStatusResponse | string, query: URLSearchParams): Reply {
+  const readiness = evaluate(status, query.get('dest'), isFlagSet(query.get('verbose')));
   return text(
-    found.status,
-    bounded(found.lines)
+    readiness.status,
+    truncate(readiness.lines)
       .map((line) => `${line}\n`)
       .join(''),
   );
 }
 
-/** `?verbose`, `?verbose=1`, `?verbose=true`. */
-function isOn(value: string | null): boolean {
+/** Whether a query parameter is true, as in `?verbose`, `?verbose=1` or `?verbose=true`. */
+function isFlagSet(value: string | null): boolean {
   return value !== null && value !== '0' && value !== 'false';
 }
 
-function answer(
+function evaluate(
   status: RenderStatusResponse | string,
   dest: string | null,
   verbose: boolean,
 ): { readonly status: number; readonly lines: readonly string[] } {
-  if (typeof status === 'string') return { status: 503, lines: [oneLine(status)] };
+  if (typeof status === 'string') return { status: 503, lines: [tsvField(status)] };
   const { resources, filesKnown, configErrors } = status;
-  const asked = dest === null ? resources : resources.filter((resource) => resource.dest === dest);
-  const behind = asked.filter(({ state }) => state !== 'in_sync');
-  const shown = (verbose ? asked : behind).map(lineOf);
-  const wrong = dest === null ? configErrors : asked.map(({ configError }) => configError);
-  const errors = wrong.filter((error) => error !== '').map((error) => `config error\t${oneLine(error)}`);
-  if (asked.length === 0 && dest !== null && filesKnown)
-    return { status: 404, lines: [`no resource has dest ${oneLine(dest)}`] };
+  const selected = dest === null ? resources : resources.filter((resource) => resource.dest === dest);
+  const notReady = selected.filter(({ state }) => state !== 'in_sync');
+  const shown = (verbose ? selected : notReady).map(formatResource);
+  const relevantErrors = dest === null ? configErrors : selected.map(({ configError }) => configError);
+  const errors = relevantErrors
+    .filter((error) => error !== '')
+    .map((error) => `config error\t${tsvField(error)}`);
+  if (selected.length === 0 && dest !== null && filesKnown)
+    return { status: 404, lines: [`no resource has dest ${tsvField(dest)}`] };
   // The files of a for_each are known only after the keys have been loaded.
-  const starting = !filesKnown && (dest === null || asked.length === 0);
-  // Without key changes, files that were in sync may be outdated.
+  const starting = !filesKnown && (dest === null || selected.length === 0);
+  // While no changes of keys arrive, files that were up to date may be stale.
   const lost = status.sourceState === 'lost' && !starting;
   const lines = [
     ...shown,
-    ...(lost ? [`source lost\t${oneLine(status.sourceError)}`] : []),
-    ...(starting ? [`the keys are not loaded yet${reasonOf(status)}`] : []),
+    ...(lost ? [`source lost\t${tsvField(status.sourceError)}`] : []),
+    ...(starting ? [`the keys are not loaded yet${sourceErrorSuffix(status)}`] : []),
     ...errors,
   ];
-  if (behind.length > 0 || starting || lost || errors.length > 0) return { status: 503, lines };
+  if (notReady.length > 0 || starting || lost || errors.length > 0) return { status: 503, lines };
   return { status: 200, lines: [...lines, 'ok'] };
 }
 
-function reasonOf({ sourceError }: RenderStatusResponse): string {
-  return sourceError === '' ? '' : `: ${oneLine(sourceError)}`;
+function sourceErrorSuffix({ sourceError }: RenderStatusResponse): string {
+  return sourceError === '' ? '' : `: ${tsvField(sourceError)}`;
 }
 
-function lineOf({ dest, state, lastError, pending }: ResourceStatus): string {
+function formatResource({ dest, state, lastError, pending }: ResourceStatus): string {
   const reason = lastError === '' ? pending : lastError;
-  return [oneLine(dest), state, ...(reason === '' ? [] : [oneLine(reason)])].join('\t');
+  return [tsvField(dest), state, ...(reason === '' ? [] : [tsvField(reason)])].join('\t');
 }
 
-function bounded(lines: readonly string[]): readonly string[] {
+function truncate(lines: readonly string[]): readonly string[] {
   const more = lines.length - MAX_LINES;
   if (more <= 0) return lines;
   // The last line is the summary.
   return [...lines.slice(0, MAX_LINES - 1), `and ${more} more`, ...lines.slice(-1)];
 }
 
-/** Replaces line breaks in a path or an error, because each line of the response describes one file. */
-function oneLine(text: string): string {
+/** Replaces line breaks and tabs in a path or an error, because they separate the lines and fields of the response. */
+function tsvField(text: string): string {
   return printable(text.replace(/\s*\n\s*/g, '; '), () => ' ').replaceAll('\t', ' ');
 }

@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../lib/io/index.js';
 import { type GoJson, goJson } from '../../lib/text/index.js';
 
+/** A complete response, which {@link send} writes. */
 export interface Reply {
   readonly status: number;
   /** Undefined if there is no body. */
@@ -14,7 +15,7 @@ export function json(status: number, body: GoJson): Reply {
   return { status, contentType: 'application/json', body: JSON.stringify(body) };
 }
 
-/** As Go's json.Encoder writes it. */
+/** JSON followed by a line feed, as Go's json.Encoder writes it. */
 export function jsonLine(status: number, body: GoJson): Reply {
   return { status, contentType: 'application/json', body: `${goJson(body)}\n` };
 }
@@ -26,23 +27,23 @@ export function text(status: number, body: string): Reply {
 /** The response of Go's HTTP server, and so of etcd, to an unknown path. */
 export const NOT_FOUND = text(404, '404 page not found\n');
 
-const PRESET = Symbol('headers of the response, whoever begins it');
+const PRESET = Symbol('preset headers');
 
-type Response = ServerResponse & { [PRESET]?: readonly string[] };
+type PresetResponse = ServerResponse & { [PRESET]?: readonly string[] };
 
-/** Adds names and values to the headers that {@link begin} sends. */
-export function preset(response: Response, ...headers: readonly string[]): void {
+/** Adds alternating names and values to the headers that {@link writeHead} will send. */
+export function presetHeader(response: PresetResponse, ...headers: readonly string[]): void {
   response[PRESET] = [...presetHeaders(response), ...headers];
 }
 
-/** The names and values from {@link preset}. */
-export function presetHeaders(response: Response): readonly string[] {
+/** The names and values from {@link presetHeader}. */
+export function presetHeaders(response: PresetResponse): readonly string[] {
   return response[PRESET] ?? [];
 }
 
-/** Sends the headers. Node needs much longer if `setHeader` has set any of them. */
-export function begin(
-  response: Response,
+/** Sends the headers as one list, which is much faster in Node.js than calls of `setHeader`. */
+export function writeHead(
+  response: PresetResponse,
   { status, contentType, headers = {} }: Omit<Reply, 'body'>,
   bytes?: number,
 ): void {
@@ -54,52 +55,51 @@ export function begin(
 }
 
 /** Sends the response, unless it has already begun. */
-export function send(response: ServerResponse, answer: Reply): void {
+export function send(response: ServerResponse, reply: Reply): void {
   if (response.headersSent || response.destroyed) return;
   // RFC 9110: a response with one of these statuses has no content.
-  const isEmpty = answer.status === 204 || answer.status === 304;
-  begin(response, answer, isEmpty ? undefined : Buffer.byteLength(answer.body));
-  response.end(answer.body);
+  const isEmpty = reply.status === 204 || reply.status === 304;
+  writeHead(response, reply, isEmpty ? undefined : Buffer.byteLength(reply.body));
+  response.end(reply.body);
 }
 
-/** How long a client may take to receive what has been sent; then it is disconnected. */
-const STALLED_MS = 60_000;
+/** A client that doesn't read what has been sent for this long is disconnected. */
+const STALL_TIMEOUT_MS = 60_000;
 
 /**
- * Sends a body that is built piece by piece, as fast as the client receives it. If the client leaves, no more pieces
- * are built.
+ * Sends a body that is generated in chunks, with backpressure. If the client disconnects, no more chunks are generated.
  */
-export async function sendPieces(
+export async function sendChunked(
   response: ServerResponse,
-  answer: Omit<Reply, 'body'>,
-  pieces: Iterator<string, void>,
+  reply: Omit<Reply, 'body'>,
+  chunks: Iterator<string, void>,
   clock: Clock,
 ): Promise<void> {
-  const first = pieces.next();
-  let next = pieces.next();
+  const first = chunks.next();
+  let next = chunks.next();
   if (next.done === true) {
-    send(response, { ...answer, body: first.value ?? '' });
+    send(response, { ...reply, body: first.value ?? '' });
     return;
   }
   if (response.destroyed) return;
-  begin(response, answer);
-  let accepts = response.write(first.value);
-  for (; next.done !== true; next = pieces.next()) {
-    await (accepts ? clock.yield() : receivedInTime(response, clock));
+  writeHead(response, reply);
+  let canWrite = response.write(first.value);
+  for (; next.done !== true; next = chunks.next()) {
+    await (canWrite ? clock.yield() : drainOrDisconnect(response, clock));
     if (response.destroyed) return;
-    accepts = response.write(next.value);
+    canWrite = response.write(next.value);
   }
   response.end();
 }
 
-async function receivedInTime(response: ServerResponse, clock: Clock): Promise<void> {
-  const timer = clock.schedule(STALLED_MS, () => response.destroy());
-  await received(response);
+async function drainOrDisconnect(response: ServerResponse, clock: Clock): Promise<void> {
+  const timer = clock.schedule(STALL_TIMEOUT_MS, () => response.destroy());
+  await drained(response);
   timer.cancel();
 }
 
-/** Resolves when the client has received enough, or has left. */
-export function received(response: ServerResponse): Promise<void> {
+/** Resolves when the response can be written to again, or the client has disconnected. */
+export function drained(response: ServerResponse): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
       response.off('drain', done);

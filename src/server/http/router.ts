@@ -9,42 +9,42 @@ import type { Reply } from './response.js';
 import { json, NOT_FOUND, send, text } from './response.js';
 
 export interface RouterOptions {
-  /** For routes that don't read the body. */
+  /** The limit for routes that don't read the body. */
   readonly maxBodyBytes: number;
   /** Needed if a route reads its body. */
-  readonly requests?: RequestBudget;
+  readonly requestBudget?: RequestBudget;
   readonly log: Log;
 }
 
 /** The HTTP/1.1 handler. Requests for which there is no route get the same responses as from etcd. */
 export function httpRouter(routes: readonly Route[], options: RouterOptions): RequestListener {
-  const { maxBodyBytes, requests, log } = options;
+  const { maxBodyBytes, requestBudget, log } = options;
   const exact = new Map(routes.map((route) => [route.path, route]));
-  const below = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
-  const routeOf = (path: string) =>
-    exact.get(path) ?? below.find((route) => path.startsWith(route.path) || `${path}/` === route.path);
+  const prefixRoutes = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
+  const findRoute = (path: string) =>
+    exact.get(path) ?? prefixRoutes.find((route) => path.startsWith(route.path) || `${path}/` === route.path);
 
   return (request, response) => {
     response.on('error', () => {});
     const target = parseTarget(request.url ?? '/');
     const path = target && cleanPath(target.path);
-    const route = path === undefined ? undefined : routeOf(path);
-    const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes, requests);
-    if (route?.maxBodyBytes === undefined && body.refuse()) return;
+    const route = path === undefined ? undefined : findRoute(path);
+    const body = new RequestBody(request, response, route?.maxBodyBytes ?? maxBodyBytes, requestBudget);
+    if (route?.maxBodyBytes === undefined && body.rejectIfTooLong()) return;
     if (target === undefined || path === undefined) {
       send(response, { ...text(400, '400 Bad Request'), headers: { Connection: 'close' } });
     } else if (path !== target.path) {
       redirect(request, response, path, target.query);
     } else if (route === undefined) {
       send(response, NOT_FOUND);
-    } else if (!serves(route, request.method)) {
+    } else if (!allowsVerb(route, request.method)) {
       send(response, { ...text(405, 'Method Not Allowed\n'), headers: { Allow: route.verbs.join(',') } });
     } else {
       const { method, headers } = request;
       const { query } = target;
       route.serve({ verb: method as Verb, path, query, headers, body: () => body.read(), response }).then(
-        (answer) => answer && send(response, answer),
-        (error: unknown) => fail(response, error, path, log),
+        (reply) => reply && send(response, reply),
+        (error: unknown) => sendError(response, error, path, log),
       );
     }
     body.discard();
@@ -52,7 +52,7 @@ export function httpRouter(routes: readonly Route[], options: RouterOptions): Re
 }
 
 /** HEAD is served wherever GET is, as HTTP requires. */
-function serves({ verbs }: Route, verb = ''): boolean {
+function allowsVerb({ verbs }: Route, verb = ''): boolean {
   return (verbs as readonly string[]).includes(verb === 'HEAD' ? 'GET' : verb);
 }
 
@@ -75,7 +75,7 @@ function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 }
 
-function fail(response: ServerResponse, error: unknown, path: string, log: Log): void {
+function sendError(response: ServerResponse, error: unknown, path: string, log: Log): void {
   if (error instanceof ConfetdError && error.code === 'unavailable') {
     send(response, json(503, { error: error.message }));
     return;
@@ -88,24 +88,24 @@ export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 export interface HttpRequest {
   readonly verb: Verb;
-  /** Clean and without percent-encoding. */
+  /** Normalized, and without percent-encoding. */
   readonly path: ByteString;
   /** As sent, without the question mark. */
   readonly query: string;
   readonly headers: IncomingHttpHeaders;
-  /** Must be called in the turn in which the request arrived. Rejects if the body is too long or incomplete. */
+  /** Must be called synchronously when the request arrives. Rejects if the body is too long or incomplete. */
   readonly body: () => Promise<Buffer>;
   /** For routes that respond themselves. */
   readonly response: ServerResponse;
 }
 
-/** What is served at a path. */
+/** The handler of a path. */
 export interface Route {
   /** With a '/' at the end, the route serves the directory and everything below; a single '/' only itself. */
   readonly path: string;
   /** Other verbs get status 405, with this list in the header Allow. GET includes HEAD. */
   readonly verbs: readonly Verb[];
-  /** For routes that read the body. */
+  /** Must be set by routes that read the body. */
   readonly maxBodyBytes?: number;
   /** Returns the response, or undefined if the route responds itself. */
   readonly serve: (request: HttpRequest) => Promise<Reply | undefined>;

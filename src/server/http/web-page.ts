@@ -3,16 +3,16 @@ import type { HttpRequest, Route } from './router.js';
 
 export interface PageFile {
   readonly content: Buffer;
-  /** The same, compressed with gzip. */
+  /** The content, compressed with gzip. */
   readonly packed: Buffer;
-  /** Differs for each content. */
+  /** The ETag. */
   readonly tag: string;
 }
 
 /** The files of the web page, by their names. */
 export type PageFiles = ReadonlyMap<string, PageFile>;
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   html: 'text/html; charset=utf-8',
   css: 'text/css; charset=utf-8',
   js: 'text/javascript; charset=utf-8',
@@ -30,17 +30,17 @@ const HEADERS = {
 };
 
 /**
- * The web page, at `/ui` and for browsers also at `/`. It contains no data: its script asks the API, like every other
+ * The web page, at `/ui` and for browsers also at `/`. It contains no data: its script calls the API like any other
  * client.
  */
 export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
-  const answer = async (name: string, { headers: asked }: HttpRequest): Promise<Reply> => {
+  const serveFile = async (name: string, { headers: requestHeaders }: HttpRequest): Promise<Reply> => {
     const file = (await files()).get(name);
     if (file === undefined) return NOT_FOUND;
     const headers = { ...HEADERS, ETag: file.tag };
-    if (asked['if-none-match'] === file.tag) return { status: 304, headers, body: '' };
-    const contentType = TYPES[name.replace(/^.*\./, '')] ?? '';
-    if (!/\bgzip\b/.test(String(asked['accept-encoding'])))
+    if (requestHeaders['if-none-match'] === file.tag) return { status: 304, headers, body: '' };
+    const contentType = CONTENT_TYPES[name.replace(/^.*\./, '')] ?? '';
+    if (!/\bgzip\b/.test(String(requestHeaders['accept-encoding'])))
       return { status: 200, contentType, headers, body: file.content };
     return {
       status: 200,
@@ -53,18 +53,18 @@ export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
     {
       path: '/ui/',
       verbs: ['GET'],
-      serve: (request) => answer(request.path.slice('/ui/'.length) || 'index.html', request),
+      serve: (request) => serveFile(request.path.slice('/ui/'.length) || 'index.html', request),
     },
     {
       path: '/',
       // Other programs get the same response as from etcd.
       verbs: ['GET', 'PUT', 'POST', 'DELETE'],
-      serve: async (request) => (isBrowser(request) ? answer('index.html', request) : NOT_FOUND),
+      serve: async (request) => (isBrowser(request) ? serveFile('index.html', request) : NOT_FOUND),
     },
   ];
 }
 
-/** For daemons without the web page: tells where to find it. */
+/** For daemons without the web page: responds with a hint about where to find it. */
 export function noPageRoutes(hint: () => string): Route[] {
   const serve = async (): Promise<Reply> => text(404, `${hint()}\n`);
   return [

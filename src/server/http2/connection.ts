@@ -15,7 +15,7 @@ import {
 } from './frames.js';
 import { HeaderBlock, withoutPadding } from './header-block.js';
 import { HeaderDecoder, TABLE_BYTES } from './hpack/decoder.js';
-import type { Memory } from './limits.js';
+import type { MemoryBudget } from './limits.js';
 import {
   CONNECTION_WINDOW,
   FrameBudget,
@@ -25,34 +25,39 @@ import {
 } from './limits.js';
 import { Output } from './output.js';
 import { RequestHeaders } from './request-headers.js';
-import { Http2Stream, type ServeStream, type StreamPort } from './stream.js';
+import { Http2Stream, type ServeStream, type StreamOwner } from './stream.js';
 
-const NOTHING = Buffer.alloc(0);
+const NO_BYTES = Buffer.alloc(0);
 const LINGER_MS = 1_000;
-/** How long a client may take to answer the ping that is sent with the first GOAWAY frame. */
+/** How long a client may take to acknowledge the ping that is sent with the first GOAWAY frame. */
 const ROUND_TRIP_MS = 1_000;
-/** For each open stream, so that copying them costs each request a constant time. */
+/**
+ * Deletions per open stream after which the map of streams is copied, so that copying takes amortized constant time.
+ */
 const DELETIONS_PER_COPY = 8;
 
-export interface ConnectionPorts {
+export interface ConnectionDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly limits: Http2Limits;
-  readonly memory: Memory;
-  /** A further limit for the parts of requests, which HTTP/1 shares. */
-  readonly requests?: RequestBudget;
+  readonly memory: MemoryBudget;
+  /** A further limit for partial requests, which is shared with HTTP/1. */
+  readonly requestBudget?: RequestBudget;
   readonly serve: ServeStream;
-  /** The connection has something to send: {@link Connection.flush} must be called at the end of this turn. */
-  readonly due: (connection: Connection) => void;
+  /**
+   * The connection has frames to send: {@link Connection.flush} must be called at the end of this iteration of the
+   * event loop.
+   */
+  readonly scheduleFlush: (connection: Connection) => void;
 }
 
 /** The server's side of an HTTP/2 connection (RFC 9113). Priorities are ignored, and nothing is pushed. */
-export class Connection implements StreamPort {
+export class Connection implements StreamOwner {
   readonly socket: Duplex;
   readonly output: Output;
-  readonly requests: RequestBudget | undefined;
+  readonly requestBudget: RequestBudget | undefined;
   readonly streamWindow: number;
-  readonly #ports: ConnectionPorts;
+  readonly #deps: ConnectionDeps;
   readonly #budget: FrameBudget;
   readonly #keepAlive: KeepAlive;
   readonly #reader: FrameReader;
@@ -62,18 +67,18 @@ export class Connection implements StreamPort {
   );
   #streams = new Map<number, Http2Stream>();
   #deletions = 0;
-  /** Requests whose client has left, but that are still being worked on. */
+  /** Number of cancelled requests that are still being worked on. */
   #abandoned = 0;
   /** Streams that this side ended before the client did, the oldest first. */
   readonly #endedEarly = new Set<number>();
-  /** Who waits for the response to a ping, by the number in it. */
+  /** The callbacks of unacknowledged pings, by the number in their payload. */
   readonly #pings = new Map<number, () => void>();
-  #lastPing = 0;
+  #lastPingId = 0;
   /** Headers that continue in the next frame. */
   #block: HeaderBlock | undefined;
   #prefaceBytes = 0;
   #hasSettings = false;
-  #lastStream = 0;
+  #lastStreamId = 0;
   /** Initial window of the client's streams. */
   #sendWindow = DEFAULT_WINDOW;
   #receiveWindow = CONNECTION_WINDOW;
@@ -81,17 +86,17 @@ export class Connection implements StreamPort {
   #isClosed = false;
   #isEnding = false;
 
-  constructor(socket: Duplex, ports: ConnectionPorts) {
-    const { clock, limits, memory } = ports;
+  constructor(socket: Duplex, deps: ConnectionDeps) {
+    const { clock, limits, memory } = deps;
     this.socket = socket;
-    this.#ports = ports;
-    this.requests = ports.requests;
+    this.#deps = deps;
+    this.requestBudget = deps.requestBudget;
     this.streamWindow = limits.streamWindow;
     this.#reader = new FrameReader(limits.maxFrameBytes, (type, flags, id, payload) =>
-      this.#take(type, flags, id, payload),
+      this.#onFrame(type, flags, id, payload),
     );
     this.#budget = new FrameBudget(clock);
-    this.output = new Output(socket, this.#budget, memory, () => ports.due(this));
+    this.output = new Output(socket, this.#budget, memory, () => deps.scheduleFlush(this));
     this.#keepAlive = new KeepAlive(
       clock,
       { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
@@ -107,10 +112,10 @@ export class Connection implements StreamPort {
     this.output.frames.windowUpdate(0, CONNECTION_WINDOW - DEFAULT_WINDOW);
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('end', () => {
-      this.#lost();
-      ports.due(this);
+      this.#abortStreams();
+      deps.scheduleFlush(this);
     });
-    socket.on('close', () => this.#lost());
+    socket.on('close', () => this.#abortStreams());
   }
 
   flush(): void {
@@ -119,45 +124,45 @@ export class Connection implements StreamPort {
   }
 
   /**
-   * Asks the client to send no more requests, and closes the connection after the last response. Requests that the client
-   * had sent before it was told are still served (RFC 9113, section 6.8).
+   * Shuts down gracefully: asks the client to send no more requests, and closes the connection after the last response.
+   * Requests that were already in flight are still served (RFC 9113, section 6.8).
    */
   drain(): void {
     this.output.frames.goAway(MAX_WINDOW, CODE.none, 'the server is stopping');
-    this.ping(() => this.#refuseRequests());
-    const timer = this.#ports.clock.schedule(ROUND_TRIP_MS, () => this.#refuseRequests());
+    this.ping(() => this.#sendFinalGoAway());
+    const timer = this.#deps.clock.schedule(ROUND_TRIP_MS, () => this.#sendFinalGoAway());
     this.socket.once('close', () => timer.cancel());
   }
 
-  #refuseRequests(): void {
+  #sendFinalGoAway(): void {
     if (this.#isDraining || this.#isClosed) return;
     this.#isDraining = true;
-    this.output.frames.goAway(this.#lastStream, CODE.none, 'the server is stopping');
+    this.output.frames.goAway(this.#lastStreamId, CODE.none, 'the server is stopping');
   }
 
-  ping(responded: () => void): void {
+  ping(onAck: () => void): void {
     const payload = Buffer.alloc(8);
-    payload.writeUInt32BE(++this.#lastPing);
-    this.#pings.set(this.#lastPing, responded);
+    payload.writeUInt32BE(++this.#lastPingId);
+    this.#pings.set(this.#lastPingId, onAck);
     this.output.frames.frame(FRAME.ping, 0, 0, payload);
   }
 
-  #responded(ping: number): void {
-    const responded = this.#pings.get(ping);
+  #onPingAck(ping: number): void {
+    const onAck = this.#pings.get(ping);
     this.#pings.delete(ping);
-    responded?.();
+    onAck?.();
   }
 
-  occupy(work: Promise<void>): void {
+  keepSlotUntil(work: Promise<void>): void {
     this.#abandoned++;
     void work.finally(() => this.#abandoned--);
   }
 
-  ended(stream: Http2Stream, isEarly: boolean): void {
+  onStreamClosed(stream: Http2Stream, isEarly: boolean): void {
     this.#streams.delete(stream.id);
     if (++this.#deletions > DELETIONS_PER_COPY * this.#streams.size) this.#copyStreams();
-    if (isEarly) this.#rememberEarly(stream.id);
-    if (this.#isDraining && this.#streams.size === 0) this.#ports.due(this);
+    if (isEarly) this.#rememberEndedEarly(stream.id);
+    if (this.#isDraining && this.#streams.size === 0) this.#deps.scheduleFlush(this);
   }
 
   /**
@@ -169,7 +174,7 @@ export class Connection implements StreamPort {
     this.#deletions = 0;
   }
 
-  #rememberEarly(id: number): void {
+  #rememberEndedEarly(id: number): void {
     this.#endedEarly.add(id);
     const [oldest = 0] = this.#endedEarly;
     if (this.#endedEarly.size > MAX_ENDED_EARLY) this.#endedEarly.delete(oldest);
@@ -181,7 +186,7 @@ export class Connection implements StreamPort {
     this.#isEnding = true;
     const { socket } = this;
     const linger = () => {
-      const timer = this.#ports.clock.schedule(LINGER_MS, () => socket.destroy());
+      const timer = this.#deps.clock.schedule(LINGER_MS, () => socket.destroy());
       socket.once('close', () => timer.cancel());
     };
     if (this.#isClosed) linger();
@@ -196,11 +201,11 @@ export class Connection implements StreamPort {
       this.#reader.read(this.#prefaceBytes < PREFACE.length ? this.#withoutPreface(chunk) : chunk);
     } catch (error) {
       if (!(error instanceof ConnectionError))
-        this.#ports.log.error({ err: error }, 'unexpected error in an HTTP/2 connection');
+        this.#deps.log.error({ err: error }, 'unexpected error in an HTTP/2 connection');
       const { code, message } =
         error instanceof ConnectionError ? error : { code: CODE.internal, message: '' };
-      this.output.frames.goAway(this.#lastStream, code, message);
-      this.#lost();
+      this.output.frames.goAway(this.#lastStreamId, code, message);
+      this.#abortStreams();
       this.socket.pause();
     }
   }
@@ -214,15 +219,15 @@ export class Connection implements StreamPort {
     return chunk.subarray(bytes);
   }
 
-  /** Ends all streams. What was written is still sent. */
-  #lost(): void {
+  /** Aborts all streams. Frames that were already written are still sent. */
+  #abortStreams(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#keepAlive.stop();
     for (const stream of this.#streams.values()) stream.abort();
   }
 
-  #take(type: number, flags: number, id: number, payload: Buffer): void {
+  #onFrame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isClosed) return;
     if (this.#block !== undefined && (type !== FRAME.continuation || id !== this.#block.stream))
       throw ConnectionError.protocol('expected a CONTINUATION frame');
@@ -230,31 +235,31 @@ export class Connection implements StreamPort {
       throw ConnectionError.protocol('the first frame must be SETTINGS');
     switch (type) {
       case FRAME.data:
-        this.#data(flags, id, payload);
+        this.#onData(flags, id, payload);
         return;
       case FRAME.headers:
-        this.#headers(new HeaderBlock(id, flags, payload));
+        this.#onHeaders(new HeaderBlock(id, flags, payload));
         return;
       case FRAME.continuation:
         if (this.#block === undefined) throw ConnectionError.protocol('CONTINUATION without HEADERS');
         this.#budget.spend();
         this.#block.add(flags, payload);
-        this.#headers(this.#block);
+        this.#onHeaders(this.#block);
         return;
       case FRAME.windowUpdate:
-        this.#windowUpdate(id, payload);
+        this.#onWindowUpdate(id, payload);
         break;
       case FRAME.reset:
-        this.#reset(id, payload);
+        this.#onReset(id, payload);
         break;
       case FRAME.settings:
-        this.#settings(flags, id, payload);
+        this.#onSettings(flags, id, payload);
         break;
       case FRAME.ping:
         if (id !== 0) throw ConnectionError.protocol('PING on a stream');
         if (payload.length !== 8) throw ConnectionError.frameSize(`PING of ${payload.length} bytes`);
         if ((flags & FLAG.ack) === 0) this.output.frames.frame(FRAME.ping, FLAG.ack, 0, payload);
-        else this.#responded(payload.readUInt32BE(0));
+        else this.#onPingAck(payload.readUInt32BE(0));
         break;
       case FRAME.priority:
         if (id === 0) throw ConnectionError.protocol('PRIORITY without a stream');
@@ -271,8 +276,8 @@ export class Connection implements StreamPort {
     this.#budget.spend();
   }
 
-  #data(flags: number, id: number, payload: Buffer): void {
-    this.#requireKnown(id);
+  #onData(flags: number, id: number, payload: Buffer): void {
+    this.#checkNotIdle(id);
     const isEnd = (flags & FLAG.endStream) !== 0;
     const bytes = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
     if (bytes.length === 0 && !isEnd) this.#budget.spend();
@@ -284,89 +289,90 @@ export class Connection implements StreamPort {
       this.#receiveWindow = CONNECTION_WINDOW;
     }
     const stream = this.#streams.get(id);
-    if (stream === undefined || stream.hasRequest) {
-      if (id <= this.#lastStream && !this.#endedEarly.has(id)) this.#refuse(id, CODE.streamClosed);
+    if (stream === undefined || stream.isRequestComplete) {
+      if (id <= this.#lastStreamId && !this.#endedEarly.has(id)) this.#streamError(id, CODE.streamClosed);
       return;
     }
     const code = stream.receive(bytes, payload.length, isEnd);
-    if (code !== CODE.none) this.#refuse(id, code);
+    if (code !== CODE.none) this.#streamError(id, code);
   }
 
-  #headers(block: HeaderBlock): void {
+  #onHeaders(block: HeaderBlock): void {
     this.#block = block.isComplete ? undefined : block;
     if (!block.isComplete) return;
     const { stream: id, isEnd } = block;
-    // In any case, because it may change the table.
+    // Even a block that is ignored must be decoded, because it may change the dynamic table.
     const headers = this.#decoder.decode(block.bytes);
     if (id % 2 === 0) throw ConnectionError.protocol(`a client can't open stream ${id}`);
-    if (id <= this.#lastStream) this.#trailers(id, headers, isEnd);
-    else if (!this.#isDraining) this.#open(id, headers, isEnd);
+    if (id <= this.#lastStreamId) this.#onTrailers(id, headers, isEnd);
+    else if (!this.#isDraining) this.#openStream(id, headers, isEnd);
   }
 
-  #open(id: number, headers: RequestHeaders, isEnd: boolean): void {
-    this.#lastStream = id;
-    const { limits, serve } = this.#ports;
-    if (!headers.isComplete) this.#refuse(id, CODE.enhanceYourCalm);
-    else if (!headers.areValid) this.#refuse(id, CODE.protocol);
+  #openStream(id: number, headers: RequestHeaders, isEnd: boolean): void {
+    this.#lastStreamId = id;
+    const { limits, serve } = this.#deps;
+    if (!headers.isComplete) this.#streamError(id, CODE.enhanceYourCalm);
+    else if (!headers.areValid) this.#streamError(id, CODE.protocol);
     else if (this.#streams.size + this.#abandoned >= limits.maxConcurrentStreams)
-      this.#refuse(id, CODE.refusedStream);
+      this.#streamError(id, CODE.refusedStream);
     else {
       const stream = new Http2Stream(id, headers, this.#sendWindow, this);
       this.#streams.set(id, stream);
       serve(stream);
-      stream.hold(headers.bytes);
-      if (isEnd && !stream.isOver) {
-        const code = stream.receive(NOTHING, 0, true);
-        if (code !== CODE.none) this.#refuse(id, code);
+      stream.trackMemory(headers.bytes);
+      if (isEnd && !stream.isClosed) {
+        const code = stream.receive(NO_BYTES, 0, true);
+        if (code !== CODE.none) this.#streamError(id, code);
       }
     }
   }
 
-  #trailers(id: number, headers: RequestHeaders, isEnd: boolean): void {
+  #onTrailers(id: number, headers: RequestHeaders, isEnd: boolean): void {
     const stream = this.#streams.get(id);
-    if (stream === undefined || stream.hasRequest) {
+    if (stream === undefined || stream.isRequestComplete) {
       if (this.#endedEarly.has(id)) return;
       throw new ConnectionError(CODE.streamClosed, `HEADERS on closed stream ${id}`);
     }
-    const code = isEnd && headers.areValidTrailers ? stream.receive(NOTHING, 0, true) : CODE.protocol;
-    if (code !== CODE.none) this.#refuse(id, code);
+    const code = isEnd && headers.areValidTrailers ? stream.receive(NO_BYTES, 0, true) : CODE.protocol;
+    if (code !== CODE.none) this.#streamError(id, code);
   }
 
-  /** Resets a stream, which may be closed already, because the client has broken a rule. */
-  #refuse(id: number, code: number): void {
+  /** Resets a stream, which may already be closed, because of a stream error (RFC 9113, section 5.4.2). */
+  #streamError(id: number, code: number): void {
     this.#budget.spend();
     const stream = this.#streams.get(id);
     if (stream !== undefined) {
       stream.fail(code);
     } else {
       this.output.frames.reset(id, code);
-      this.#rememberEarly(id);
+      this.#rememberEndedEarly(id);
     }
   }
 
-  #reset(id: number, payload: Buffer): void {
-    this.#requireKnown(id);
+  #onReset(id: number, payload: Buffer): void {
+    this.#checkNotIdle(id);
     if (payload.length !== 4) throw ConnectionError.frameSize(`RST_STREAM of ${payload.length} bytes`);
     this.#streams.get(id)?.abort();
   }
 
-  #windowUpdate(id: number, payload: Buffer): void {
+  #onWindowUpdate(id: number, payload: Buffer): void {
     if (payload.length !== 4) throw ConnectionError.frameSize(`WINDOW_UPDATE of ${payload.length} bytes`);
     const bytes = payload.readUInt32BE(0) & MAX_WINDOW;
     if (id === 0) {
       if (bytes === 0) throw ConnectionError.protocol('WINDOW_UPDATE with an increment of 0');
-      if (!this.output.widen(bytes)) throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');
+      if (!this.output.adjustSendWindow(bytes))
+        throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');
       return;
     }
-    this.#requireKnown(id);
+    this.#checkNotIdle(id);
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
-    if (bytes === 0) this.#refuse(id, CODE.protocol);
-    else if (!stream.widen(bytes)) this.#refuse(id, CODE.flowControl);
-    else this.output.serve();
+    if (bytes === 0) this.#streamError(id, CODE.protocol);
+    else if (!stream.adjustSendWindow(bytes)) this.#streamError(id, CODE.flowControl);
+    else this.output.sendQueued();
   }
 
-  #settings(flags: number, id: number, payload: Buffer): void {
+  #onSettings(flags: number, id: number, payload: Buffer): void {
     if (id !== 0) throw ConnectionError.protocol('SETTINGS on a stream');
     const isAck = (flags & FLAG.ack) !== 0;
     if (payload.length % 6 !== 0 || (isAck && payload.length > 0))
@@ -374,13 +380,16 @@ export class Connection implements StreamPort {
     if (isAck) return;
     this.#hasSettings = true;
     for (let at = 0; at < payload.length; at += 6)
-      this.#setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
+      this.#applySetting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
     this.output.frames.frame(FRAME.settings, FLAG.ack, 0);
-    this.output.serve();
+    this.output.sendQueued();
   }
 
-  /** The others concern what this server doesn't use: pushes, the dynamic table, and frames above the minimum. */
-  #setting(name: number, value: number): void {
+  /**
+   * Applies a setting. Most concern features that this server doesn't use: push, the dynamic table, and frames above
+   * the minimum size.
+   */
+  #applySetting(name: number, value: number): void {
     if (name === SETTING.enablePush && value > 1)
       throw ConnectionError.protocol(`SETTINGS_ENABLE_PUSH is ${value}`);
     if (name === SETTING.maxFrameSize && (value < MAX_FRAME_BYTES || value >= 2 ** 24))
@@ -389,14 +398,14 @@ export class Connection implements StreamPort {
     if (value > MAX_WINDOW)
       throw new ConnectionError(CODE.flowControl, `SETTINGS_INITIAL_WINDOW_SIZE is ${value}`);
     for (const stream of this.#streams.values())
-      if (!stream.widen(value - this.#sendWindow))
+      if (!stream.adjustSendWindow(value - this.#sendWindow))
         throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');
     this.#sendWindow = value;
   }
 
-  /** Frames for streams that have never been opened are an error of the connection. */
-  #requireKnown(id: number): void {
-    if (id === 0 || id % 2 === 0 || (id > this.#lastStream && !this.#isDraining))
+  /** A frame on a stream that has never been opened is a connection error (RFC 9113, section 5.1). */
+  #checkNotIdle(id: number): void {
+    if (id === 0 || id % 2 === 0 || (id > this.#lastStreamId && !this.#isDraining))
       throw ConnectionError.protocol(`a frame on idle stream ${id}`);
   }
 }

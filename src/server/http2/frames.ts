@@ -24,35 +24,35 @@ export const SETTING = {
   maxHeaderListSize: 6,
 } as const;
 
-/** What a client sends before its first frame. */
+/** The client connection preface (RFC 9113, section 3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 /** Length of the header of each frame. */
 export const HEAD_BYTES = 9;
 /** Length of a frame's payload, unless the receiver has allowed more. */
 export const MAX_FRAME_BYTES = 16_384;
-/** Windows until the receiver enlarges them, and their upper limit. */
+/** The initial and the maximum size of a flow-control window, in bytes. */
 export const DEFAULT_WINDOW = 65_535;
 export const MAX_WINDOW = 2 ** 31 - 1;
 
-const FIRST_BUFFER_BYTES = 512;
-const NOTHING: Buffer = Buffer.alloc(0);
+const INITIAL_BUFFER_BYTES = 512;
+const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** Collects frames, so that one write sends all of them. */
 export class FrameWriter {
-  #bytes: Buffer = NOTHING;
+  #bytes: Buffer = NO_BYTES;
   #length = 0;
 
   get length(): number {
     return this.#length;
   }
 
-  /** Returns the collected frames and begins anew. */
+  /** Returns the collected frames, and empties the writer. */
   take(): Buffer {
-    const taken = this.#bytes.subarray(0, this.#length);
-    this.#bytes = NOTHING;
+    const frames = this.#bytes.subarray(0, this.#length);
+    this.#bytes = NO_BYTES;
     this.#length = 0;
-    return taken;
+    return frames;
   }
 
   raw(bytes: Uint8Array): void {
@@ -61,8 +61,8 @@ export class FrameWriter {
   }
 
   /** Writes a frame whose payload is a part of `bytes`. */
-  frame(type: number, flags: number, stream: number, bytes = NOTHING, from = 0, to = bytes.length): void {
-    const at = this.#head(type, flags, stream, to - from);
+  frame(type: number, flags: number, stream: number, bytes = NO_BYTES, from = 0, to = bytes.length): void {
+    const at = this.#writeHeader(type, flags, stream, to - from);
     this.#bytes.set(to - from === bytes.length ? bytes : bytes.subarray(from, to), at);
   }
 
@@ -81,7 +81,7 @@ export class FrameWriter {
   }
 
   settings(pairs: readonly (readonly [number, number])[]): void {
-    let at = this.#head(FRAME.settings, 0, 0, pairs.length * 6);
+    let at = this.#writeHeader(FRAME.settings, 0, 0, pairs.length * 6);
     for (const [name, value] of pairs) {
       at = this.#bytes.writeUInt16BE(name, at);
       at = this.#bytes.writeUInt32BE(value, at);
@@ -89,29 +89,29 @@ export class FrameWriter {
   }
 
   windowUpdate(stream: number, increment: number): void {
-    this.#number(FRAME.windowUpdate, stream, increment);
+    this.#uint32Frame(FRAME.windowUpdate, stream, increment);
   }
 
   reset(stream: number, code: number): void {
-    this.#number(FRAME.reset, stream, code);
+    this.#uint32Frame(FRAME.reset, stream, code);
   }
 
   /** `reason` is for people who debug the connection. */
   goAway(lastStream: number, code: number, reason: string): void {
     const text = Buffer.from(reason);
-    const at = this.#head(FRAME.goAway, 0, 0, 8 + text.length);
+    const at = this.#writeHeader(FRAME.goAway, 0, 0, 8 + text.length);
     this.#bytes.writeUInt32BE(lastStream, at);
     this.#bytes.writeUInt32BE(code, at + 4);
     text.copy(this.#bytes, at + 8);
   }
 
-  #number(type: number, stream: number, value: number): void {
-    const at = this.#head(type, 0, stream, 4);
+  #uint32Frame(type: number, stream: number, value: number): void {
+    const at = this.#writeHeader(type, 0, stream, 4);
     this.#bytes.writeUInt32BE(value, at);
   }
 
   /** Writes a frame's header; returns the offset of the payload. */
-  #head(type: number, flags: number, stream: number, length: number): number {
+  #writeHeader(type: number, flags: number, stream: number, length: number): number {
     const at = this.#reserve(HEAD_BYTES + length);
     const bytes = this.#bytes;
     bytes[at] = length >>> 16;
@@ -123,12 +123,12 @@ export class FrameWriter {
     return at + HEAD_BYTES;
   }
 
-  /** Makes room for this many bytes; returns the offset of the first one. */
+  /** Grows the buffer by `count` bytes, and returns the offset of the first one. */
   #reserve(count: number): number {
     const at = this.#length;
     this.#length += count;
     if (this.#length > this.#bytes.length) {
-      const grown = Buffer.allocUnsafe(Math.max(this.#length, 2 * this.#bytes.length, FIRST_BUFFER_BYTES));
+      const grown = Buffer.allocUnsafe(Math.max(this.#length, 2 * this.#bytes.length, INITIAL_BUFFER_BYTES));
       this.#bytes.copy(grown, 0, 0, at);
       this.#bytes = grown;
     }
@@ -137,20 +137,20 @@ export class FrameWriter {
 }
 
 /** Receives a frame. `payload` is a part of the chunk that was read, or a copy. */
-export type TakeFrame = (type: number, flags: number, stream: number, payload: Buffer) => void;
+export type FrameListener = (type: number, flags: number, stream: number, payload: Buffer) => void;
 
-/** Finds the frames in the bytes of a connection. Only a frame that spans two chunks is copied. */
+/** Splits the bytes of a connection into frames. Only a frame that spans several chunks is copied. */
 export class FrameReader {
   readonly #maxBytes: number;
-  readonly #take: TakeFrame;
-  /** A frame whose end is missing: as many bytes as it will have, or as a header has until its length is known. */
+  readonly #onFrame: FrameListener;
+  /** The buffer for an incomplete frame. It has the size of a frame header until the frame's length is known. */
   #partial: Buffer | undefined;
   #partialBytes = 0;
 
   /** `maxBytes`: the longest payload that is accepted. */
-  constructor(maxBytes: number, take: TakeFrame) {
+  constructor(maxBytes: number, onFrame: FrameListener) {
     this.#maxBytes = maxBytes;
-    this.#take = take;
+    this.#onFrame = onFrame;
   }
 
   read(chunk: Buffer): void {
@@ -158,13 +158,13 @@ export class FrameReader {
     while (chunk.length - at >= HEAD_BYTES) {
       const end = at + HEAD_BYTES + this.#payloadBytes(chunk, at);
       if (end > chunk.length) break;
-      this.#pass(chunk, at, end);
+      this.#emit(chunk, at, end);
       at = end;
     }
     if (at < chunk.length) this.#complete(Buffer.allocUnsafe(HEAD_BYTES), chunk, at);
   }
 
-  /** Copies what is missing of a frame from the chunk; returns the offset after it. */
+  /** Copies the missing part of a frame from the chunk, and returns the offset after it. */
   #complete(frame: Buffer, chunk: Buffer, from: number): number {
     const copied = chunk.copy(frame, this.#partialBytes, from);
     const at = from + copied;
@@ -174,14 +174,14 @@ export class FrameReader {
     if (frame.length === HEAD_BYTES) {
       const bytes = this.#payloadBytes(frame, 0);
       if (bytes > 0) {
-        const whole = Buffer.allocUnsafe(HEAD_BYTES + bytes);
-        frame.copy(whole);
-        return this.#complete(whole, chunk, at);
+        const full = Buffer.allocUnsafe(HEAD_BYTES + bytes);
+        frame.copy(full);
+        return this.#complete(full, chunk, at);
       }
     }
     this.#partial = undefined;
     this.#partialBytes = 0;
-    this.#pass(frame, 0, frame.length);
+    this.#emit(frame, 0, frame.length);
     return at;
   }
 
@@ -191,9 +191,9 @@ export class FrameReader {
     return length;
   }
 
-  #pass(bytes: Buffer, at: number, end: number): void {
+  #emit(bytes: Buffer, at: number, end: number): void {
     const stream = bytes.readUInt32BE(at + 5) & 0x7fff_ffff;
-    this.#take(
+    this.#onFrame(
       bytes[at + 3] as number,
       bytes[at + 4] as number,
       stream,

@@ -3,24 +3,25 @@ import type { Clock } from '../../lib/io/index.js';
 import { CODE, ConnectionError } from './errors.js';
 import { MAX_FRAME_BYTES } from './frames.js';
 
-/** What clients may do. */
+/** The limits of an HTTP/2 server. */
 export interface Http2Limits {
   /** Per connection. */
   readonly maxConcurrentStreams: number;
-  /** The longest frame, and what a client may send of one request before it is read; bytes. */
+  /** SETTINGS_MAX_FRAME_SIZE: the longest payload that is accepted. */
   readonly maxFrameBytes: number;
+  /** SETTINGS_INITIAL_WINDOW_SIZE: the bytes that a client may send of one request before they are read. */
   readonly streamWindow: number;
-  /** Interval of the pings to a silent client, 0 for none, and the time that it has to answer; milliseconds. */
+  /** The interval of pings to an idle client (0 for none), and the time that it has to acknowledge one. */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
   /**
-   * Parts of requests, and responses that wait for their clients, on all connections together. Above it, a connection
-   * can hold no more than an equal share, so the server holds at most twice as much, and one response.
+   * The limit for partial requests and queued responses on all connections together. Above it, each connection is
+   * limited to an equal share, so the server buffers at most twice as much, plus one response.
    */
-  readonly maxHeldBytes: number;
+  readonly maxBufferedBytes: number;
 }
 
-/** What a client may send of one request, and of all, before it is read. */
+/** The flow-control windows of a request and of a connection, in bytes. */
 export const STREAM_WINDOW = 256 * 1024;
 export const CONNECTION_WINDOW = 4 * 1024 * 1024;
 
@@ -34,27 +35,28 @@ export const DEFAULT_HTTP2_LIMITS: Http2Limits = {
   streamWindow: STREAM_WINDOW,
   keepaliveIntervalMs: 2 * 60 * 60 * 1000,
   keepaliveTimeoutMs: 20_000,
-  maxHeldBytes: Math.min(512 * 1024 * 1024, MEMORY_BYTES / 8),
+  maxBufferedBytes: Math.min(512 * 1024 * 1024, MEMORY_BYTES / 8),
 };
 
-/** Size of a request's headers, encoded and decoded. */
+/** The limit for a request's headers, both encoded and decoded. */
 export const MAX_HEADER_BYTES = 64 * 1024;
-/** Unsent bytes in the socket above which no more data follows, and above which no more requests are read. */
-export const MAX_DATA_IN_SOCKET = 256 * 1024;
-export const MAX_IN_SOCKET = 1024 * 1024;
+/** Unsent bytes in the socket above which no more DATA frames are written. */
+export const SOCKET_DATA_LIMIT_BYTES = 256 * 1024;
+/** Unsent bytes in the socket above which it is no longer read. */
+export const SOCKET_PAUSE_BYTES = 1024 * 1024;
 /** Unsent bytes of one connection's responses above which no more of its requests are served. */
-export const MAX_BUSY_BYTES = 32 * 1024 * 1024;
-/** Number of remembered streams that this side ended first: the client may still send something for them. */
+export const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
+/** How many streams are remembered that this side ended first: frames for them may still be in flight. */
 export const MAX_ENDED_EARLY = 1_000;
 
-const MAX_IDLE_FRAMES = 10_000;
-const IDLE_PERIOD_MS = 10_000;
+const MAX_OVERHEAD_FRAMES = 10_000;
+const OVERHEAD_PERIOD_MS = 10_000;
 /** Go's client sends up to three frames for each that it receives: a ping and two window updates. */
 const FRAMES_PER_RESPONSE = 4;
 
 /**
- * Limits the frames that cost time and lead to nothing, such as pings, settings, empty data and requests that are reset
- * at once. Clients need some of them, in proportion to what they receive.
+ * Limits the frames that cost time without doing useful work, such as pings, settings, empty data and requests that are
+ * reset immediately. Clients need some of them, in proportion to what they receive.
  */
 export class FrameBudget {
   readonly #clock: Clock;
@@ -66,24 +68,24 @@ export class FrameBudget {
     this.#sinceMs = clock.monotonicMs();
   }
 
-  /** Counts a frame that may lead to nothing; throws if there are too many. */
+  /** Counts an overhead frame. Throws ENHANCE_YOUR_CALM if there are too many. */
   spend(): void {
-    if (++this.#frames <= MAX_IDLE_FRAMES) return;
+    if (++this.#frames <= MAX_OVERHEAD_FRAMES) return;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#sinceMs < IDLE_PERIOD_MS)
+    if (nowMs - this.#sinceMs < OVERHEAD_PERIOD_MS)
       throw new ConnectionError(CODE.enhanceYourCalm, 'too many frames without a request');
     this.#frames = 0;
     this.#sinceMs = nowMs;
   }
 
-  /** A part of a response has been sent. */
-  earn(): void {
+  /** Called for each frame of a response, which entitles the client to a few more overhead frames. */
+  refund(): void {
     this.#frames = Math.max(0, this.#frames - FRAMES_PER_RESPONSE);
   }
 }
 
-/** Counts what the connections of a server hold for their clients: parts of requests, and responses that wait. */
-export class Memory {
+/** Limits the memory that a server's connections use for partial requests and queued responses. */
+export class MemoryBudget {
   readonly #maxBytes: number;
   #bytes = 0;
   connections = 0;
@@ -93,12 +95,14 @@ export class Memory {
   }
 
   /**
-   * Counts more bytes, or fewer if negative, for a connection that holds `ownBytes` now. Returns false if these are too
-   * many: then the stream must be reset. Even if others hold everything, each connection has an equal share.
+   * Charges `bytes`, or releases them if negative, for a connection that now uses `connectionBytes`. Returns false if
+   * the stream must be reset. Even if others have exhausted the budget, each connection may use an equal share.
    */
-  hold(bytes: number, ownBytes: number): boolean {
-    const heldBefore = this.#bytes;
+  charge(bytes: number, connectionBytes: number): boolean {
+    const previousBytes = this.#bytes;
     this.#bytes += bytes;
-    return bytes <= 0 || heldBefore <= this.#maxBytes || ownBytes <= this.#maxBytes / this.connections;
+    return (
+      bytes <= 0 || previousBytes <= this.#maxBytes || connectionBytes <= this.#maxBytes / this.connections
+    );
   }
 }

@@ -1,7 +1,13 @@
 /** Headers that belong to HTTP/1.1's connections (RFC 9113, section 8.2.2). */
-const OF_HTTP1 = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
+const CONNECTION_SPECIFIC = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
 const PSEUDO = new Set([':method', ':scheme', ':path', ':authority']);
-/** A string takes this much besides its characters. */
+/** The memory overhead of a string. */
 const STRING_BYTES = 16;
 const VALID_NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 /** Control characters that end a line, and spaces at either end. */
@@ -9,7 +15,7 @@ const INVALID_VALUE = /[\0\r\n]|^[ \t]|[ \t]$/;
 
 /** The headers of a request, or its trailers. */
 export class RequestHeaders {
-  /** Names and values, in turn. Each character is one byte. */
+  /** Alternating names and values. Each character is one byte. */
   readonly fields: readonly string[];
   /** False if the list was too long, and its end is missing. */
   readonly isComplete: boolean;
@@ -17,9 +23,9 @@ export class RequestHeaders {
   readonly bytes: number;
   readonly method: string;
   readonly path: string;
-  /** As announced; -1 if it wasn't. */
+  /** The value of Content-Length; -1 if there is none. */
   readonly contentLength: number;
-  /** Whether HTTP/2 permits them as the headers of a request (RFC 9113, section 8.3.1). */
+  /** Whether these are valid request headers (RFC 9113, section 8.3.1). */
   readonly areValid: boolean;
 
   constructor(fields: readonly string[], isComplete: boolean) {
@@ -42,7 +48,7 @@ export class RequestHeaders {
     return undefined;
   }
 
-  /** Whether HTTP/2 permits them after the body. */
+  /** Whether these are valid trailers. */
   get areValidTrailers(): boolean {
     return this.#areValid(new Set());
   }
@@ -59,7 +65,7 @@ export class RequestHeaders {
         seen.add(name);
       } else {
         isRegular = true;
-        if (!VALID_NAME.test(name) || OF_HTTP1.has(name)) return false;
+        if (!VALID_NAME.test(name) || CONNECTION_SPECIFIC.has(name)) return false;
         if (name === 'te' && value !== 'trailers') return false;
         if (name === 'content-length' && !(/^\d+$/.test(value) && Number(value) === this.contentLength))
           return false;

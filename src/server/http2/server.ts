@@ -1,25 +1,25 @@
 import type { Duplex } from 'node:stream';
-import { Connection, type ConnectionPorts } from './connection.js';
-import { Memory } from './limits.js';
+import { Connection, type ConnectionDeps } from './connection.js';
+import { MemoryBudget } from './limits.js';
 
-/** An HTTP/2 server for sockets that somebody else accepts. */
+/** An HTTP/2 server for sockets that a listener has accepted. */
 export class Http2Server {
-  readonly #ports: ConnectionPorts;
+  readonly #deps: ConnectionDeps;
   readonly #connections = new Set<Connection>();
   /** Connections that have something to send. */
-  #due: Connection[] = [];
+  #dirty: Connection[] = [];
 
-  constructor(ports: Omit<ConnectionPorts, 'due' | 'memory'>) {
-    const due = (connection: Connection): void => {
-      if (this.#due.push(connection) === 1) setImmediate(() => this.#flush());
+  constructor(deps: Omit<ConnectionDeps, 'scheduleFlush' | 'memory'>) {
+    const scheduleFlush = (connection: Connection): void => {
+      if (this.#dirty.push(connection) === 1) setImmediate(() => this.#flush());
     };
-    this.#ports = { ...ports, due, memory: new Memory(ports.limits.maxHeldBytes) };
+    this.#deps = { ...deps, scheduleFlush, memory: new MemoryBudget(deps.limits.maxBufferedBytes) };
   }
 
   /** Takes over a socket from its first byte on. */
-  take(socket: Duplex): void {
-    const connection = new Connection(socket, this.#ports);
-    const { memory } = this.#ports;
+  accept(socket: Duplex): void {
+    const connection = new Connection(socket, this.#deps);
+    const { memory } = this.#deps;
     memory.connections = this.#connections.add(connection).size;
     socket.on('close', () => {
       this.#connections.delete(connection);
@@ -38,10 +38,10 @@ export class Http2Server {
     );
   }
 
-  /** Once per turn of the event loop: a write costs more than everything else in a short call. */
+  /** Runs once per iteration of the event loop, because a write costs more than everything else in a short call. */
   #flush(): void {
-    const connections = this.#due;
-    this.#due = [];
+    const connections = this.#dirty;
+    this.#dirty = [];
     for (const connection of connections) connection.flush();
   }
 }

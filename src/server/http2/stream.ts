@@ -2,50 +2,51 @@ import type { Duplex } from 'node:stream';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { CODE } from './errors.js';
 import { MAX_WINDOW } from './frames.js';
-import type { Output, WaitingStream } from './output.js';
+import type { BlockedStream, Output } from './output.js';
 import type { RequestHeaders } from './request-headers.js';
 
-/** Receives what happens to a stream, until this side has ended it. */
+/** Receives the events of a stream until this side has ended it. */
 export interface StreamReceiver {
-  /** The next part of the request, empty if only its end arrives: see {@link Http2Stream.hasRequest}. It remains valid. */
-  data(bytes: Buffer): void;
-  /** Some of the data that had to wait has been sent. */
-  sent(): void;
+  /**
+   * The next part of the request; empty if only its end has arrived (see {@link Http2Stream.isRequestComplete}). The
+   * buffer stays valid after the call.
+   */
+  onData(bytes: Buffer): void;
+  /** Some of the queued data has been sent. */
+  onReady(): void;
   /** The client has reset the stream, or the connection is lost. */
-  aborted(): void;
+  onAbort(): void;
 }
 
-/** Receives each request; must call {@link Http2Stream.receiveWith} before it returns, unless it ends the stream. */
+/** Receives each request; must call {@link Http2Stream.setReceiver} before it returns, unless it ends the stream. */
 export type ServeStream = (stream: Http2Stream) => void;
 
 /** The part of a connection that its streams use. */
-export interface StreamPort {
+export interface StreamOwner {
   readonly socket: Duplex;
   readonly output: Output;
-  readonly requests: RequestBudget | undefined;
+  readonly requestBudget: RequestBudget | undefined;
   /** Bytes of a request that the client may send before they are read. */
   readonly streamWindow: number;
-  /** Calls back when the client has responded; never if the connection is lost before. */
-  ping(responded: () => void): void;
-  /** The work for a stream that the client has left counts as a stream until then. */
-  occupy(work: Promise<void>): void;
+  /** Calls back when the client acknowledges a ping; never if the connection is lost first. */
+  ping(onAck: () => void): void;
+  /** Counts a cancelled stream toward the limit of concurrent streams until the work for it has ended. */
+  keepSlotUntil(work: Promise<void>): void;
   /** The stream has ended on this side. `isEarly`: the client may still send something for it. */
-  ended(stream: Http2Stream, isEarly: boolean): void;
+  onStreamClosed(stream: Http2Stream, isEarly: boolean): void;
 }
 
 /** One request and its response. */
-export class Http2Stream implements WaitingStream {
+export class Http2Stream implements BlockedStream {
   readonly id: number;
   readonly headers: RequestHeaders;
-  /** Whether the request is complete. */
-  hasRequest = false;
-  /** Whether headers have been sent. */
-  hasResponse = false;
-  /** Data that waits for the client. */
+  isRequestComplete = false;
+  headersSent = false;
+  /** Data that is queued because of flow control. */
   unsentBytes = 0;
-  /** Whether this side has ended it, or the client has reset it. */
-  isOver = false;
-  readonly #port: StreamPort;
+  /** Whether this side has ended the stream, or the client has reset it. */
+  isClosed = false;
+  readonly #owner: StreamOwner;
   #receiver: StreamReceiver | undefined;
   /** Bytes that the client may still send. */
   #receiveWindow: number;
@@ -54,140 +55,148 @@ export class Http2Stream implements WaitingStream {
   #sendWindow: number;
   readonly #queue: Buffer[] = [];
   /** Offset in the first buffer of the queue. */
-  #from = 0;
-  /** The part of the request that the receiver keeps. */
-  #keptBytes = 0;
-  /** All memory that is used for the client. */
-  #heldBytes = 0;
+  #offset = 0;
+  /** The part of the request that the receiver still has in memory. */
+  #retainedBytes = 0;
+  /** All memory that is charged to this stream: headers, retained request data and queued responses. */
+  #memoryBytes = 0;
   #trailers: Buffer | undefined;
 
-  constructor(id: number, headers: RequestHeaders, sendWindow: number, port: StreamPort) {
+  constructor(id: number, headers: RequestHeaders, sendWindow: number, owner: StreamOwner) {
     this.id = id;
     this.headers = headers;
     this.#sendWindow = sendWindow;
-    this.#port = port;
-    this.#receiveWindow = port.streamWindow;
+    this.#owner = owner;
+    this.#receiveWindow = owner.streamWindow;
   }
 
   get socket(): Duplex {
-    return this.#port.socket;
+    return this.#owner.socket;
   }
 
-  /** To be called at once when the stream is opened. */
-  receiveWith(receiver: StreamReceiver): void {
+  /** Must be called synchronously when the stream is opened. */
+  setReceiver(receiver: StreamReceiver): void {
     this.#receiver = receiver;
   }
 
-  /** Sends the response's headers, which must be the first; `isEnd`: there is nothing else. */
+  /** Sends the response's headers, which must precede any data. With `isEnd`, they are the whole response. */
   respond(block: Buffer, isEnd = false): void {
-    if (this.isOver) return;
-    this.hasResponse = true;
-    this.#port.output.headers(this.id, block, isEnd);
+    if (this.isClosed) return;
+    this.headersSent = true;
+    this.#owner.output.headers(this.id, block, isEnd);
     if (isEnd) this.#end();
   }
 
   write(bytes: Buffer): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     const from = this.#queue.length === 0 ? this.#send(bytes) : 0;
     if (from === bytes.length) return;
-    if (this.#queue.length === 0) this.#from = from;
+    if (this.#queue.length === 0) this.#offset = from;
     this.#queue.push(bytes);
-    this.#wait(bytes.length - from);
-    if (!this.isOver && this.#sendWindow > 0) this.#port.output.wait(this);
+    this.#addUnsent(bytes.length - from);
+    if (!this.isClosed && this.#sendWindow > 0) this.#owner.output.enqueue(this);
   }
 
   /** Ends the response once everything is sent. */
   end(trailers: Buffer): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     this.#trailers = trailers;
     if (this.#queue.length === 0) this.#finish(trailers);
   }
 
   reset(code: number): void {
-    if (this.isOver) return;
-    this.#port.output.frames.reset(this.id, code);
+    if (this.isClosed) return;
+    this.#owner.output.frames.reset(this.id, code);
     this.#close(true);
   }
 
-  /** Calls back when the client has responded; never if the connection is lost before. */
-  ping(responded: () => void): void {
-    this.#port.ping(responded);
+  /** Calls back when the client acknowledges a ping; never if the connection is lost first. */
+  ping(onAck: () => void): void {
+    this.#owner.ping(onAck);
   }
 
-  /** To be called if the receiver still works for a client that has left. */
-  occupy(work: Promise<void>): void {
-    this.#port.occupy(work);
+  /** Must be called if the receiver's work continues after the client has cancelled the stream. */
+  keepSlotUntil(work: Promise<void>): void {
+    this.#owner.keepSlotUntil(work);
   }
 
   /**
-   * Whether too many responses wait for this client, so that another request should not be served yet. If so,
-   * {@link StreamReceiver.sent} is called when that may have changed.
+   * Whether so many responses are queued for this client that no further request should be served. If so,
+   * {@link StreamReceiver.onReady} is called when that may have changed.
    */
-  mustWait(): boolean {
-    return this.#port.output.mustWait(this);
+  isBackpressured(): boolean {
+    return this.#owner.output.isBackpressured(this);
   }
 
-  /** The receiver keeps so much of the request, because it isn't complete or has to wait. */
-  keep(bytes: number): void {
-    if (bytes === this.#keptBytes || this.isOver) return;
-    const more = bytes - this.#keptBytes;
-    this.#keptBytes = bytes;
-    this.#port.requests?.set(this, bytes);
-    this.hold(more);
+  /** Records how much of the request the receiver has in memory, because it is incomplete or paused. */
+  setRetainedBytes(bytes: number): void {
+    if (bytes === this.#retainedBytes || this.isClosed) return;
+    const delta = bytes - this.#retainedBytes;
+    this.#retainedBytes = bytes;
+    this.#owner.requestBudget?.set(this, bytes);
+    this.trackMemory(delta);
   }
 
-  /** Counts memory that is used for the client, or is free again. Resets the stream if the server holds too much. */
-  hold(bytes: number): void {
-    if (this.isOver) return;
-    this.#heldBytes += bytes;
-    if (!this.#port.output.hold(bytes)) this.evict();
+  /**
+   * Charges memory to this stream, or releases it if `bytes` is negative. Resets the stream if the server's budget is
+   * exceeded.
+   */
+  trackMemory(bytes: number): void {
+    if (this.isClosed) return;
+    this.#memoryBytes += bytes;
+    if (!this.#owner.output.trackMemory(bytes)) this.evict();
   }
 
   /** Resets the stream to free its memory. */
   evict(): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     this.reset(CODE.enhanceYourCalm);
-    // Not now: the receiver may be doing something with this stream.
-    queueMicrotask(() => this.#receiver?.aborted());
+    // Deferred, because the receiver may be in the middle of a call to this stream.
+    queueMicrotask(() => this.#receiver?.onAbort());
   }
 
-  /** While paused, the client may send only as much as its window has room for. It is still passed on. */
-  pause(isPaused: boolean): void {
+  /** While paused, the client's window isn't replenished. Data that still arrives is passed to the receiver. */
+  setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    this.#widenReceiveWindow();
+    this.#replenishReceiveWindow();
   }
 
-  retry(): void {
-    this.#receiver?.sent();
+  onBackpressureEased(): void {
+    this.#receiver?.onReady();
   }
 
   sendNext(): void {
     const [bytes] = this.#queue;
     if (bytes === undefined) return;
-    const from = this.#from;
-    this.#from = this.#sendFrame(bytes, from);
-    this.#wait(from - this.#from);
-    if (this.#from === bytes.length) {
+    const from = this.#offset;
+    this.#offset = this.#sendFrame(bytes, from);
+    this.#addUnsent(from - this.#offset);
+    if (this.#offset === bytes.length) {
       this.#queue.shift();
-      this.#from = 0;
+      this.#offset = 0;
     }
     if (this.#queue.length > 0) {
-      if (this.#sendWindow > 0) this.#port.output.wait(this);
+      if (this.#sendWindow > 0) this.#owner.output.enqueue(this);
     } else if (this.#trailers !== undefined) {
       this.#finish(this.#trailers);
       return;
     }
-    this.#receiver?.sent();
+    this.#receiver?.onReady();
   }
 
-  /** The client's window has changed; a change of settings may make it negative. Returns false if it is too large. */
-  widen(bytes: number): boolean {
+  /**
+   * Applies a WINDOW_UPDATE or a change of settings, which may make the window negative. Returns false if it overflows.
+   */
+  adjustSendWindow(bytes: number): boolean {
     this.#sendWindow += bytes;
-    if (this.#sendWindow > 0 && this.#queue.length > 0) this.#port.output.wait(this);
+    if (this.#sendWindow > 0 && this.#queue.length > 0) this.#owner.output.enqueue(this);
     return this.#sendWindow <= MAX_WINDOW;
   }
 
-  /** Passes a part of the request on. `frameBytes` is its length with padding. Returns the code of the client's error. */
+  /**
+   * Passes a part of the request to the receiver. `frameBytes` is its length with padding. Returns the code of a stream
+   * error, or CODE.none.
+   */
   receive(bytes: Buffer, frameBytes: number, isEnd: boolean): number {
     const { contentLength } = this.headers;
     this.#receiveWindow -= frameBytes;
@@ -198,35 +207,35 @@ export class Http2Stream implements WaitingStream {
       (isEnd ? this.#receivedBytes !== contentLength : this.#receivedBytes > contentLength)
     )
       return CODE.protocol;
-    this.hasRequest = isEnd;
-    this.#receiver?.data(bytes);
-    this.#widenReceiveWindow();
+    this.isRequestComplete = isEnd;
+    this.#receiver?.onData(bytes);
+    this.#replenishReceiveWindow();
     return CODE.none;
   }
 
-  /** The client has broken a rule. */
+  /** Resets the stream because of a stream error (RFC 9113, section 5.4.2). */
   fail(code: number): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     this.reset(code);
-    this.#receiver?.aborted();
+    this.#receiver?.onAbort();
   }
 
   /** The client has reset the stream, or the connection is lost. */
   abort(): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     this.#close(false);
-    this.#receiver?.aborted();
+    this.#receiver?.onAbort();
   }
 
-  #widenReceiveWindow(): void {
-    const { streamWindow } = this.#port;
+  #replenishReceiveWindow(): void {
+    const { streamWindow } = this.#owner;
     const bytes = streamWindow - this.#receiveWindow;
-    if (this.#isPaused || this.hasRequest || this.isOver || bytes < streamWindow / 2) return;
+    if (this.#isPaused || this.isRequestComplete || this.isClosed || bytes < streamWindow / 2) return;
     this.#receiveWindow = streamWindow;
-    this.#port.output.frames.windowUpdate(this.id, bytes);
+    this.#owner.output.frames.windowUpdate(this.id, bytes);
   }
 
-  /** Sends what the windows allow; returns how far it came. */
+  /** Sends as much as the windows allow, and returns the number of bytes. */
   #send(bytes: Buffer): number {
     for (let at = 0; ; ) {
       const end = this.#sendFrame(bytes, at);
@@ -237,36 +246,36 @@ export class Http2Stream implements WaitingStream {
 
   #sendFrame(bytes: Buffer, from: number): number {
     const to = Math.min(bytes.length, from + this.#sendWindow);
-    const end = this.#port.output.data(this.id, bytes, from, to);
+    const end = this.#owner.output.data(this.id, bytes, from, to);
     this.#sendWindow -= end - from;
     return end;
   }
 
-  #wait(bytes: number): void {
+  #addUnsent(bytes: number): void {
     this.unsentBytes += bytes;
-    this.#port.output.unsentBytes += bytes;
-    this.hold(bytes);
+    this.#owner.output.unsentBytes += bytes;
+    this.trackMemory(bytes);
   }
 
   #finish(trailers: Buffer): void {
-    this.#port.output.headers(this.id, trailers, true);
+    this.#owner.output.headers(this.id, trailers, true);
     this.#end();
   }
 
   /** The response is complete. The client needn't send the rest of its request. */
   #end(): void {
-    if (!this.hasRequest) this.#port.output.frames.reset(this.id, CODE.none);
-    this.#close(!this.hasRequest);
+    if (!this.isRequestComplete) this.#owner.output.frames.reset(this.id, CODE.none);
+    this.#close(!this.isRequestComplete);
   }
 
   #close(isEarly: boolean): void {
-    this.keep(0);
-    this.hold(-this.#heldBytes);
-    this.#port.output.unsentBytes -= this.unsentBytes;
+    this.setRetainedBytes(0);
+    this.trackMemory(-this.#memoryBytes);
+    this.#owner.output.unsentBytes -= this.unsentBytes;
     this.unsentBytes = 0;
-    this.isOver = true;
-    this.#port.output.forget(this);
+    this.isClosed = true;
+    this.#owner.output.remove(this);
     this.#queue.length = 0;
-    this.#port.ended(this, isEarly);
+    this.#owner.onStreamClosed(this, isEarly);
   }
 }

@@ -31,30 +31,30 @@ const HTTP_STATUS_BEFORE_3_6: Readonly<Record<Status, number>> = {
 };
 
 /**
- * The gateway's errors. The bodies have the fields of all versions of etcd, because clients of 3.4 look for `error` and
- * `grpc_code`. What can't be both depends on the version that this member reports.
+ * Formats the gateway's errors. The bodies have the fields of all versions of etcd, because clients of 3.4 look for
+ * `error` and `grpc_code`. Where versions conflict, the one that this member reports decides.
  */
 export class GatewayErrors {
-  readonly #isOld: boolean;
+  readonly #isBefore36: boolean;
   readonly notFound: Reply;
   readonly notAllowed: Reply;
 
   constructor(versions: ApiVersions) {
-    this.#isOld = versions.storage === undefined;
-    this.notFound = this.#isOld
+    this.#isBefore36 = versions.storage === undefined;
+    this.notFound = this.#isBefore36
       ? text(404, 'Not Found\n')
       : json(404, { code: Status.NOT_FOUND, message: 'Not Found' });
-    this.notAllowed = this.#isOld
+    this.notAllowed = this.#isBefore36
       ? text(405, 'Method Not Allowed\n')
       : json(501, { code: Status.UNIMPLEMENTED, message: 'Method Not Allowed' });
   }
 
   status({ code }: GrpcStatus): number {
-    return (this.#isOld ? HTTP_STATUS_BEFORE_3_6 : HTTP_STATUS)[code];
+    return (this.#isBefore36 ? HTTP_STATUS_BEFORE_3_6 : HTTP_STATUS)[code];
   }
 
   /** The response to a call that failed. */
-  answer(error: GrpcStatus): Reply {
+  reply(error: GrpcStatus): Reply {
     const { code, details } = error;
     return {
       status: this.status(error),
@@ -63,12 +63,12 @@ export class GatewayErrors {
     };
   }
 
-  /** The end of a stream that failed. */
-  ofStream(error: GrpcStatus): string {
+  /** The last JSON value of a stream that failed. */
+  streamTrailer(error: GrpcStatus): string {
     const http_code = this.status(error);
     const { code, details } = error;
     const http_status = STATUS_CODES[http_code];
     const fields = { grpc_code: code, http_code, message: details, http_status };
-    return goJson({ error: this.#isOld ? fields : { ...fields, code } });
+    return goJson({ error: this.#isBefore36 ? fields : { ...fields, code } });
   }
 }

@@ -12,10 +12,10 @@ export class JsonNumber {
   }
 }
 
-/** Limits the stack. */
+/** Bounds the recursion. */
 const MAX_DEPTH = 1_000;
-/** Characters in which a syntax error is looked for. */
-const FAULT_WINDOW = 4_096;
+/** How many characters are searched for a syntax error. */
+const ERROR_WINDOW = 4_096;
 const BACKSLASH = 0x5c;
 /** A short string without escapes: most keys and names. */
 const SIMPLE = /"[ !#-[\]-\uffff]{0,200}"/y;
@@ -28,7 +28,7 @@ export class JsonReader {
   readonly #maxValues: number;
   #values = 0;
 
-  /** Refuses a text with more than `maxValues`, which limits the time that it takes. */
+  /** A text with more than `maxValues` values is rejected, which bounds the time for parsing. */
   constructor(text: string, maxValues = Number.POSITIVE_INFINITY) {
     this.#text = text;
     this.#maxValues = maxValues;
@@ -41,8 +41,8 @@ export class JsonReader {
 
   #value(depth: number): Json {
     if (++this.#values > this.#maxValues)
-      throw invalid(`the request has more than ${this.#maxValues} JSON values`);
-    if (depth > MAX_DEPTH) throw invalid('exceeded max depth');
+      throw invalidJson(`the request has more than ${this.#maxValues} JSON values`);
+    if (depth > MAX_DEPTH) throw invalidJson('exceeded max depth');
     const char = this.#peek();
     if (char === '{') return this.#object(depth);
     if (char === '[') return this.#array(depth);
@@ -54,12 +54,12 @@ export class JsonReader {
     this.#at++;
     if (this.#skip('}')) return fields;
     do {
-      if (this.#peek() !== '"') this.#refuse('{"":0,');
+      if (this.#peek() !== '"') this.#throwSyntaxError('{"":0,');
       const name = this.#string();
-      if (!this.#skip(':')) this.#refuse('{""');
+      if (!this.#skip(':')) this.#throwSyntaxError('{""');
       fields.set(name, this.#value(depth + 1));
     } while (this.#skip(','));
-    if (!this.#skip('}')) this.#refuse('{"":0');
+    if (!this.#skip('}')) this.#throwSyntaxError('{"":0');
     return fields;
   }
 
@@ -69,7 +69,7 @@ export class JsonReader {
     if (this.#skip(']')) return items;
     do items.push(this.#value(depth + 1));
     while (this.#skip(','));
-    if (!this.#skip(']')) this.#refuse('[0');
+    if (!this.#skip(']')) this.#throwSyntaxError('[0');
     return items;
   }
 
@@ -88,7 +88,7 @@ export class JsonReader {
       this.#at = end + 1;
       return value;
     } catch {
-      return this.#refuse('');
+      return this.#throwSyntaxError('');
     }
   }
 
@@ -101,10 +101,10 @@ export class JsonReader {
 
   #scalar(): Json {
     SCALAR.lastIndex = this.#at;
-    const [text] = SCALAR.exec(this.#text) ?? this.#refuse('');
+    const [text] = SCALAR.exec(this.#text) ?? this.#throwSyntaxError('');
     const after = this.#text[this.#at + text.length];
     // The rest of a number that is incomplete, such as `1.` or `1e`.
-    if (after === '.' || after === 'e' || after === 'E') this.#refuse('');
+    if (after === '.' || after === 'e' || after === 'E') this.#throwSyntaxError('');
     this.#at += text.length;
     if (text === 'null') return null;
     return text === 'true' || text === 'false' ? text === 'true' : new JsonNumber(text);
@@ -125,15 +125,15 @@ export class JsonReader {
     return true;
   }
 
-  /** `before` is the shortest text after which the same error occurs. */
-  #refuse(before: string): never {
-    const rest = this.#text.slice(this.#at, this.#at + FAULT_WINDOW);
-    const { message: sentence, at } = findJsonSyntaxError(before + rest);
-    if (at !== undefined) throw invalid(sentence);
-    throw invalid(rest.length < FAULT_WINDOW ? 'unexpected EOF' : 'invalid string or numeric literal');
+  /** `prefix` is the shortest text that puts a parser into the current state, so that it reports the same error. */
+  #throwSyntaxError(prefix: string): never {
+    const rest = this.#text.slice(this.#at, this.#at + ERROR_WINDOW);
+    const { message: sentence, at } = findJsonSyntaxError(prefix + rest);
+    if (at !== undefined) throw invalidJson(sentence);
+    throw invalidJson(rest.length < ERROR_WINDOW ? 'unexpected EOF' : 'invalid string or numeric literal');
   }
 }
 
-export function invalid(message: string): ConfetdError {
+export function invalidJson(message: string): ConfetdError {
   return new ConfetdError('invalid_argument', message);
 }

@@ -4,7 +4,7 @@ import type { Caller } from '../../store/auth/index.js';
 import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.js';
 import type { Batcher } from '../http/batcher.js';
-import { begin, received } from '../http/response.js';
+import { drained, writeHead } from '../http/response.js';
 import type { GatewayErrors } from './errors.js';
 
 export interface JsonStreamOptions {
@@ -12,20 +12,20 @@ export interface JsonStreamOptions {
   readonly open: OpenStream<unknown, unknown>;
   /** The messages of the client. */
   readonly requests: readonly unknown[];
-  /** Whether the call continues after the last one. */
+  /** Whether the call stays open after the last request, instead of being half-closed. */
   readonly staysOpen: boolean;
   readonly encode: (response: unknown) => Buffer;
-  /** Formats an encoded message as JSON, in pieces. */
+  /** Formats an encoded message as chunks of JSON. */
   readonly format: (message: Buffer) => Iterable<string>;
   readonly response: ServerResponse;
-  readonly turns: Batcher;
+  readonly batcher: Batcher;
   readonly errors: GatewayErrors;
   readonly log: Log;
-  /** Called once, when the response has been sent or the client has left. */
-  readonly ended: (code: Status) => void;
+  /** Called once, when the response has been sent or the client has disconnected. */
+  readonly onEnd: (code: Status) => void;
 }
 
-/** Unsent responses above which no more requests are passed on. */
+/** Size of unsent responses above which no more requests are passed to the handler. */
 const MAX_UNSENT_BYTES = 64 * 1024;
 
 /**
@@ -50,13 +50,13 @@ export class JsonStream implements StreamCall<unknown> {
     this.#handler = options.open(this);
   }
 
-  /** Passes on the client's requests. */
+  /** Starts passing the client's requests to the handler. */
   start(): void {
     this.#read();
   }
 
-  /** A connection has only one call. */
-  mustWait(): boolean {
+  /** An HTTP/1 connection has only one call, so `unsentBytes` covers everything. */
+  isBackpressured(): boolean {
     return false;
   }
 
@@ -89,20 +89,20 @@ export class JsonStream implements StreamCall<unknown> {
     try {
       while (!this.#isPaused && !this.#hasEnded && this.unsentBytes <= MAX_UNSENT_BYTES) {
         const at = this.#nextRequest++;
-        if (at < requests.length) this.#handler.request(requests[at]);
+        if (at < requests.length) this.#handler.onMessage(requests[at]);
         else {
-          if (at === requests.length && !staysOpen) this.#handler.requestsEnded();
+          if (at === requests.length && !staysOpen) this.#handler.onHalfClose();
           return;
         }
       }
     } catch (error) {
       this.end(toGrpcStatus(error, log));
-      void this.#handler.left();
+      void this.#handler.onCancel();
     }
   }
 
   #schedule(): void {
-    this.#options.turns.add({ flush: () => void this.#sendNext() });
+    this.#options.batcher.add({ flush: () => void this.#sendNext() });
   }
 
   async #sendNext(): Promise<void> {
@@ -119,41 +119,41 @@ export class JsonStream implements StreamCall<unknown> {
     if (this.#queue.length > 0) this.#schedule();
     else if (this.#hasEnded) this.#finish();
     if (this.#hasEnded) return;
-    this.#handler.sent?.();
+    this.#handler.onReady?.();
     this.#read();
   }
 
   async #write(message: Buffer): Promise<void> {
     const { response, format } = this.#options;
-    this.#begin();
+    this.#writeHead();
     let text = '{"result":';
-    for (const piece of format(message)) {
-      if (!response.write(text)) await received(response);
+    for (const chunk of format(message)) {
+      if (!response.write(text)) await drained(response);
       if (response.destroyed) return;
-      text = piece;
+      text = chunk;
     }
-    if (!response.write(`${text}}\n`)) await received(response);
+    if (!response.write(`${text}}\n`)) await drained(response);
   }
 
   #finish(): void {
     const { response, errors } = this.#options;
-    this.#begin();
-    response.end(this.#failure === undefined ? '' : errors.ofStream(this.#failure));
+    this.#writeHead();
+    response.end(this.#failure === undefined ? '' : errors.streamTrailer(this.#failure));
   }
 
-  #begin(): void {
+  #writeHead(): void {
     const { response, errors } = this.#options;
     if (response.headersSent || response.destroyed) return;
     const status = this.#failure === undefined ? 200 : errors.status(this.#failure);
-    begin(response, { status, contentType: 'application/json' });
+    writeHead(response, { status, contentType: 'application/json' });
   }
 
   #close(): void {
-    const { response, ended } = this.#options;
-    const hasLeft = !response.writableFinished;
-    ended(hasLeft ? Status.CANCELLED : (this.#failure?.code ?? Status.OK));
+    const { response, onEnd } = this.#options;
+    const isCancelled = !response.writableFinished;
+    onEnd(isCancelled ? Status.CANCELLED : (this.#failure?.code ?? Status.OK));
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    void this.#handler.left();
+    void this.#handler.onCancel();
   }
 }

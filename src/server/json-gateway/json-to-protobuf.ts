@@ -1,7 +1,7 @@
 import { findJsonSyntaxError, goQuote, jsonKind } from '../../lib/text/index.js';
 import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
 import { BinaryWriter, WireType } from '../../proto/index.js';
-import { invalid, type Json, JsonNumber } from './json-reader.js';
+import { invalidJson, type Json, JsonNumber } from './json-reader.js';
 
 /** Types whose values are numbers in JSON, or strings with a number, with the range of the integers. */
 const INTEGERS = {
@@ -17,7 +17,7 @@ const MAX_DIGITS = 20;
  * Converts a message from JSON to its encoded form. Like etcd, ignores unknown fields, and accepts `range_end` and
  * `rangeEnd`, numbers as strings, and both alphabets of base64. Fails with invalid_argument and Go's messages.
  */
-export function encodeJson(messageType: string, json: Json): Buffer {
+export function jsonToProtobuf(messageType: string, json: Json): Buffer {
   const writer = new BinaryWriter();
   writeFields(writer, messageType, json);
   return writer.finish();
@@ -25,30 +25,32 @@ export function encodeJson(messageType: string, json: Json): Buffer {
 
 function writeFields(writer: BinaryWriter, messageType: string, json: Json): void {
   if (json === null) return;
-  if (!(json instanceof Map)) throw mismatch(json, 'map[string]json.RawMessage');
+  if (!(json instanceof Map)) throw typeMismatch(json, 'map[string]json.RawMessage');
   const oneofs = new Set<string>();
   for (const field of MESSAGES[messageType] ?? []) {
     const value: Json = json.get(field.jsonName ?? field.name) ?? json.get(field.name) ?? null;
     if (value === null) continue;
     if (field.oneof !== undefined) {
-      // etcd 3.4 would carry out one of them at random; 3.6 refuses the request.
+      // etcd 3.4 would execute one of them at random; 3.6 rejects the request.
       if (oneofs.has(field.oneof))
-        throw invalid(`error parsing "${field.name}", oneof ${messageType}.${field.oneof} is already set`);
+        throw invalidJson(
+          `error parsing "${field.name}", oneof ${messageType}.${field.oneof} is already set`,
+        );
       oneofs.add(field.oneof);
     }
     if (field.repeated !== true) {
       writeValue(writer, field, value);
     } else {
-      if (!Array.isArray(value)) throw mismatch(value, '[]json.RawMessage');
+      if (!Array.isArray(value)) throw typeMismatch(value, '[]json.RawMessage');
       for (const item of value as readonly Json[]) {
-        if (item === null) throw invalid(`unexpected null in "${field.name}"`);
+        if (item === null) throw invalidJson(`unexpected null in "${field.name}"`);
         writeValue(writer, field, item);
       }
     }
   }
 }
 
-/** Also writes a default value: in a oneof, it says which field is set. */
+/** Default values are written too, because in a oneof they select the field. */
 function writeValue(writer: BinaryWriter, field: FieldDescriptor, value: NonNullable<Json>): void {
   const { number, type, typeName = '' } = field;
   switch (type) {
@@ -57,73 +59,73 @@ function writeValue(writer: BinaryWriter, field: FieldDescriptor, value: NonNull
       writer.join();
       break;
     case 'bytes':
-      if (typeof value !== 'string') throw mismatch(value, '[]uint8');
+      if (typeof value !== 'string') throw typeMismatch(value, '[]uint8');
       writer.tag(number, WireType.LengthDelimited).bytes(fromBase64(value));
       break;
     case 'string':
-      if (typeof value !== 'string') throw mismatch(value, 'string');
+      if (typeof value !== 'string') throw typeMismatch(value, 'string');
       writer.tag(number, WireType.LengthDelimited).string(value);
       break;
     case 'bool':
-      if (typeof value !== 'boolean') throw mismatch(value, 'bool');
+      if (typeof value !== 'boolean') throw typeMismatch(value, 'bool');
       writer.tag(number, WireType.Varint).bool(value);
       break;
     case 'enum':
       writer.tag(number, WireType.Varint).int32(enumNumber(value, typeName));
       break;
     case 'double':
-      if (!(value instanceof JsonNumber)) throw mismatch(value, 'float64');
+      if (!(value instanceof JsonNumber)) throw typeMismatch(value, 'float64');
       writer.tag(number, WireType.Bit64).double(Number(value.text));
       break;
     case 'int32':
     case 'uint32':
-      writer.tag(number, WireType.Varint)[type](Number(integer(value, type, type)));
+      writer.tag(number, WireType.Varint)[type](Number(parseInteger(value, type, type)));
       break;
     case 'int64':
     case 'uint64':
-      writer.tag(number, WireType.Varint)[type](integer(value, type, type));
+      writer.tag(number, WireType.Varint)[type](parseInteger(value, type, type));
   }
 }
 
 function enumNumber(value: NonNullable<Json>, typeName: string): number {
   const goName = typeName.replace(/(?<=\..*)\./g, '_');
-  if (typeof value !== 'string') return Number(integer(value, 'int32', goName));
+  if (typeof value !== 'string') return Number(parseInteger(value, 'int32', goName));
   const numbers = ENUMS[typeName] ?? {};
   const number = Object.hasOwn(numbers, value) ? numbers[value] : undefined;
-  if (number === undefined) throw invalid(`unknown value ${goQuote(value)} for enum ${goName}`);
+  if (number === undefined) throw invalidJson(`unknown value ${goQuote(value)} for enum ${goName}`);
   return number;
 }
 
-/** An integer, also in a string. */
-function integer(value: NonNullable<Json>, type: keyof typeof INTEGERS, goType: string): bigint {
+/** Accepts a JSON number, or a string that contains one. */
+function parseInteger(value: NonNullable<Json>, type: keyof typeof INTEGERS, goType: string): bigint {
   const text =
     typeof value === 'string' ? value.trim() : value instanceof JsonNumber ? value.text : undefined;
-  if (text === undefined) throw mismatch(value, goType);
+  if (text === undefined) throw typeMismatch(value, goType);
   if (text === 'null') return 0n;
   if (INTEGER.test(text) && text.length <= MAX_DIGITS) {
     const number = BigInt(text);
     if (number >= INTEGERS[type].min && number <= INTEGERS[type].max) return number;
   }
   if (text === '' || Number.isNaN(Number(text)) || /^0\w/.test(text))
-    throw invalid(findJsonSyntaxError(text.slice(0, 100)).message);
-  throw invalid(`json: cannot unmarshal number ${text.slice(0, 100)} into Go value of type ${goType}`);
+    throw invalidJson(findJsonSyntaxError(text.slice(0, 100)).message);
+  throw invalidJson(`json: cannot unmarshal number ${text.slice(0, 100)} into Go value of type ${goType}`);
 }
 
-/** Both alphabets, with or without padding. */
+/** Decodes standard or URL-safe base64, with or without padding. */
 function fromBase64(text: string): Buffer {
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
   const bytes = Buffer.from(text, 'base64');
   // Node ignores invalid characters, so the result is too short if there were any.
-  const isWhole = padding > 0 ? text.length % 4 === 0 : text.length % 4 !== 1;
-  if (isWhole && bytes.length === Math.floor(((text.length - padding) * 3) / 4)) return bytes;
+  const isComplete = padding > 0 ? text.length % 4 === 0 : text.length % 4 !== 1;
+  if (isComplete && bytes.length === Math.floor(((text.length - padding) * 3) / 4)) return bytes;
   if (/[\r\n]/.test(text)) return fromBase64(text.replace(/[\r\n]/g, ''));
-  const wrong = text.search(/[^A-Za-z0-9+/_-]/);
-  throw invalid(
-    `illegal base64 data at input byte ${wrong === -1 ? text.length - (text.length % 4) : wrong}`,
+  const badOffset = text.search(/[^A-Za-z0-9+/_-]/);
+  throw invalidJson(
+    `illegal base64 data at input byte ${badOffset === -1 ? text.length - (text.length % 4) : badOffset}`,
   );
 }
 
-function mismatch(value: Json, goType: string): Error {
+function typeMismatch(value: Json, goType: string): Error {
   const kind = value instanceof JsonNumber ? 'number' : jsonKind(value);
-  return invalid(`json: cannot unmarshal ${kind} into Go value of type ${goType}`);
+  return invalidJson(`json: cannot unmarshal ${kind} into Go value of type ${goType}`);
 }

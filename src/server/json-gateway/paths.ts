@@ -11,7 +11,7 @@ type Paths = {
   };
 };
 
-/** etcd serves both; its own clients use the first one. */
+/** etcd serves both prefixes; its own clients use the first one. */
 export const PREFIXES = ['/v3', '/v3beta'] as const;
 
 /** etcd's paths for JSON. A method added to the method table causes a compile error until it has a path here. */

@@ -2,8 +2,8 @@ import { goJsonString } from '../../lib/text/index.js';
 import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
 import { BinaryReader, WireType } from '../../proto/index.js';
 
-/** Length of the pieces in which a long text is built; characters. */
-const PIECE_LENGTH = 32 * 1024;
+/** The length in characters of the chunks in which a long text is generated. */
+const CHUNK_LENGTH = 32 * 1024;
 
 const FIELDS = new Map(
   Object.entries(MESSAGES).map(([name, fields]) => [
@@ -19,24 +19,25 @@ const ENUM_NAMES = new Map(
 );
 
 /**
- * Converts an encoded message to JSON as etcd 3.4 does: with the names of the .proto file, without default values, with
- * 64-bit integers as strings. Fields must be in groups, as our encoders write them.
+ * Converts an encoded message to chunks of JSON as etcd 3.4 does: with the names of the .proto file, without default
+ * values, and with 64-bit integers as strings. The values of a repeated field must be adjacent, as our encoders write
+ * them.
  */
-export function* jsonPieces(messageType: string, encoded: Uint8Array): Generator<string, void> {
-  yield* pieces(messageType, new BinaryReader(encoded, true), encoded.length);
+export function* protobufToJson(messageType: string, encoded: Uint8Array): Generator<string, void> {
+  yield* messageChunks(messageType, new BinaryReader(encoded, true), encoded.length);
 }
 
 /** The whole text at once, for messages that are known to be small. */
 function jsonText(messageType: string, reader: BinaryReader, end: number): string {
   let text = '';
-  for (const piece of pieces(messageType, reader, end)) text += piece;
+  for (const chunk of messageChunks(messageType, reader, end)) text += chunk;
   return text;
 }
 
-function* pieces(messageType: string, reader: BinaryReader, end: number): Generator<string, void> {
+function* messageChunks(messageType: string, reader: BinaryReader, end: number): Generator<string, void> {
   const fields = FIELDS.get(messageType);
   let text = '{';
-  let open: FieldDescriptor | undefined;
+  let previous: FieldDescriptor | undefined;
   while (reader.pos < end) {
     const tag = reader.uint32();
     const wireType = tag & 7;
@@ -45,20 +46,20 @@ function* pieces(messageType: string, reader: BinaryReader, end: number): Genera
       reader.skip(tag);
       continue;
     }
-    if (field === open) {
+    if (field === previous) {
       text += ',';
     } else {
-      if (open?.repeated === true) text += ']';
-      text += `${open === undefined ? '' : ','}"${field.name}":${field.repeated === true ? '[' : ''}`;
-      open = field;
+      if (previous?.repeated === true) text += ']';
+      text += `${previous === undefined ? '' : ','}"${field.name}":${field.repeated === true ? '[' : ''}`;
+      previous = field;
     }
     if (field.type === 'message') {
       const length = reader.uint32();
       const inner = reader.pos + length;
-      if (length > PIECE_LENGTH) {
+      if (length > CHUNK_LENGTH) {
         yield text;
         text = '';
-        yield* pieces(field.typeName ?? '', reader, inner);
+        yield* messageChunks(field.typeName ?? '', reader, inner);
       } else {
         text += jsonText(field.typeName ?? '', reader, inner);
       }
@@ -70,12 +71,12 @@ function* pieces(messageType: string, reader: BinaryReader, end: number): Genera
     } else {
       text += scalar(field, reader);
     }
-    if (text.length > PIECE_LENGTH) {
+    if (text.length > CHUNK_LENGTH) {
       yield text;
       text = '';
     }
   }
-  yield `${text}${open?.repeated === true ? ']' : ''}}`;
+  yield `${text}${previous?.repeated === true ? ']' : ''}}`;
 }
 
 function scalar({ type, typeName = '' }: FieldDescriptor, reader: BinaryReader): string {

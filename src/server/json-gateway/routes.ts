@@ -14,7 +14,7 @@ import { Status, toGrpcStatus } from '../grpc/status.js';
 import { Batcher } from '../http/batcher.js';
 import { GatewayCaller } from '../http/caller.js';
 import type { Reply } from '../http/response.js';
-import { sendPieces } from '../http/response.js';
+import { sendChunked } from '../http/response.js';
 import type { HttpRequest, Route, Verb } from '../http/router.js';
 import { maxReceiveBytes } from '../methods/limits.js';
 import type { ApiVersions } from '../methods/versions.js';
@@ -22,29 +22,33 @@ import type { CallCounts, MethodCounts } from '../metrics/grpc-calls.js';
 import { GatewayErrors } from './errors.js';
 import { type Json, JsonReader } from './json-reader.js';
 import { JsonStream } from './json-stream.js';
-import { encodeJson } from './json-to-protobuf.js';
+import { jsonToProtobuf } from './json-to-protobuf.js';
 import { PATHS, PREFIXES } from './paths.js';
-import { jsonPieces } from './protobuf-to-json.js';
+import { protobufToJson } from './protobuf-to-json.js';
 
 /** All verbs reach the routes, because etcd's gateway has its own responses to those that it doesn't serve. */
 const VERBS: readonly Verb[] = ['GET', 'PUT', 'POST', 'DELETE'];
-/** Base64 takes a third more than the bytes, and names and spaces take some. */
-const ENCODED_SIZE = 2;
-/** Number of JSON values in a request, besides those of the operations of a transaction. */
+/** How much larger a message may be as JSON: base64 adds a third, and field names and whitespace add more. */
+const JSON_EXPANSION = 2;
+/** The limit for JSON values in a request, besides those in the operations of a transaction. */
 const MAX_VALUES = 10_000;
-/** An operation with all its fields has fewer. A transaction has three lists of them, which may be nested. */
+/**
+ * The allowance for each of max-txn-ops. One operation has far fewer values, but a transaction has three lists, which
+ * may be nested.
+ */
 const VALUES_PER_OP = 50;
-interface Call {
+
+interface GatewayMethod {
   readonly definition: Definition;
   readonly handler: GrpcService['handlers'][string];
   readonly counts: MethodCounts | undefined;
   readonly messages: { readonly request: string; readonly response: string };
 }
 
-/** What all routes share. */
+/** The state that all routes share. */
 interface Gateway {
   readonly context: StreamContext;
-  readonly turns: Batcher;
+  readonly batcher: Batcher;
   readonly errors: GatewayErrors;
 }
 
@@ -56,21 +60,21 @@ export function gatewayRoutes(
   versions: ApiVersions,
 ): Route[] {
   const errors = new GatewayErrors(versions);
-  const gateway: Gateway = { context, turns: new Batcher(context.clock), errors };
+  const gateway: Gateway = { context, batcher: new Batcher(context.clock), errors };
   const routes: Route[] = [];
   for (const service in PATHS) {
     const { definition, handlers } = services[service as keyof typeof PATHS] ?? {};
     if (definition === undefined || handlers === undefined) continue;
     for (const [name, paths] of Object.entries(PATHS[service as keyof typeof PATHS])) {
       const method = definition[name] as Definition;
-      const call: Call = {
+      const call: GatewayMethod = {
         definition: method,
-        handler: handlers[name] as Call['handler'],
+        handler: handlers[name] as GatewayMethod['handler'],
         counts: counts?.of(method),
-        messages: METHODS[method.path] as Call['messages'],
+        messages: METHODS[method.path] as GatewayMethod['messages'],
       };
       for (const prefix of PREFIXES)
-        for (const path of paths) routes.push(routeOf(`${prefix}${path}`, call, gateway));
+        for (const path of paths) routes.push(methodRoute(`${prefix}${path}`, call, gateway));
     }
   }
   for (const prefix of PREFIXES)
@@ -78,85 +82,85 @@ export function gatewayRoutes(
   return routes;
 }
 
-function routeOf(path: string, call: Call, gateway: Gateway): Route {
-  const serve = isStreaming(call.definition) ? stream : unary;
+function methodRoute(path: string, call: GatewayMethod, gateway: Gateway): Route {
+  const serve = isStreaming(call.definition) ? serveStream : serveUnary;
   return {
     path,
     verbs: VERBS,
-    maxBodyBytes: ENCODED_SIZE * maxReceiveBytes(gateway.context.limits),
+    maxBodyBytes: JSON_EXPANSION * maxReceiveBytes(gateway.context.limits),
     serve: async (request) =>
       request.verb === 'POST' ? await serve(request, call, gateway) : gateway.errors.notAllowed,
   };
 }
 
-async function unary(
+async function serveUnary(
   http: HttpRequest,
-  call: Call,
+  call: GatewayMethod,
   { context, errors }: Gateway,
 ): Promise<Reply | undefined> {
   const { definition, handler, messages, counts } = call;
-  let beganMs: number | undefined;
+  let startMs: number | undefined;
   let encoded: Buffer;
   try {
     // Like etcd, ignores what follows the first value.
-    const request = decode(call, readerOf(await http.body(), context).next() ?? null, context);
-    beganMs = counts?.begin();
+    const request = decode(call, jsonReader(await http.body(), context).next() ?? null, context);
+    startMs = counts?.begin();
     const method = handler as UnaryHandler<unknown, unknown>;
     encoded = definition.responseSerialize(await method(request, new GatewayCaller(http)));
   } catch (error) {
     const status = toGrpcStatus(error, context.log);
-    if (beganMs !== undefined) counts?.ended(status.code, beganMs);
-    return errors.answer(status);
+    if (startMs !== undefined) counts?.ended(status.code, startMs);
+    return errors.reply(status);
   }
-  if (beganMs !== undefined) counts?.ended(Status.OK, beganMs);
-  const pieces = jsonPieces(messages.response, encoded);
-  await sendPieces(http.response, { status: 200, contentType: 'application/json' }, pieces, context.clock);
+  if (startMs !== undefined) counts?.ended(Status.OK, startMs);
+  const chunks = protobufToJson(messages.response, encoded);
+  await sendChunked(http.response, { status: 200, contentType: 'application/json' }, chunks, context.clock);
   return;
 }
 
-async function stream(
+async function serveStream(
   http: HttpRequest,
-  call: Call,
-  { context, turns, errors }: Gateway,
+  call: GatewayMethod,
+  { context, batcher, errors }: Gateway,
 ): Promise<Reply | undefined> {
   const { definition, handler, messages, counts } = call;
   const { response } = http;
   const requests: unknown[] = [];
   try {
-    const reader = readerOf(await http.body(), context);
+    const reader = jsonReader(await http.body(), context);
     if (!definition.requestStream) requests.push(decode(call, reader.next() ?? null, context));
     else
       for (let json = reader.next(); json !== undefined; json = reader.next())
         requests.push(decode(call, json, context));
   } catch (error) {
-    return errors.answer(toGrpcStatus(error, context.log));
+    return errors.reply(toGrpcStatus(error, context.log));
   }
-  // Otherwise nothing would end the call.
+  // The 'close' event has already been emitted, so nothing would end the call.
   if (response.destroyed) return;
-  const beganMs = counts?.begin() ?? 0;
+  const startMs = counts?.begin() ?? 0;
   new JsonStream({
     caller: new GatewayCaller(http),
     open: handler as OpenStream<unknown, unknown>,
     requests,
-    // etcd ends a watch only when the client leaves.
+    // etcd ends a watch only when the client disconnects.
     staysOpen: definition.path === WatchService.watch.path,
     encode: definition.responseSerialize,
-    format: (message) => jsonPieces(messages.response, message),
+    format: (message) => protobufToJson(messages.response, message),
     response,
-    turns,
+    batcher,
     errors,
     log: context.log,
-    ended: (code) => counts?.ended(code, beganMs),
+    onEnd: (code) => counts?.ended(code, startMs),
   }).start();
   return;
 }
 
-function readerOf(body: Buffer, { limits }: StreamContext): JsonReader {
+function jsonReader(body: Buffer, { limits }: StreamContext): JsonReader {
   return new JsonReader(body.toString(), MAX_VALUES + VALUES_PER_OP * limits.maxTxnOps);
 }
 
-function decode({ definition, messages }: Call, json: Json, { limits }: StreamContext): unknown {
-  const encoded = encodeJson(messages.request, json);
+function decode({ definition, messages }: GatewayMethod, json: Json, { limits }: StreamContext): unknown {
+  const encoded = jsonToProtobuf(messages.request, json);
   const max = maxReceiveBytes(limits);
   if (encoded.length <= max) return definition.requestDeserialize(encoded);
   throw tooLarge(encoded.length, max);

@@ -4,27 +4,30 @@ import { alternativeNames } from '../../lib/node/index.js';
 import { revokedSerial } from './revocation.js';
 import type { AllowedNames, ListenerTls } from './tls-files.js';
 
-/** Why a certificate that the trusted CA has signed isn't accepted; undefined if it is. `whose`: such as "the client's". */
+/**
+ * Checks a certificate that the trusted CA has signed against the revocation list and the allowed names. Returns why it
+ * is rejected, or undefined. `owner` begins the message, as in "the client's".
+ */
 export function certificateRejection(
   certificate: X509Certificate | undefined,
   { revoked, allowed }: Pick<ListenerTls, 'revoked' | 'allowed'>,
-  whose: string,
+  owner: string,
 ): string | undefined {
   const { commonNames, hosts } = allowed ?? { commonNames: [], hosts: [] };
   const isRestricted = commonNames.length + hosts.length > 0;
   if (certificate === undefined)
-    return isRestricted || revoked !== undefined ? `${whose} certificate is not known` : undefined;
+    return isRestricted || revoked !== undefined ? `${owner} certificate is not known` : undefined;
   const serial = revoked && revokedSerial(certificate, revoked);
-  if (serial !== undefined) return `${whose} certificate ${serial} is revoked`;
+  if (serial !== undefined) return `${owner} certificate ${serial} is revoked`;
   if (!isRestricted || isAllowed(certificate, { commonNames, hosts })) return undefined;
   const expected = [...commonNames.map((name) => `CN ${name}`), ...hosts].join(' or ');
   const names = [certificate.subject, alternativeNames(certificate)].filter((text) => text !== undefined);
-  return `${whose} certificate is for ${names.join(', ').replaceAll('\n', ', ')}, but only ${expected} is allowed`;
+  return `${owner} certificate is for ${names.join(', ').replaceAll('\n', ', ')}, but only ${expected} is allowed`;
 }
 
 function isAllowed(certificate: X509Certificate, { commonNames, hosts }: AllowedNames): boolean {
   return (
-    commonNames.includes(commonNameOf(certificate)) ||
+    commonNames.includes(commonName(certificate)) ||
     hosts.some(
       (host) =>
         (isIP(host) === 0 ? certificate.checkHost(host, { subject: 'never' }) : certificate.checkIP(host)) !==
@@ -33,7 +36,7 @@ function isAllowed(certificate: X509Certificate, { commonNames, hosts }: Allowed
   );
 }
 
-function commonNameOf(certificate: X509Certificate): string {
+function commonName(certificate: X509Certificate): string {
   // Node.js reports no subject if it is malformed.
   return String(certificate.toLegacyObject().subject?.CN ?? '');
 }

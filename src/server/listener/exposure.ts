@@ -35,7 +35,7 @@ export interface ExposureOptions {
 /** The ports of this daemon that other machines can reach, and whether they are protected. */
 export class Exposure {
   readonly #options: ExposureOptions;
-  readonly #ports: Port[] = [];
+  readonly #deps: Port[] = [];
 
   constructor(options: ExposureOptions) {
     this.#options = options;
@@ -44,7 +44,7 @@ export class Exposure {
   /** `url` is the one that was asked for. */
   add(service: Service, url: string, bound: { host: string; port: number }): void {
     if (isLoopback(bound.host)) return;
-    this.#ports.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
+    this.#deps.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
   }
 
   /** What the operator should change; nothing under --insecure-listen. */
@@ -52,7 +52,7 @@ export class Exposure {
     if (this.#options.insecureListen) return [];
     const services = Object.keys(RISKS) as Service[];
     return services.flatMap((service) => {
-      const ports = this.#ports.filter((port) => port.service === service);
+      const ports = this.#deps.filter((port) => port.service === service);
       const open = ports.filter((port) => !this.#authenticates(port));
       const readable = ports.filter((port) => this.#authenticates(port) && !port.encrypted);
       const remedy = `run \`confetctl certs init\` for TLS with certificates${service === 'peers' ? '' : LOCAL}; ${PROTECTED}`;

@@ -2,15 +2,15 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { Socket } from 'node:net';
 import type { Clock } from '../../lib/io/index.js';
 
-/** Number of waiting requests per connection, above which it is closed. */
-const MAX_WAITING = 10_000;
+/** A connection with more queued requests than this is closed. */
+const MAX_PIPELINED = 10_000;
 
 /**
- * Serves a pipelined request only when the previous one on its connection has been answered, as Go does. Node would serve
- * it at once, but report the end of the connection only to the response whose turn it is, so the others would never end.
+ * Serves a pipelined request only after the previous response on its connection is complete, as Go does. Node.js would
+ * serve it immediately, but report a closed connection only to the current response, so the later ones would never end.
  * While `isClosing` returns true, the connection is closed instead.
  */
-export function inTurn(serve: RequestListener, isClosing: () => boolean): RequestListener {
+export function serializePipelined(serve: RequestListener, isClosing: () => boolean): RequestListener {
   const waiting = new WeakMap<Socket, number>();
   return (request, response) => {
     if (response.socket !== null) {
@@ -18,7 +18,7 @@ export function inTurn(serve: RequestListener, isClosing: () => boolean): Reques
       return;
     }
     const count = (waiting.get(request.socket) ?? 0) + 1;
-    if (count > MAX_WAITING) {
+    if (count > MAX_PIPELINED) {
       request.socket.destroy();
       return;
     }

@@ -7,7 +7,7 @@ export interface ListenAddress {
   readonly tls: boolean;
 }
 
-/** An address to listen on, and the flag that names it. */
+/** An address to listen on, and the flag that configures it. */
 export interface ConfiguredAddress {
   readonly flag: string;
   readonly host: string;
@@ -17,7 +17,10 @@ export interface ConfiguredAddress {
 /** The default for a URL without a port: etcd's client port. */
 const CLIENT_PORT = 2379;
 
-/** Parses an entry of listen-client-urls; `usage` errors explain what is wrong with it. */
+/**
+ * Parses an entry of --listen-client-urls.
+ * @throws `usage` if it isn't an http:// or https:// URL with only a host and a port.
+ */
 export function parseListenUrl(text: string): ListenAddress {
   const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(text);
   const [, scheme, hostname, portText] = match ?? [];
@@ -42,7 +45,10 @@ export function hostPort({ host, port }: { host: string; port: number }): string
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The meaning of an error code of `listen` that may pass once the network is configured; undefined for other codes. */
+/**
+ * Explains an error code of `listen` that may go away once the network is configured. Returns undefined for other
+ * codes.
+ */
 export function unavailableAddressReason(code: string | undefined): string | undefined {
   if (code === 'EADDRNOTAVAIL') return 'no network interface has this address';
   return code === 'ENOTFOUND' || code === 'EAI_AGAIN' ? 'this host name does not resolve' : undefined;

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { inTurn, lingerIfIncomplete } from './http1.js';
+import { lingerIfIncomplete, serializePipelined } from './http1.js';
 import {
   hostPort,
   isLocalhostUrl,
@@ -17,7 +17,7 @@ import { sniff } from './sniff.js';
 import type { ListenerTls } from './tls-files.js';
 import { HandshakeErrorLog, manageCertificates, tlsServerOptions } from './tls-server.js';
 
-/** Limits on time and data for clients. Times in milliseconds. */
+/** Timeouts and size limits for clients. */
 export interface ListenerLimits {
   /** Time until a connection's first bytes reveal its protocol. */
   readonly firstBytesMs: number;
@@ -49,20 +49,20 @@ const KEEP_ALIVE_MS = 30_000;
 
 /** Serves the HTTP/2 connections, from their first byte on. */
 export interface Http2Service {
-  take(socket: Duplex): void;
+  accept(socket: Duplex): void;
   /** Ends streams, and resolves when active calls have finished and their connections are closed. */
   drain(): Promise<void>;
 }
 
-/** Takes over a connection after a request to upgrade it to another protocol. Returns false if it declines. */
+/** Takes over a connection whose request has an Upgrade header. Returns false if it declines. */
 export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
-export interface ListenerPorts {
+export interface ListenerDeps {
   readonly grpc: Http2Service;
   readonly http: RequestListener;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
-  /** Nothing of a new connection is served until this resolves; with false, it is closed. Must not reject. */
+  /** A new connection isn't served until this resolves, and is closed if the result is false. Must not reject. */
   readonly admit?: ((socket: Socket) => Promise<boolean>) | undefined;
   readonly clock: Clock;
   readonly log: Log;
@@ -76,24 +76,24 @@ export interface ListenerPorts {
  * uses.
  */
 export class Listener {
-  readonly #ports: ListenerPorts;
+  readonly #deps: ListenerDeps;
   readonly #limits: ListenerLimits;
   readonly #http: RequestListener;
-  readonly #refusals: HandshakeErrorLog;
-  /** What was exchanged over HTTP/2, which is gRPC. */
-  readonly grpcBytes = new SocketBytes();
+  readonly #handshakeErrors: HandshakeErrorLog;
+  /** The traffic over HTTP/2, all of which is gRPC. */
+  readonly grpcBytes = new SocketByteCounter();
   readonly #servers: (http.Server | https.Server)[] = [];
   readonly #addresses: ListenAddress[] = [];
   readonly #sockets = new Set<Socket>();
-  /** Connections that haven't sent enough to tell their protocol. */
-  readonly #undecided = new Set<Socket>();
+  /** Connections whose protocol hasn't been detected yet. */
+  readonly #sniffing = new Set<Socket>();
   #closing: Promise<void> | undefined;
 
-  constructor(ports: ListenerPorts) {
-    this.#ports = ports;
-    this.#limits = { ...DEFAULT_LISTENER_LIMITS, ...ports.limits };
-    this.#http = inTurn(ports.http, () => this.#closing !== undefined);
-    this.#refusals = new HandshakeErrorLog(ports.clock, ports.log);
+  constructor(deps: ListenerDeps) {
+    this.#deps = deps;
+    this.#limits = { ...DEFAULT_LISTENER_LIMITS, ...deps.limits };
+    this.#http = serializePipelined(deps.http, () => this.#closing !== undefined);
+    this.#handshakeErrors = new HandshakeErrorLog(deps.clock, deps.log);
   }
 
   /** Number of open connections. */
@@ -102,37 +102,39 @@ export class Listener {
   }
 
   /**
-   * Listens on one URL and returns the bound address; port 0 selects a free one. Fails with `usage` for a bad URL, with
-   * `unavailable` if this host lacks the address, or with `port_in_use`, whose message names host and port and ends
-   * with `instead`, the command line to try.
+   * Listens on one URL and returns the bound address; port 0 selects a free one. `localhost` also binds ::1 if the host
+   * has it, because many clients try that first, and any account could listen there.
    *
-   * `localhost` stands for ::1 too, if the host has it. Many clients try that first, and any account could listen there.
+   * @throws `usage` for a bad URL, `unavailable` if this host lacks the address, or `port_in_use`, whose message ends
+   * with `suggestion`, a command line to try.
    */
-  async listen(url: string, instead: string): Promise<{ host: string; port: number }> {
+  async listen(url: string, suggestion: string): Promise<{ host: string; port: number }> {
     const address = parseListenUrl(url);
-    if (address.tls && this.#ports.tls === undefined) {
+    if (address.tls && this.#deps.tls === undefined) {
       throw new ConfetdError(
         'usage',
         `${url}: TLS needs a certificate and its key: --cert-file and --key-file, for peer URLs --peer-cert-file and --peer-key-file`,
       );
     }
-    const bound = await this.#listen(address, instead);
+    const bound = await this.#listen(address, suggestion);
     if (isLocalhostUrl(url)) {
-      await this.#listen({ ...address, host: '::1', port: bound.port }, instead).catch((error: unknown) => {
-        if (codeOf(error) === 'port_in_use') throw error;
-      });
+      await this.#listen({ ...address, host: '::1', port: bound.port }, suggestion).catch(
+        (error: unknown) => {
+          if (codeOf(error) === 'port_in_use') throw error;
+        },
+      );
     }
     return bound;
   }
 
-  async #listen(address: ListenAddress, instead: string): Promise<{ host: string; port: number }> {
+  async #listen(address: ListenAddress, suggestion: string): Promise<{ host: string; port: number }> {
     const { host, port } = address;
     // The URLs may name both localhost and ::1.
-    if (host === '::1' && this.#addresses.some((one) => isDeepStrictEqual(one, address)))
+    if (host === '::1' && this.#addresses.some((other) => isDeepStrictEqual(other, address)))
       return { host, port };
-    const { tls } = this.#ports;
+    const { tls } = this.#deps;
     const server = address.tls && tls !== undefined ? await this.#createTlsServer(tls) : this.#createServer();
-    await bind(server, address, instead);
+    await bind(server, address, suggestion);
     this.#servers.push(server);
     const bound = server.address() as AddressInfo;
     this.#addresses.push({ ...address, port: bound.port });
@@ -149,17 +151,17 @@ export class Listener {
   }
 
   async #close(): Promise<void> {
-    const { clock, log } = this.#ports;
+    const { clock, log } = this.#deps;
     const closed = this.#servers.map(
       (server) => new Promise<void>((resolve) => server.close(() => resolve())),
     );
     // Clients open connections in reserve; no call is active on them.
-    for (const socket of this.#undecided) socket.destroy();
+    for (const socket of this.#sniffing) socket.destroy();
     const timer = clock.schedule(this.#limits.graceMs, () => {
       log.warn({ connections: this.#sockets.size }, 'closing connections that did not end in time');
       for (const socket of this.#sockets) socket.destroy();
     });
-    await Promise.all([...closed, this.#ports.grpc.drain()]);
+    await Promise.all([...closed, this.#deps.grpc.drain()]);
     timer.cancel();
     // Connections whose protocol is still unknown, and idle ones that neither server tracks.
     for (const socket of this.#sockets) socket.destroy();
@@ -171,8 +173,8 @@ export class Listener {
    */
   #createServer(): http.Server {
     const server = http.createServer(this.#httpOptions(), this.#http);
-    this.#own(server, 'connection');
-    server.on('connection', (socket: Socket) => this.#count(socket));
+    this.#interceptConnections(server, 'connection');
+    server.on('connection', (socket: Socket) => this.#track(socket));
     return server;
   }
 
@@ -180,9 +182,9 @@ export class Listener {
     const tls = await latest();
     const options = { ...this.#httpOptions(), ...tlsServerOptions(tls, this.#limits.firstBytesMs) };
     const server = https.createServer(options, this.#http);
-    this.#own(server, 'secureConnection');
-    manageCertificates(server, tls, latest, this.#refusals);
-    server.prependListener('connection', (socket: Socket) => this.#count(socket));
+    this.#interceptConnections(server, 'secureConnection');
+    manageCertificates(server, tls, latest, this.#handshakeErrors);
+    server.prependListener('connection', (socket: Socket) => this.#track(socket));
     return server;
   }
 
@@ -195,51 +197,51 @@ export class Listener {
       maxHeaderSize: maxHeaderBytes,
       connectionsCheckingInterval: Math.min(5_000, Math.ceil(headersMs / 2)),
       noDelay: true,
-      // Finds out that a client has vanished while it waits for a response, possibly for days.
+      // Detects a client that has vanished while it waits for a response, possibly for days.
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_MS,
     };
   }
 
   /** Replaces the server's handler for `event`, so that it receives only HTTP/1 connections. */
-  #own(server: http.Server | https.Server, event: 'connection' | 'secureConnection'): void {
+  #interceptConnections(server: http.Server | https.Server, event: 'connection' | 'secureConnection'): void {
     server.maxConnections = this.#limits.maxConnections;
     // Node would silently drop the headers after the thousandth, such as those that a proxy appends. Their size is limited.
     server.maxHeadersCount = 0;
     server.on('request', (request, response) => {
-      lingerIfIncomplete(request, response, this.#ports.clock);
+      lingerIfIncomplete(request, response, this.#deps.clock);
       // During a shutdown, a connection must not stay open for its keep-alive time after its last response.
       response.on('close', () => {
         if (this.#closing !== undefined) setImmediate(() => server.closeIdleConnections());
       });
     });
-    const { upgrade, admit } = this.#ports;
+    const { upgrade, admit } = this.#deps;
     if (upgrade !== undefined) {
       server.on('upgrade', (request, socket: Socket, head) => {
-        if (!upgrade(request, socket, head)) serveAsItIs(server, request, socket);
+        if (!upgrade(request, socket, head)) serveWithoutUpgrade(server, request, socket);
       });
     }
-    const takeHttp1 = server.listeners(event) as ((socket: Socket) => void)[];
+    const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
     server.removeAllListeners(event);
     const serve = (socket: Socket) =>
-      sniff(socket, this.#ports.clock, this.#limits.firstBytesMs, (protocol) => {
-        this.#undecided.delete(socket);
+      sniff(socket, this.#deps.clock, this.#limits.firstBytesMs, (protocol) => {
+        this.#sniffing.delete(socket);
         if (this.#closing !== undefined) {
           socket.destroy();
         } else if (protocol === 'http2') {
           this.grpcBytes.add(socket);
-          this.#ports.grpc.take(socket);
+          this.#deps.grpc.accept(socket);
         } else {
-          for (const take of takeHttp1) take.call(server, socket);
+          for (const listener of http1Listeners) listener.call(server, socket);
         }
       });
     server.on(event, (socket: Socket) => {
       // A connection reset by the peer must never be an uncaught error, whoever owns the socket at that time.
       socket.on('error', (error) => {
-        this.#ports.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
+        this.#deps.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
       });
-      this.#undecided.add(socket);
-      socket.on('close', () => this.#undecided.delete(socket));
+      this.#sniffing.add(socket);
+      socket.on('close', () => this.#sniffing.delete(socket));
       if (admit === undefined) serve(socket);
       else
         void admit(socket).then((isAdmitted) =>
@@ -248,7 +250,7 @@ export class Listener {
     });
   }
 
-  #count(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
   }
@@ -258,7 +260,7 @@ export class Listener {
  * Responds to a request whose upgrade was declined. Java's client, for example, offers HTTP/2 in its first request. Node has
  * stopped reading from the connection, so it is closed after the response.
  */
-function serveAsItIs(server: http.Server, request: IncomingMessage, socket: Socket): void {
+function serveWithoutUpgrade(server: http.Server, request: IncomingMessage, socket: Socket): void {
   const response = new http.ServerResponse(request);
   response.shouldKeepAlive = false;
   response.assignSocket(socket);
@@ -266,12 +268,12 @@ function serveAsItIs(server: http.Server, request: IncomingMessage, socket: Sock
   server.emit('request', request, response);
 }
 
-async function bind(server: http.Server, address: ListenAddress, instead: string): Promise<void> {
+async function bind(server: http.Server, address: ListenAddress, suggestion: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
-    const failed = (error: Error) => reject(explain(error, address, instead));
-    server.once('error', failed);
+    const onError = (error: Error) => reject(listenError(error, address, suggestion));
+    server.once('error', onError);
     server.listen(address.port, address.host, () => {
-      server.off('error', failed);
+      server.off('error', onError);
       resolve();
     });
   });
@@ -279,13 +281,13 @@ async function bind(server: http.Server, address: ListenAddress, instead: string
   server.on('error', () => {});
 }
 
-function explain(error: Error, address: ListenAddress, instead: string): ConfetdError {
+function listenError(error: Error, address: ListenAddress, suggestion: string): ConfetdError {
   const at = hostPort(address);
   const cause = { cause: error };
   const code = systemCode(error);
   if (code === 'EADDRINUSE') {
-    const sentence = `${at} is in use by another process: stop that process, or use another port: ${instead}`;
-    return new ConfetdError('port_in_use', sentence, cause);
+    const message = `${at} is in use by another process: stop that process, or use another port: ${suggestion}`;
+    return new ConfetdError('port_in_use', message, cause);
   }
   if (code === 'EACCES') {
     return new ConfetdError('usage', `no permission to listen on ${at}: use a port above 1023`, cause);
@@ -296,8 +298,8 @@ function explain(error: Error, address: ListenAddress, instead: string): Confetd
   return new ConfetdError('internal', `can't listen on ${at}: ${messageOf(error)}`, cause);
 }
 
-/** The bytes that passed through any number of sockets, of which some may be open. */
-export class SocketBytes {
+/** Sums the traffic of any number of sockets, open or closed. */
+export class SocketByteCounter {
   readonly #open = new Set<Socket>();
   #received = 0;
   #sent = 0;

@@ -1,19 +1,19 @@
-/** With the garbage that such requests leave, and everything else that the daemon needs, it fits a host with 1 GiB. */
+/** Chosen so that the daemon, including the garbage that such requests produce, fits a host with 1 GiB. */
 const MAX_BYTES = 128 * 1024 * 1024;
 
-/** A request of which a part is in memory. */
+/** A request that has been partly received into memory. */
 export interface UnfinishedRequest {
-  /** Must refuse the request and free its memory. The budget has already forgotten it. */
+  /** Must reject the request and free its memory. The budget has already removed it. */
   evict(): void;
 }
 
 /**
- * Limits the memory of a server's unfinished requests, over HTTP/1 and HTTP/2 together. If it is used up, the oldest
- * ones are evicted, so a client that sends slowly or never finishes can't keep it from those that do.
+ * Limits the memory of a server's unfinished requests, over HTTP/1 and HTTP/2 together. When it is exhausted, the
+ * oldest requests are evicted, so a client that sends slowly or never finishes can't starve the others.
  */
 export class RequestBudget {
   readonly #maxBytes: number;
-  /** The oldest first. */
+  /** The size of each request, oldest first. */
   readonly #requests = new Map<UnfinishedRequest, number>();
   #bytes = 0;
 

@@ -12,15 +12,14 @@ const GENERALIZED_TIME = 0x18;
 const BEGIN = '-----BEGIN X509 CRL-----';
 const END = '-----END X509 CRL-----';
 
-/** A list may be long; about a millisecond each. */
-const ENTRIES_PER_TURN = 250;
-const CHARACTERS_PER_TURN = 64 * 1024;
+/** A list may be long, so it is parsed in slices of about a millisecond. */
+const ENTRIES_PER_SLICE = 250;
+const CHARACTERS_PER_SLICE = 64 * 1024;
 
 /**
- * The serial numbers in a certificate revocation list (RFC 5280, section 5) in DER format, or in any number of lists in
- * PEM format, one for each CA. As in etcd, neither
- * its signature nor its date is checked: an outdated list remains valid, instead of locking out every client. Rejects if
- * it is malformed.
+ * Returns the serial numbers in a certificate revocation list (RFC 5280, section 5) in DER format, or in any number of
+ * lists in PEM format, one for each CA. As in etcd, neither the signature nor the date is checked: an outdated list
+ * remains valid, instead of locking out every client. Rejects if the file is malformed.
  */
 export async function parseRevocationList(
   file: Buffer,
@@ -32,31 +31,31 @@ export async function parseRevocationList(
   while (at >= 0) {
     const end = file.indexOf(END, at);
     if (end < 0) throw new Error('the list is truncated');
-    await addSerials(await decoded(file.subarray(at + BEGIN.length, end), clock), serials, clock);
+    await addSerials(await decodeBase64(file.subarray(at + BEGIN.length, end), clock), serials, clock);
     at = file.indexOf(BEGIN, end);
   }
   return serials;
 }
 
 /** Decodes Base64 with line breaks. */
-async function decoded(text: Buffer, clock: Pick<Clock, 'yield'>): Promise<Buffer> {
+async function decodeBase64(text: Buffer, clock: Pick<Clock, 'yield'>): Promise<Buffer> {
   const bytes = Buffer.allocUnsafe(text.length);
   let size = 0;
-  let rest = '';
-  for (let at = 0; at < text.length; at += CHARACTERS_PER_TURN) {
-    const digits = rest + text.toString('latin1', at, at + CHARACTERS_PER_TURN).replace(/\s+/g, '');
+  let remainder = '';
+  for (let at = 0; at < text.length; at += CHARACTERS_PER_SLICE) {
+    const digits = remainder + text.toString('latin1', at, at + CHARACTERS_PER_SLICE).replace(/\s+/g, '');
     // Four digits are three bytes.
-    const whole = digits.length - (digits.length % 4);
-    size += bytes.write(digits.slice(0, whole), size, 'base64');
-    rest = digits.slice(whole);
+    const usable = digits.length - (digits.length % 4);
+    size += bytes.write(digits.slice(0, usable), size, 'base64');
+    remainder = digits.slice(usable);
     await clock.yield();
   }
   return bytes.subarray(0, size);
 }
 
 async function addSerials(bytes: Buffer, serials: Set<string>, clock: Pick<Clock, 'yield'>): Promise<void> {
-  const list = new Values(new Values(bytes).next(SEQUENCE)).next(SEQUENCE);
-  const fields = new Values(list);
+  const list = new DerReader(new DerReader(bytes).next(SEQUENCE)).next(SEQUENCE);
+  const fields = new DerReader(list);
   // Version, signature algorithm, issuer, date, date of the next list.
   if (fields.tag === INTEGER) fields.next(INTEGER);
   fields.next(SEQUENCE);
@@ -65,32 +64,32 @@ async function addSerials(bytes: Buffer, serials: Set<string>, clock: Pick<Clock
   for (; fields.tag === UTC_TIME || fields.tag === GENERALIZED_TIME; dates++) fields.next(fields.tag);
   if (dates === 0) throw new Error('not a certificate revocation list');
   if (fields.tag !== SEQUENCE) return;
-  const entries = new Values(fields.next(SEQUENCE));
+  const entries = new DerReader(fields.next(SEQUENCE));
   for (let count = 1; entries.tag !== undefined; count++) {
-    const serial = new Values(entries.next(SEQUENCE)).next(INTEGER);
-    serials.add(normalized(serial.toString('hex')));
-    if (count % ENTRIES_PER_TURN === 0) await clock.yield();
+    const serial = new DerReader(entries.next(SEQUENCE)).next(INTEGER);
+    serials.add(normalizeSerial(serial.toString('hex')));
+    if (count % ENTRIES_PER_SLICE === 0) await clock.yield();
   }
 }
 
 /** The serial number of the certificate or of one of its issuers, if it is revoked. */
 export function revokedSerial(certificate: X509Certificate, revoked: RevokedSerials): string | undefined {
   for (
-    let each: X509Certificate | undefined = certificate;
-    each !== undefined;
-    each = each.issuerCertificate
+    let link: X509Certificate | undefined = certificate;
+    link !== undefined;
+    link = link.issuerCertificate
   ) {
-    if (revoked.has(normalized(each.serialNumber))) return each.serialNumber;
+    if (revoked.has(normalizeSerial(link.serialNumber))) return link.serialNumber;
   }
   return undefined;
 }
 
-function normalized(hex: string): string {
+function normalizeSerial(hex: string): string {
   return hex.toLowerCase().replace(/^0+/, '');
 }
 
 /** Reads consecutive ASN.1 values in DER. */
-class Values {
+class DerReader {
   readonly #bytes: Buffer;
   #at = 0;
 

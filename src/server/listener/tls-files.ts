@@ -13,7 +13,9 @@ export const EXPIRES_SOON_MS = 30 * DAY_MS;
 export interface TlsFiles {
   readonly certFile: string;
   readonly keyFile: string;
-  /** This process makes the certificate when it starts, and replaces it at a start shortly before it expires. */
+  /**
+   * Whether this process generates the certificate at startup, and regenerates it at a start shortly before it expires.
+   */
   readonly selfSigned?: boolean;
   readonly trustedCaFile?: string;
   /** Clients must present a certificate signed by the trusted CA. */
@@ -24,7 +26,7 @@ export interface TlsFiles {
   readonly protocol?: TlsProtocol;
 }
 
-/** Restricts client certificates to those with one of these names; none given: no restriction. */
+/** Restricts client certificates to those with one of these names. If both lists are empty, there is no restriction. */
 export interface AllowedNames {
   readonly commonNames: readonly string[];
   /** Host names and IP addresses in subjectAltName. */
@@ -45,7 +47,7 @@ export interface ListenerTls {
   readonly protocol?: TlsProtocol;
 }
 
-export interface TlsPorts {
+export interface TlsDeps {
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -57,7 +59,7 @@ export interface TlsPorts {
 export async function loadTls(
   files: TlsFiles,
   prefix: '' | 'peer-',
-  ports: TlsPorts,
+  deps: TlsDeps,
 ): Promise<ListenerTls | undefined> {
   const { certFile, keyFile, trustedCaFile = '', clientCertAuth = false, crlFile = '' } = files;
   const [certFlag, keyFlag] = [`--${prefix}cert-file`, `--${prefix}key-file`];
@@ -90,7 +92,7 @@ export async function loadTls(
   const cert = await read(certFile, certFlag);
   const key = await read(keyFile, keyFlag);
   certificateWithKey(cert, key);
-  refuseUnusable(cert, key);
+  checkUsable(cert, key);
   const ca = trustedCaFile === '' ? undefined : await read(trustedCaFile, caFlag);
   if (ca !== undefined) certificateIn(ca);
   const { allowed, protocol } = files;
@@ -99,11 +101,11 @@ export async function loadTls(
     key: key.pem,
     clientCertAuth,
     ...(ca === undefined ? {} : { ca: ca.pem }),
-    ...(crlFile === '' ? {} : { revoked: await readRevoked(crlFile, crlFlag, ports.clock) }),
+    ...(crlFile === '' ? {} : { revoked: await readRevoked(crlFile, crlFlag, deps.clock) }),
     ...(allowed === undefined ? {} : { allowed }),
     ...(protocol === undefined ? {} : { protocol }),
   };
-  warnOfDates(tls, files, prefix, ports);
+  warnAboutValidity(tls, files, prefix, deps);
   return tls;
 }
 
@@ -131,13 +133,13 @@ async function read(file: string, flag: string): Promise<PemFile> {
   try {
     return { name: `${flag} ${file}`, pem: await readFile(file) };
   } catch (error) {
-    const why = systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error);
-    throw new ConfetdError('usage', `${flag} ${file}: ${why}`, { cause: error });
+    const reason = systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error);
+    throw new ConfetdError('usage', `${flag} ${file}: ${reason}`, { cause: error });
   }
 }
 
-/** Refuses files that parse but that OpenSSL won't use, such as keys that are too short. */
-function refuseUnusable(cert: PemFile, key: PemFile): void {
+/** Rejects files that parse but that OpenSSL won't use, such as keys that are too short. */
+function checkUsable(cert: PemFile, key: PemFile): void {
   try {
     createSecureContext({ cert: cert.pem, key: key.pem });
   } catch (error) {
@@ -146,38 +148,38 @@ function refuseUnusable(cert: PemFile, key: PemFile): void {
 }
 
 /** Warns if a certificate isn't valid today, or won't be in a month. */
-function warnOfDates(
+function warnAboutValidity(
   { cert, ca }: ListenerTls,
   { certFile, trustedCaFile = '', selfSigned = false }: TlsFiles,
   prefix: '' | 'peer-',
-  { clock, log }: TlsPorts,
+  { clock, log }: TlsDeps,
 ): void {
   const now = clock.wallMs();
   const warn = (
     pem: Buffer,
     file: string,
-    what: string,
+    subject: string,
     remedy = 'replace it; no restart is needed',
   ): void => {
     const { validFrom, validTo } = new X509Certificate(pem);
-    const leftMs = Date.parse(validTo) - now;
-    if (leftMs < 0) {
+    const remainingMs = Date.parse(validTo) - now;
+    if (remainingMs < 0) {
       log.warn(
         { file, validTo },
-        `${what} has expired, so clients that verify it refuse to connect: ${remedy}`,
+        `${subject} has expired, so clients that verify it refuse to connect: ${remedy}`,
       );
     } else if (now < Date.parse(validFrom)) {
       log.warn(
         { file, validFrom },
-        `${what} is not valid yet: clients that verify it will refuse to connect`,
+        `${subject} is not valid yet: clients that verify it will refuse to connect`,
       );
-    } else if (leftMs < EXPIRES_SOON_MS) {
-      const days = Math.ceil(leftMs / DAY_MS);
-      log.warn({ file, validTo }, `${what} expires in ${days} days: ${remedy}`);
+    } else if (remainingMs < EXPIRES_SOON_MS) {
+      const days = Math.ceil(remainingMs / DAY_MS);
+      log.warn({ file, validTo }, `${subject} expires in ${days} days: ${remedy}`);
     }
   };
   if (selfSigned) {
-    const remedy = 'restart confetd, which then makes a new one';
+    const remedy = 'restart confetd, which then generates a new one';
     warn(cert, certFile, `the certificate of --${prefix}auto-tls`, remedy);
   } else warn(cert, certFile, `--${prefix}cert-file ${certFile}`);
   if (ca !== undefined) warn(ca, trustedCaFile, `--${prefix}trusted-ca-file ${trustedCaFile}`);
@@ -190,21 +192,21 @@ function warnOfDates(
 export async function renewableTls(
   files: TlsFiles,
   prefix: '' | 'peer-',
-  ports: TlsPorts,
+  deps: TlsDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
   const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
   const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
-  // Finds settings that need a file, even if there is none.
-  if (paths.length === 0) return void (await loadTls(files, prefix, ports));
+  // Even without files, this reports the flags that would need one.
+  if (paths.length === 0) return void (await loadTls(files, prefix, deps));
   // Undefined only if no file is configured.
-  const read = async () => (await loadTls(files, prefix, ports)) as ListenerTls;
-  const latest = await loadReloadableTls(paths, { ...ports, read });
-  let checkedMs = ports.clock.wallMs();
+  const read = async () => (await loadTls(files, prefix, deps)) as ListenerTls;
+  const latest = await loadReloadableTls(paths, { ...deps, read });
+  let checkedMs = deps.clock.wallMs();
   return async () => {
     const tls = await latest();
-    if (ports.clock.wallMs() - checkedMs > DAY_MS) {
-      checkedMs = ports.clock.wallMs();
-      warnOfDates(tls, files, prefix, ports);
+    if (deps.clock.wallMs() - checkedMs > DAY_MS) {
+      checkedMs = deps.clock.wallMs();
+      warnAboutValidity(tls, files, prefix, deps);
     }
     return tls;
   };

@@ -11,7 +11,7 @@ type SocketListener = (socket: Socket) => void;
 /** Options for an HTTPS server whose certificates {@link manageCertificates} keeps up to date. */
 export function tlsServerOptions(tls: ListenerTls, handshakeMs: number): https.ServerOptions {
   return {
-    ...contextOf(tls),
+    ...secureContextOptions(tls),
     // gRPC clients offer only h2. Clients that offer both, such as curl, expect the HTTP API, which is HTTP/1.1.
     ALPNProtocols: ['http/1.1', 'h2'],
     handshakeTimeout: handshakeMs,
@@ -28,90 +28,94 @@ export function manageCertificates(
   server: https.Server,
   tls: ListenerTls,
   latest: () => Promise<ListenerTls>,
-  refusals: HandshakeErrorLog,
+  handshakeErrors: HandshakeErrorLog,
 ): void {
   let current = tls;
-  const shakeHands = server.listeners('connection') as SocketListener[];
+  const handshakeListeners = server.listeners('connection') as SocketListener[];
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
-    // Reading it once keeps it for the log after the socket is closed.
+    // Node.js caches the address when it is first read, which keeps it available for the log after the socket is
+    // closed.
     void socket.remoteAddress;
     // An error may occur before a server has taken over the socket.
     socket.on('error', () => {});
     void latest().then((renewed) => {
-      if (renewed !== current) server.setSecureContext(contextOf(renewed));
+      if (renewed !== current) server.setSecureContext(secureContextOptions(renewed));
       current = renewed;
-      if (!socket.destroyed) for (const shake of shakeHands) shake.call(server, socket);
+      if (!socket.destroyed) for (const listener of handshakeListeners) listener.call(server, socket);
     });
   });
   const serve = server.listeners('secureConnection') as SocketListener[];
   server.removeAllListeners('secureConnection');
   server.on('secureConnection', (socket: TLSSocket) => {
-    const refusal = certificateRejection(socket.getPeerX509Certificate(), current, "the client's");
-    if (refusal === undefined) {
-      parseOnce(socket);
-      for (const each of serve) each.call(server, socket);
+    const rejection = certificateRejection(socket.getPeerX509Certificate(), current, "the client's");
+    if (rejection === undefined) {
+      cachePeerCertificate(socket);
+      for (const listener of serve) listener.call(server, socket);
       return;
     }
     socket.on('error', () => {});
-    refusals.tell(new Error(refusal), socket);
+    handshakeErrors.report(new Error(rejection), socket);
     socket.destroy();
   });
   server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-    refusals.tell(error, socket);
+    handshakeErrors.report(error, socket);
     socket.destroy();
   });
 }
 
-/** Each call asks the socket for the client's certificate, and parsing it takes 0.1 ms. */
-function parseOnce(socket: TLSSocket): void {
+/** Every request reads the client's certificate from the socket, and parsing it takes 0.1 ms. */
+function cachePeerCertificate(socket: TLSSocket): void {
   const certificate = socket.getPeerCertificate();
   socket.getPeerCertificate = () => certificate as PeerCertificate & DetailedPeerCertificate;
 }
 
 /** The settings that a renewal replaces. */
-function contextOf({ cert, key, ca, protocol }: ListenerTls): SecureContextOptions {
+function secureContextOptions({ cert, key, ca, protocol }: ListenerTls): SecureContextOptions {
   return { cert, key, minVersion: 'TLSv1.2', ...protocol, ...(ca === undefined ? {} : { ca }) };
 }
 
 /** Minimum interval between log lines about failed handshakes, so that clients can't fill the log. */
-const QUIET_MS = 1_000;
+const LOG_INTERVAL_MS = 1_000;
 
-/** Logs why TLS handshakes fail. */
+/** Logs why TLS handshakes fail, at most once a second. */
 export class HandshakeErrorLog {
   readonly #clock: Clock;
   readonly #log: Log;
-  #toldMs = Number.NEGATIVE_INFINITY;
-  #untold = 0;
+  #lastLoggedMs = Number.NEGATIVE_INFINITY;
+  #suppressed = 0;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
     this.#log = log;
   }
 
-  tell(error: Error, socket: TLSSocket): void {
+  report(error: Error, socket: TLSSocket): void {
     const now = this.#clock.monotonicMs();
-    if (now - this.#toldMs < QUIET_MS) {
-      this.#untold++;
+    if (now - this.#lastLoggedMs < LOG_INTERVAL_MS) {
+      this.#suppressed++;
       return;
     }
-    this.#toldMs = now;
-    const more = this.#untold === 0 ? {} : { untold: this.#untold };
-    this.#untold = 0;
+    this.#lastLoggedMs = now;
+    const more = this.#suppressed === 0 ? {} : { suppressed: this.#suppressed };
+    this.#suppressed = 0;
     this.#log.warn(
-      { address: addressOf(socket), ...more },
-      `refused a TLS connection: ${tlsRefusal(error, socket)}`,
+      { address: remoteAddress(socket), ...more },
+      `rejected a TLS connection: ${explainHandshakeError(error, socket)}`,
     );
   }
 }
 
 /** A TLS socket forgets its address when it is closed; the socket below it, which isn't in the documented API, does not. */
-function addressOf(socket: TLSSocket): string | undefined {
+function remoteAddress(socket: TLSSocket): string | undefined {
   return socket.remoteAddress ?? (socket as { readonly _parent?: Socket })._parent?.remoteAddress;
 }
 
 /** Explains why a handshake failed, from the server's point of view. */
-function tlsRefusal(error: Error, { authorizationError }: Pick<TLSSocket, 'authorizationError'>): string {
+function explainHandshakeError(
+  error: Error,
+  { authorizationError }: Pick<TLSSocket, 'authorizationError'>,
+): string {
   const code = `${String(authorizationError ?? '')} ${systemCode(error) ?? ''} ${messageOf(error)}`;
   return REASONS.find(([pattern]) => pattern.test(code))?.[1] ?? messageOf(error);
 }

@@ -5,7 +5,7 @@ import type { MemberGate, ServiceMethods } from './method.js';
 
 export type AuthMethods = ServiceMethods<typeof AuthService>;
 
-/** Users, roles and log-ins. Everyone may read about himself and his own roles. */
+/** The Auth service. Every user may read their own record and their own roles; only root may read others. */
 export function authMethods(
   { users, rules }: Pick<MemberService, 'users' | 'rules'>,
   gate: MemberGate,

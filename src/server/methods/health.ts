@@ -12,8 +12,8 @@ import { alarmName } from '../../store/index.js';
 import type { Messages } from './method.js';
 import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
 
-/** How long a check waits for a linearizable read; milliseconds. */
-const READ_INDEX_MS = 1_000;
+/** How long a check waits for a linearizable read. */
+const READ_INDEX_TIMEOUT_MS = 1_000;
 const ANY_KEY = RangeRequest.fromPartial({
   key: Buffer.from('\0'),
   limit: 1,
@@ -23,7 +23,7 @@ const ANY_KEY = RangeRequest.fromPartial({
 
 export interface Health {
   readonly healthy: boolean;
-  /** Why not. */
+  /** Set only if unhealthy. */
   readonly reason?: string;
 }
 
@@ -34,15 +34,15 @@ export interface CheckResult {
   readonly failure: string | undefined;
 }
 
-/** Rejects with the reason if something isn't as it should be. */
+/** Rejects with the reason if the check fails. */
 type Check = (member: MemberService, clock: Clock) => Promise<unknown>;
 
 const CHECKS = {
   serializable_read: readAnyKey,
   linearizable_read: linearizableRead,
   data_corruption: async (member) => {
-    const raised = await alarmsOf(member);
-    if (raised.includes('CORRUPT')) throw new ConfetdError('data_loss', 'alarm activated: CORRUPT');
+    const active = await activeAlarms(member);
+    if (active.includes('CORRUPT')) throw new ConfetdError('data_loss', 'alarm activated: CORRUPT');
   },
   non_learner: async ({ isLearner }) => {
     if (isLearner) throw new ConfetdError('failed_precondition', 'not supported for learner');
@@ -61,17 +61,20 @@ const READYZ: readonly CheckName[] = [
 
 type CheckMethod = Method<URLSearchParams, readonly CheckResult[]>;
 
-/** etcd's checks: all together, without those that `?exclude=` names, and each one on a path of its own. */
+/**
+ * etcd's `/livez` and `/readyz`, which run all of their checks except those in `?exclude=`, and a path for each single
+ * check.
+ */
 export function checkPaths(member: MemberService, clock: Clock) {
   const only = (name: CheckName): CheckMethod =>
-    method({ permission: 'none', run: async () => [await checked(name, member, clock)] });
+    method({ permission: 'none', run: async () => [await runCheck(name, member, clock)] });
   const all = (names: readonly CheckName[]): CheckMethod =>
     method({
       permission: 'none',
       run: (query) => {
         const excluded = query.getAll('exclude');
-        const wanted = names.filter((name) => !excluded.includes(name));
-        return Promise.all(wanted.map((name) => checked(name, member, clock)));
+        const included = names.filter((name) => !excluded.includes(name));
+        return Promise.all(included.map((name) => runCheck(name, member, clock)));
       },
     });
   return {
@@ -86,25 +89,25 @@ export function checkPaths(member: MemberService, clock: Clock) {
 }
 
 /**
- * Unhealthy with an active alarm, without a leader, or if a quorum doesn't respond. `?exclude=` ignores an alarm, and
- * `?serializable=true` asks only about this member.
+ * etcd's `/health`. A member is unhealthy with an active alarm, without a leader, or if no quorum responds. `?exclude=`
+ * ignores an alarm, and `?serializable=true` checks only this member.
  */
 export function memberHealth(member: MemberService, clock: Clock): Method<URLSearchParams, Health> {
   return method({
     permission: 'none',
     run: async (query) => {
       const excluded = query.getAll('exclude');
-      const alarm = (await alarmsOf(member)).find((raised) => !excluded.includes(raised));
+      const alarm = (await activeAlarms(member)).find((active) => !excluded.includes(active));
       if (alarm !== undefined) return { healthy: false, reason: `ALARM ${alarm}` };
       const isLocal = query.get('serializable') === 'true';
       if (!isLocal && member.leader === 0n) return { healthy: false, reason: 'RAFT NO LEADER' };
-      const { failure } = await checked(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
+      const { failure } = await runCheck(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
       return failure === undefined ? { healthy: true } : { healthy: false, reason: `RANGE ERROR:${failure}` };
     },
   });
 }
 
-async function checked(name: CheckName, member: MemberService, clock: Clock): Promise<CheckResult> {
+async function runCheck(name: CheckName, member: MemberService, clock: Clock): Promise<CheckResult> {
   try {
     await CHECKS[name](member, clock);
     return { name, failure: undefined };
@@ -116,18 +119,17 @@ async function checked(name: CheckName, member: MemberService, clock: Clock): Pr
 async function linearizableRead(member: MemberService, clock: Clock): Promise<void> {
   if (member.leader === 0n) throw etcdError('noLeader');
   const responded = member.linearizable().then(() => true);
-  if ((await withTimeout(clock, READ_INDEX_MS, responded)) === undefined)
-    throw new ConfetdError('unavailable', `no quorum responded within ${READ_INDEX_MS} ms`);
+  if ((await withTimeout(clock, READ_INDEX_TIMEOUT_MS, responded)) === undefined)
+    throw new ConfetdError('unavailable', `no quorum responded within ${READ_INDEX_TIMEOUT_MS} ms`);
   await readAnyKey(member);
 }
 
-/** Health checks need no user, and don't learn the key. */
+/** Reads with the member's own permissions: health checks need no user, and the result isn't revealed. */
 function readAnyKey(member: MemberService): Promise<unknown> {
   return member.range(ANY_KEY, BY_MEMBER);
 }
 
-/** The names of the raised alarms. */
-async function alarmsOf(member: MemberService): Promise<readonly string[]> {
+async function activeAlarms(member: MemberService): Promise<readonly string[]> {
   const { alarms } = await member.alarm(AlarmRequest.fromPartial({}));
   return alarms.map(({ alarm }) => alarmName(alarm));
 }
@@ -156,9 +158,9 @@ export function healthMethods(gate: MemberGate): HealthMethods {
       learner: true,
       run: async function* ({ service }, _caller, signal) {
         yield { status: service === '' ? Status.Serving : Status.ServiceUnknown };
-        await new Promise((_, ended) => {
-          signal.addEventListener('abort', () => ended(signal.reason));
-          if (signal.aborted) ended(signal.reason);
+        await new Promise((_, reject) => {
+          signal.addEventListener('abort', () => reject(signal.reason));
+          if (signal.aborted) reject(signal.reason);
         });
       },
     }),

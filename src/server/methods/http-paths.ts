@@ -7,10 +7,10 @@ import type { MemberService } from '../../store/index.js';
 import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import type { RenderControl } from './render-control.js';
-import { LatestStatus } from './render-status.js';
+import { StatusPoller } from './render-status.js';
 import { type ApiVersions, duringDowngrade } from './versions.js';
 
-/** The result of each HTTP path; `http/` formats it. */
+/** The result of each HTTP path; http/path-routes.ts formats it. */
 export interface PathResults {
   readonly '/health': Health;
   /** Whether this process works. */
@@ -35,7 +35,7 @@ export type PathMethods<Answers = PathResults> = {
   readonly [Path in keyof Answers]?: Method<URLSearchParams, Answers[Path]>;
 };
 
-interface MemberPathParts {
+interface MemberPathDeps {
   readonly member: MemberService;
   readonly clock: Clock;
   readonly versions: ApiVersions;
@@ -44,7 +44,7 @@ interface MemberPathParts {
 }
 
 /** The paths on a member's client port. */
-export function memberPaths({ member, clock, versions, render, registry }: MemberPathParts): PathMethods {
+export function memberPaths({ member, clock, versions, render, registry }: MemberPathDeps): PathMethods {
   return {
     '/health': memberHealth(member, clock),
     ...checkPaths(member, clock),
@@ -65,7 +65,7 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService | u
         // Whoever first connects with the ID of a member that hasn't started becomes that member.
         return {
           ...list,
-          members: list.members.map((each) => (each.name === '' ? { ...each, ID: 0n } : each)),
+          members: list.members.map((listed) => (listed.name === '' ? { ...listed, ID: 0n } : listed)),
         };
       },
     }),
@@ -78,13 +78,13 @@ export function renderPaths(
   render: RenderControl,
   registry: Registry,
   clock: Clock,
-  hidesReasons: boolean,
+  redactsErrors: boolean,
 ): PathMethods {
   return {
     '/health': method({
       permission: 'none',
       run: async () => {
-        const { sourceError } = await publicStatus(render, () => hidesReasons).status();
+        const { sourceError } = await publicStatus(render, () => redactsErrors).status();
         return sourceError === '' ? { healthy: true } : { healthy: false, reason: sourceError };
       },
     }),
@@ -94,7 +94,7 @@ export function renderPaths(
   };
 }
 
-/** This process responds. */
+/** The liveness check of a daemon without a member, which passes whenever the process responds. */
 export const livez: Method<unknown, readonly CheckResult[]> = method({
   permission: 'none',
   run: async () => [],
@@ -117,52 +117,58 @@ export function metrics(registry: Registry): Method<unknown, PathResults['/metri
   });
 }
 
-/** Never has reasons: they may quote any file, and health checks are open even where the keys aren't. */
+/**
+ * `/readyz/render`. Errors are always redacted: they may quote any file, and health checks are public even where the
+ * keys aren't.
+ */
 export function renderReadiness(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
 ): Method<unknown, RenderStatusResponse | string> {
-  const latest = new LatestStatus(
+  const poller = new StatusPoller(
     publicStatus(render, () => true),
     clock,
   );
-  return method({ permission: 'none', run: () => latest.fresh() });
+  return method({ permission: 'none', run: () => poller.fresh() });
 }
 
-/** The status for health checks, which need no user. `hidesReasons`: whether the keys aren't for everyone. */
+/**
+ * Wraps the renderer's status for health checks, which need no user. Errors are redacted while `redactsErrors` returns
+ * true.
+ */
 export function publicStatus(
   render: Pick<RenderControl, 'status'>,
-  hidesReasons: () => boolean,
+  redactsErrors: () => boolean,
 ): Pick<RenderControl, 'status'> {
   return {
     status: () =>
       render.status().then(
-        (status) => (hidesReasons() ? withoutReasons(status) : status),
+        (status) => (redactsErrors() ? redactStatus(status) : status),
         (error: unknown) => {
-          throw hidesReasons() ? new ConfetdError('unavailable', hidden(messageOf(error))) : error;
+          throw redactsErrors() ? new ConfetdError('unavailable', redact(messageOf(error))) : error;
         },
       ),
   };
 }
 
-function withoutReasons(status: RenderStatusResponse): RenderStatusResponse {
-  // etcd's own sentences quote nothing, and tell that this daemon lacks a user or a permission.
-  const refusal = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
+function redactStatus(status: RenderStatusResponse): RenderStatusResponse {
+  // These messages of etcd quote no data, and show that this daemon lacks a user or a permission.
+  const authError = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
     status.sourceError,
   );
   return {
     ...status,
     resources: status.resources.map((resource) => ({
       ...resource,
-      lastError: hidden(resource.lastError),
-      configError: hidden(resource.configError),
+      lastError: redact(resource.lastError),
+      configError: redact(resource.configError),
     })),
-    configErrors: status.configErrors.map(hidden),
-    sourceError: (refusal === null ? '' : `${refusal[0]}: `) + hidden(status.sourceError),
+    configErrors: status.configErrors.map(redact),
+    sourceError: (authError === null ? '' : `${authError[0]}: `) + redact(status.sourceError),
   };
 }
 
-/** Errors may quote keys, and what commands print. */
-function hidden(error: string): string {
+/** Errors may quote keys and the output of commands. */
+function redact(error: string): string {
   return error === '' ? '' : 'see confetctl render status';
 }

@@ -8,12 +8,12 @@ const LEADERLESS_TICKS = 3;
  * Ends streams that require a leader after three election timeouts without one, so that their clients try another
  * member instead of waiting.
  */
-export class LeaderLoss {
+export class LeaderLossMonitor {
   readonly #member: Pick<MemberService, 'leader'>;
   readonly #clock: Clock;
   readonly #tickMs: number;
   readonly #streams = new Set<() => void>();
-  #leaderless = 0;
+  #leaderlessTicks = 0;
   #timer: Timer | undefined;
 
   constructor(member: Pick<MemberService, 'leader'>, clock: Clock, electionTimeoutMs: number) {
@@ -22,10 +22,10 @@ export class LeaderLoss {
     this.#tickMs = electionTimeoutMs;
   }
 
-  /** Calls `lost` once if there is no leader for too long; the returned function cancels this. */
-  track(lost: () => void): () => void {
+  /** Calls `onLost` once if there is no leader for too long; the returned function cancels this. */
+  track(onLost: () => void): () => void {
     // A new function each time, so that the same callback can be registered twice.
-    const stream = () => lost();
+    const stream = () => onLost();
     this.#streams.add(stream);
     this.#arm();
     return () => {
@@ -48,12 +48,12 @@ export class LeaderLoss {
   }
 
   #tick(): void {
-    this.#leaderless = this.#member.leader === 0n ? this.#leaderless + 1 : 0;
-    if (this.#leaderless >= LEADERLESS_TICKS) {
-      this.#leaderless = 0;
-      const ending = [...this.#streams];
+    this.#leaderlessTicks = this.#member.leader === 0n ? this.#leaderlessTicks + 1 : 0;
+    if (this.#leaderlessTicks >= LEADERLESS_TICKS) {
+      this.#leaderlessTicks = 0;
+      const streams = [...this.#streams];
       this.#streams.clear();
-      for (const lost of ending) lost();
+      for (const onLost of streams) onLost();
     }
     this.#arm();
   }

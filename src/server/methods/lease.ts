@@ -12,10 +12,10 @@ import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';
 import { checkLeaseGrant } from './validation.js';
 
-/** Judging a lease reads some of its keys, which takes several microseconds. */
-const JUDGED_PER_TURN = 200;
+/** Checking the permission for a lease reads some of its keys, which takes several microseconds. */
+const CHECKS_PER_SLICE = 200;
 
-interface LeaseParts {
+interface LeaseDeps {
   readonly member: MemberService;
   readonly gate: MemberGate;
   readonly headers: ResponseHeaders;
@@ -30,7 +30,7 @@ export function leaseMethods({
   headers,
   accesses,
   clock,
-}: LeaseParts): ServiceMethods<typeof LeaseService> {
+}: LeaseDeps): ServiceMethods<typeof LeaseService> {
   const { rules } = member;
   return {
     leaseGrant: gate.method({
@@ -56,11 +56,11 @@ export function leaseMethods({
       run: async (request, author) => {
         const response = await member
           .leaseTimeToLive(request)
-          .catch((error: unknown) => leaseGone(request, error, headers));
+          .catch((error: unknown) => missingLeaseResponse(request, error, headers));
         if (response.keys.length === 0) return response;
-        // The leader listed the keys, and may know newer ones than this member knows permissions.
+        // The leader's list of keys may be newer than this member's permissions.
         await member.linearizable();
-        await runInSlices(judgeAll(accesses.listed, response.keys, author.user), () => clock.yield());
+        await runInSlices(requireAll(accesses.listed, response.keys, author.user), () => clock.yield());
         return response;
       },
     }),
@@ -69,15 +69,15 @@ export function leaseMethods({
       run: async (_request, author) => {
         const response = await member.leaseLeases();
         // As in etcd, the list is for users who may read the keys of all leases.
-        await runInSlices(judgeAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
+        await runInSlices(requireAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
         return response;
       },
     }),
   };
 
-  function* judgeAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
+  function* requireAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
     if (!rules.isEnabled) return;
-    const pace = new SliceBudget(JUDGED_PER_TURN);
+    const pace = new SliceBudget(CHECKS_PER_SLICE);
     for (const request of requests) {
       requirePermission(rules, user, permission, request);
       if (pace.consume(1)) yield;
@@ -86,7 +86,7 @@ export function leaseMethods({
 }
 
 /** For etcd's clients, a missing lease is a normal response, not an error. */
-function leaseGone(
+function missingLeaseResponse(
   { ID }: LeaseTimeToLiveRequest,
   error: unknown,
   headers: ResponseHeaders,

@@ -1,4 +1,4 @@
-/** Limits for client requests; the names in comments are etcd's flags. */
+/** Limits for client requests. Where a comment begins with a name, that is etcd's flag. */
 export interface ApiLimits {
   /** max-txn-ops: limits the number of compares, of success and of failure operations in a transaction. */
   readonly maxTxnOps: number;

@@ -2,15 +2,125 @@ import { ConfetdError, etcdError } from '../../lib/index.js';
 import type { SnapshotResponse } from '../../proto/generated/etcd_rpc.js';
 import {
   DowngradeRequest_DowngradeAction as Action,
+  AlarmRequest_AlarmAction,
   type DowngradeRequest,
+  type MaintenanceService,
+  type StatusResponse,
 } from '../../proto/generated/etcd_rpc.js';
 import type { Author } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
+import type { MemberGate, ServiceMethods } from './method.js';
+import type { ResponseHeaders } from './response-headers.js';
 import type { ApiVersions } from './versions.js';
 import { duringDowngrade } from './versions.js';
 
-/** Validates, enables or cancels a downgrade. Returns the cluster's version before that, without its last number. */
+/** Size of one message: smaller ones are less efficient, and many clients accept at most 4 MiB. */
+const BLOB_BYTES = 128 * 1024;
+
+interface MaintenanceDeps {
+  readonly member: MemberService;
+  readonly gate: MemberGate;
+  readonly headers: ResponseHeaders;
+  readonly versions: ApiVersions;
+  readonly snapshots: Pick<Snapshots, 'open'> | undefined;
+}
+
+/** The Maintenance service. Any user may read the status and the alarms; everything else requires root. */
+export function maintenanceMethods({
+  member,
+  gate,
+  headers,
+  versions,
+  snapshots,
+}: MaintenanceDeps): ServiceMethods<typeof MaintenanceService> {
+  return {
+    alarm: gate.method({
+      permission: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'user' : 'root'),
+      run: (request, author) => member.alarm(request, author),
+    }),
+    status: gate.method({
+      permission: 'user',
+      learner: () => true,
+      run: async () => statusResponse(member, headers, versions),
+    }),
+    // Like moveLeader's, the response has no header: etcdctl prints `{}`.
+    defragment: gate.method({
+      permission: 'root',
+      run: async () => {
+        await member.defragment();
+        return { header: undefined };
+      },
+    }),
+    hash: gate.method({
+      permission: 'root',
+      run: async () => ({ hash: (await member.hashKv(0)).hash, header: headers.now() }),
+    }),
+    hashKv: gate.method({
+      permission: 'root',
+      run: async ({ revision }) => {
+        const { compactRevision, ...hashed } = await member.hashKv(revision);
+        // The header has the current revision, whichever one is hashed; a store that was never compacted reports -1.
+        return {
+          ...hashed,
+          header: headers.now(),
+          compactRevision: compactRevision === 0 ? -1 : compactRevision,
+        };
+      },
+    }),
+    snapshot: gate.stream({
+      permission: 'root',
+      learner: true,
+      // As in etcd, data that is being downgraded has no version.
+      run: (_request, _caller, signal) =>
+        snapshotBlobs(snapshots, member.downgradeTarget === '' ? versions : {}, signal),
+    }),
+    moveLeader: gate.method({
+      permission: 'root',
+      linearizableAuth: true,
+      run: async ({ targetID }) => {
+        await member.moveLeader(targetID);
+        return { header: undefined };
+      },
+    }),
+    downgrade: gate.method({
+      permission: 'root',
+      run: async (request, author) => ({
+        version: await downgrade(request, author, member, versions),
+        header: headers.now(),
+      }),
+    }),
+  };
+}
+
+function statusResponse(
+  member: MemberService,
+  headers: ResponseHeaders,
+  versions: ApiVersions,
+): StatusResponse {
+  const status = member.status();
+  const targetVersion = member.downgradeTarget;
+  const leaderless = etcdError('noLeader').message;
+  const errors = [...status.errors];
+  if (status.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
+  return {
+    header: headers.at(status.revision),
+    version: versions.server,
+    dbSize: status.dbSize,
+    leader: status.leader,
+    raftIndex: status.committedIndex,
+    raftTerm: status.term,
+    raftAppliedIndex: status.appliedIndex,
+    errors,
+    dbSizeInUse: status.dbSizeInUse,
+    isLearner: status.isLearner,
+    storageVersion: duringDowngrade(versions, targetVersion).storage ?? '',
+    dbSizeQuota: status.dbSizeQuota,
+    downgradeInfo: { enabled: targetVersion !== '', targetVersion },
+  };
+}
+
+/** Validates, enables or cancels a downgrade. Returns the cluster's previous version as MAJOR.MINOR. */
 export async function downgrade(
   { action, version }: DowngradeRequest,
   author: Author,
@@ -39,11 +149,8 @@ export async function downgrade(
   return `${major}.${minor}`;
 }
 
-/** Size of one message: smaller ones are less efficient, and many clients accept at most 4 MiB. */
-const BLOB_BYTES = 128 * 1024;
-
-/** The file of a snapshot in blobs, including the digest at its end. */
-export async function* snapshotBlobs(
+/** Yields a snapshot file in blobs, including the digest at its end. */
+async function* snapshotBlobs(
   snapshots: Pick<Snapshots, 'open'> | undefined,
   { storage: version = '' }: Pick<ApiVersions, 'storage'>,
   signal: AbortSignal,

@@ -22,7 +22,7 @@ import type { MemberService } from '../../store/index.js';
 import type { Watcher, WatchSink, WatchSpec } from '../../store/mvcc/index.js';
 import { Authorizer } from '../authorization/authorizer.js';
 import { denyIfRestricted } from '../authorization/restricted-callers.js';
-import { LeaderLoss } from './leader-loss.js';
+import { LeaderLossMonitor } from './leader-loss.js';
 import { OpenStreams } from './open-streams.js';
 
 /** The common part of every entry in the method table. */
@@ -32,24 +32,25 @@ interface MethodSpec<Request, Run> {
 }
 
 /** For protocols whose callers may have no credentials. */
-interface ServesGuests {
-  /** The user of such callers, if he exists. */
+interface GuestOption {
+  /** The user that such callers act as, if that user exists. */
   readonly guest?: string;
 }
 
 export interface UnarySpec<Request, Response>
   extends MethodSpec<Request, (request: Request, author: Author, caller: Caller) => Thenable<Response>> {
-  /** Throws etcd's errors for requests that can be refused without any state. */
+  /** Validates the request without reading any state, and throws etcd's errors. */
   readonly check?: (request: Request) => void;
   /**
-   * Judges the caller by everything that the cluster has agreed on, even if this member lags behind. For requests that
-   * neither pass through the log nor are judged again after a linearizable read, but concern the whole cluster.
+   * Authorizes the caller after a linearizable read, so that the permissions are current even if this member lags
+   * behind. Required for requests that affect the whole cluster, but are neither checked again in the log nor after a
+   * read.
    */
   readonly linearizableAuth?: boolean;
 }
 
 /**
- * A method that may take any length of time. If the caller leaves or the method can't continue, `signal` is aborted,
+ * A method that may block indefinitely. If the caller disconnects or the method can't continue, `signal` is aborted,
  * with the error for the caller as its reason.
  */
 type BlockingSpec<Request, Response> = MethodSpec<
@@ -57,9 +58,9 @@ type BlockingSpec<Request, Response> = MethodSpec<
   (request: Request, caller: Caller, signal: AbortSignal) => Promise<Response>
 >;
 
-/** Selects the requests that a learner serves as well; by default none. */
-interface LearnerServes<Which> {
-  readonly learner?: Which;
+/** Selects the requests that a learner also serves; by default none. */
+interface LearnerOption<Selector> {
+  readonly learner?: Selector;
 }
 
 /**
@@ -72,68 +73,79 @@ export interface Method<Request, Response> {
 }
 
 /** A streaming method: opened once, then called with each message of the client. */
-export interface StreamMethod<Request, Ask> {
-  (caller: Caller, stream: StreamEvents): AuthorizedStream<Request, Ask>;
+export interface StreamMethod<Request, Handler> {
+  (caller: Caller, stream: StreamEvents): AuthorizedStream<Request, Handler>;
   readonly permission: AccessPolicy<Request>;
 }
 
-/** What happens to a stream from outside. */
+/** Callbacks through which the server interrupts an open stream. */
 export interface StreamEvents {
   /**
-   * It can't continue: the member stops, a required leader is missing, or its user has been deleted or has another
-   * password.
+   * The stream can't continue: the member is stopping, a required leader is missing, or the user has been deleted or
+   * has a new password.
    */
   end(reason: ConfetdError): void;
-  /** Users or roles have changed: whatever {@link AuthorizedStream.refusal} refuses now must end. */
+  /**
+   * Users or roles have changed: the stream must cancel every request for which {@link AuthorizedStream.denial} now
+   * returns an error.
+   */
   reauthorize?(pace: SliceBudget): Sliced<void>;
 }
 
-export interface AuthorizedStream<Request, Ask> {
+export interface AuthorizedStream<Request, Handler> {
   /**
-   * Returns the function that makes this request, if the caller may make it. Throws or rejects with etcd's errors.
-   * Returns a promise only if it must wait.
+   * Authorizes one request of the stream, and returns the handler for it. The result is a promise only if authorization
+   * must wait.
+   * @throws etcd's errors for missing or invalid credentials, and `permission_denied`.
    */
-  admit(request: Request): Ask | Promise<Ask>;
-  /** Why the caller may not make a request that was admitted before; undefined if it is still permitted. */
-  refusal(request: Request): ConfetdError | undefined;
+  authorize(request: Request): Handler | Promise<Handler>;
+  /** Checks a request that was authorized earlier. Returns the error if it is no longer permitted. */
+  denial(request: Request): ConfetdError | undefined;
   /** Must be called however the stream ended. */
   close(): void;
 }
 
-/** A method that is available in any state of the cluster. */
-export function method<Request, Response>(row: UnarySpec<Request, Response>): Method<Request, Response> {
-  const ask = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
-    row.check?.(request);
-    return row.run(request, ANONYMOUS, caller);
+/** Creates a method that is available in any state of the cluster. It does not check `permission`. */
+export function method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response> {
+  const invoke = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
+    spec.check?.(request);
+    return spec.run(request, ANONYMOUS, caller);
   };
-  return Object.assign(ask, { permission: row.permission });
+  return Object.assign(invoke, { permission: spec.permission });
 }
 
 type GateMember = Pick<MemberService, 'isLearner' | 'leader' | 'rules' | 'authenticator' | 'linearizable'>;
 
-/** Creates methods whose availability depends on the member's role in the cluster, and on who calls them. */
+/**
+ * Creates the methods of a member. Like a chain of gRPC interceptors, it runs these checks before each handler, in this
+ * order: whether a learner may serve the request, whether there is a leader if the caller requires one, validation, and
+ * authorization (see {@link Authorizer}).
+ */
 export class MemberGate {
   readonly #member: GateMember;
-  readonly #admission: Authorizer;
-  readonly #leaderLoss: LeaderLoss;
+  readonly #authorizer: Authorizer;
+  readonly #leaderLoss: LeaderLossMonitor;
   readonly #streams: OpenStreams;
-  readonly #forgetRules: () => void;
+  readonly #unsubscribe: () => void;
 
   constructor(member: GateMember, clock: Clock, electionTimeoutMs: number) {
     this.#member = member;
-    this.#admission = new Authorizer(member);
-    this.#leaderLoss = new LeaderLoss(member, clock, electionTimeoutMs);
+    this.#authorizer = new Authorizer(member);
+    this.#leaderLoss = new LeaderLossMonitor(member, clock, electionTimeoutMs);
     this.#streams = new OpenStreams(clock);
-    this.#forgetRules = member.rules.onChange(() => {
+    this.#unsubscribe = member.rules.onChange(() => {
       if (member.rules.isEnabled) void this.#streams.reauthorize();
     });
   }
 
-  /** Every put and range passes through here, so without authentication and TLS it allocates nothing. */
+  /**
+   * Creates a unary method. Every put and range passes through it, so without authentication and TLS it allocates
+   * nothing.
+   */
   method<Request, Response>(
-    row: UnarySpec<Request, Response> & LearnerServes<(request: Request) => boolean> & ServesGuests,
+    spec: UnarySpec<Request, Response> & LearnerOption<(request: Request) => boolean> & GuestOption,
   ): Method<Request, Response> {
-    const { permission, check = nothingToCheck, learner = never, guest = '', linearizableAuth, run } = row;
+    const { permission, check = noCheck, learner = never, guest = '', linearizableAuth, run } = spec;
     const member = this.#member;
     const { rules } = member;
     const runAs = (request: Request, author: Author, caller: Caller): Thenable<Response> => {
@@ -141,52 +153,57 @@ export class MemberGate {
       if (!rules.isEnabled) denyIfRestricted(caller);
       return run(request, author, caller);
     };
-    const admitted = (request: Request, caller: Caller): Thenable<Response> => {
+    const authorizeAndRun = (request: Request, caller: Caller): Thenable<Response> => {
       if (permission === 'none') return runAs(request, ANONYMOUS, caller);
-      if (!rules.isEnabled) return runAs(request, this.#admission.withoutUser(caller.certificate), caller);
+      if (!rules.isEnabled)
+        return runAs(request, this.#authorizer.unauthenticatedAuthor(caller.certificate), caller);
       const { credentials } = caller;
-      // What a learner serves needs no agreement of the cluster.
+      // The requests that a learner serves are those that need no quorum.
       const isLocal = learner(request);
-      const author = this.#admission.admit({ credentials, permission, request, guest, isLocal });
+      const author = this.#authorizer.authorize({ credentials, permission, request, guest, isLocal });
       return author instanceof Promise
-        ? author.then(async (found) => await runAs(request, found, caller))
+        ? author.then(async (identified) => await runAs(request, identified, caller))
         : run(request, author, caller);
     };
-    const ask = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
+    const invoke = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
       if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
       if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
       check(request);
-      if (linearizableAuth) return member.linearizable().then(async () => await admitted(request, caller));
-      return admitted(request, caller);
+      if (linearizableAuth)
+        return member.linearizable().then(async () => await authorizeAndRun(request, caller));
+      return authorizeAndRun(request, caller);
     };
-    return Object.assign(ask, { permission });
+    return Object.assign(invoke, { permission });
   }
 
-  /** A method that may take any length of time. */
-  waiting<Request, Response>(row: BlockingSpec<Request, Response>): Method<Request, Response> {
-    const open = this.stream(row);
-    const ask = async (request: Request, caller = ANONYMOUS_CALLER): Promise<Response> => {
-      const ending = new AbortController();
-      const end = (reason: ConfetdError) => ending.abort(reason);
-      const admitted = open(caller, { end });
+  /** Creates a unary method that may block indefinitely. Like a stream, it ends when the member stops. */
+  blocking<Request, Response>(spec: BlockingSpec<Request, Response>): Method<Request, Response> {
+    const open = this.stream(spec);
+    const invoke = async (request: Request, caller = ANONYMOUS_CALLER): Promise<Response> => {
+      const abort = new AbortController();
+      const end = (reason: ConfetdError) => abort.abort(reason);
+      const stream = open(caller, { end });
       try {
-        caller.onDisconnect?.(() => end(new ConfetdError('cancelled', 'confetd: the client has left')));
-        const run = await admitted.admit(request);
-        return await run(request, caller, ending.signal);
+        caller.onDisconnect?.(() =>
+          end(new ConfetdError('cancelled', 'confetd: the client has disconnected')),
+        );
+        const run = await stream.authorize(request);
+        return await run(request, caller, abort.signal);
       } finally {
-        admitted.close();
+        stream.close();
       }
     };
-    return Object.assign(ask, { permission: row.permission });
+    return Object.assign(invoke, { permission: spec.permission });
   }
 
-  stream<Request, Ask>({
+  /** Creates a streaming method. Its open streams are authorized again whenever users or roles change. */
+  stream<Request, Handler>({
     permission,
     learner = false,
     guest = '',
     run,
-  }: MethodSpec<Request, Ask> & LearnerServes<boolean> & ServesGuests): StreamMethod<Request, Ask> {
-    const open = (caller: Caller, events: StreamEvents): AuthorizedStream<Request, Ask> => {
+  }: MethodSpec<Request, Handler> & LearnerOption<boolean> & GuestOption): StreamMethod<Request, Handler> {
+    const open = (caller: Caller, events: StreamEvents): AuthorizedStream<Request, Handler> => {
       const { requiresLeader } = caller;
       if (this.#member.isLearner && !learner) throw etcdError('learnerUnsupported');
       if (requiresLeader && this.#member.leader === 0n) throw etcdError('noLeader');
@@ -194,45 +211,51 @@ export class MemberGate {
         ? this.#leaderLoss.track(() => events.end(etcdError('noLeader')))
         : undefined;
       const { rules } = this.#member;
-      const admission = this.#admission;
+      const authorizer = this.#authorizer;
       let author = ANONYMOUS;
       let passwordTag = '';
-      const recognize = (found: Author): void => {
-        author = found;
-        passwordTag = rules.passwordTag(found.user);
+      const setAuthor = (identified: Author): void => {
+        author = identified;
+        passwordTag = rules.passwordTag(identified.user);
       };
-      /** Streams that were opened without authentication find out who their caller is when they are judged. */
-      const userNow = (): string => {
-        if (author.user === '') recognize(admission.identifyNow(caller.credentials));
+      /** A stream that was opened before authentication was enabled identifies its caller at the first check. */
+      const currentUser = (): string => {
+        if (author.user === '') setAuthor(authorizer.identifySync(caller.credentials));
         return author.user;
       };
       const remove = this.#streams.add({
         end: () => events.end(etcdError('stopped')),
         *reauthorize(pace) {
-          const user = userNow();
-          const isKnown = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
-          if (user !== '' && !isKnown) events.end(etcdError('invalidAuthToken'));
+          const user = currentUser();
+          const isValid = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
+          if (user !== '' && !isValid) events.end(etcdError('invalidAuthToken'));
           else if (events.reauthorize !== undefined) yield* events.reauthorize(pace);
         },
       });
-      const allowed = (): Ask => {
+      const checkedHandler = (): Handler => {
         if (!rules.isEnabled && permission !== 'none') denyIfRestricted(caller);
         return run;
       };
-      const admitted = (found: Author): Ask => {
-        recognize(found);
-        return allowed();
+      const onAuthorized = (identified: Author): Handler => {
+        setAuthor(identified);
+        return checkedHandler();
       };
       return {
-        admit: (request) => {
-          if (!rules.isEnabled || permission === 'none') return allowed();
+        authorize: (request) => {
+          if (!rules.isEnabled || permission === 'none') return checkedHandler();
           const { credentials } = caller;
-          const found = admission.admit({ credentials, permission, request, guest, isLocal: learner });
-          return found instanceof Promise ? found.then(admitted) : admitted(found);
+          const identified = authorizer.authorize({
+            credentials,
+            permission,
+            request,
+            guest,
+            isLocal: learner,
+          });
+          return identified instanceof Promise ? identified.then(onAuthorized) : onAuthorized(identified);
         },
-        refusal: (request) =>
+        denial: (request) =>
           rules.isEnabled && permission !== 'none'
-            ? refusalOf(() => requirePermission(rules, userNow(), permission, request))
+            ? catchDenial(() => requirePermission(rules, currentUser(), permission, request))
             : undefined,
         close: () => {
           untrack?.();
@@ -245,15 +268,15 @@ export class MemberGate {
 
   /** Ends every stream, including any that are opened later. */
   endStreams(): void {
-    this.#forgetRules();
+    this.#unsubscribe();
     this.#leaderLoss.stop();
     this.#streams.endAll();
   }
 }
 
-function refusalOf(judge: () => void): ConfetdError | undefined {
+function catchDenial(check: () => void): ConfetdError | undefined {
   try {
-    judge();
+    check();
     return undefined;
   } catch (error) {
     if (error instanceof ConfetdError) return error;
@@ -261,7 +284,7 @@ function refusalOf(judge: () => void): ConfetdError | undefined {
   }
 }
 
-function nothingToCheck(): void {}
+function noCheck(): void {}
 
 function never(): boolean {
   return false;

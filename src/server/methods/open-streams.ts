@@ -1,30 +1,30 @@
 import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 
-/** Judging one watcher takes about a microsecond. */
-const JUDGED_PER_TURN = 1_000;
+/** Checking one watcher takes about a microsecond. */
+const CHECKS_PER_SLICE = 1_000;
 
-export interface OpenStream {
+export interface TrackedStream {
   end(): void;
-  /** Ends whatever isn't permitted any more. */
+  /** Cancels the requests that are no longer permitted. */
   reauthorize(pace: SliceBudget): Sliced<void>;
 }
 
 /** Tracks streams that would otherwise never end, so that a shutdown or a change of permissions can end them. */
 export class OpenStreams {
   readonly #clock: Pick<Clock, 'yield'>;
-  readonly #streams = new Set<OpenStream>();
+  readonly #streams = new Set<TrackedStream>();
   #closed = false;
-  /** Permissions have changed since the last round of judging began. */
+  /** Whether permissions have changed since the current round of checks began. */
   #hasChanged = false;
-  #isJudging = false;
+  #isReauthorizing = false;
 
   constructor(clock: Pick<Clock, 'yield'>) {
     this.#clock = clock;
   }
 
-  /** Ends the stream at shutdown, or immediately if it has begun; the returned function removes it. */
-  add(stream: OpenStream): () => void {
+  /** Ends the stream at shutdown, or immediately if the shutdown has begun. The returned function unregisters it. */
+  add(stream: TrackedStream): () => void {
     if (this.#closed) {
       stream.end();
       return () => {};
@@ -37,25 +37,28 @@ export class OpenStreams {
 
   endAll(): void {
     this.#closed = true;
-    const ending = [...this.#streams];
+    const streams = [...this.#streams];
     this.#streams.clear();
-    for (const stream of ending) stream.end();
+    for (const stream of streams) stream.end();
   }
 
-  /** To be called when permissions have changed. Judges the first thousand watchers in this turn. */
+  /**
+   * Must be called when permissions have changed. Checks the first thousand watchers synchronously, and the others in
+   * slices.
+   */
   async reauthorize(): Promise<void> {
     this.#hasChanged = true;
-    if (this.#isJudging) return;
-    this.#isJudging = true;
+    if (this.#isReauthorizing) return;
+    this.#isReauthorizing = true;
     while (this.#hasChanged) {
       this.#hasChanged = false;
-      await runInSlices(this.#judgeAll(), () => this.#clock.yield());
+      await runInSlices(this.#reauthorizeAll(), () => this.#clock.yield());
     }
-    this.#isJudging = false;
+    this.#isReauthorizing = false;
   }
 
-  *#judgeAll(): Sliced<void> {
-    const pace = new SliceBudget(JUDGED_PER_TURN);
+  *#reauthorizeAll(): Sliced<void> {
+    const pace = new SliceBudget(CHECKS_PER_SLICE);
     for (const stream of this.#streams) {
       yield* stream.reauthorize(pace);
       if (pace.consume(1)) yield;

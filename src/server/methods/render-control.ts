@@ -19,11 +19,11 @@ export interface RenderControl {
   /** Ends the pause of a file, or of all files for ''. */
   resume(dest: string): Promise<void>;
   /**
-   * Renders a file that is held because of its source, or because it was edited by hand; for '', every file that is held
-   * because of its source. Returns those.
+   * Releases a file that is blocked because of its source or because it was edited by hand; for '', every file that is
+   * blocked because of its source. Returns the paths of the released files.
    */
   accept(dest: string): Promise<readonly string[]>;
-  /** Tries a file again now, or all that have failed for ''. Returns the files that are tried. */
+  /** Retries a file now, or all failed files for ''. Returns their paths. */
   retry(dest: string): Promise<readonly string[]>;
   /**
    * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`

@@ -3,47 +3,48 @@ import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { RenderControl } from './render-control.js';
 
-/** A renderer that is busy with a template responds late; callers wait at most this long. */
-const PATIENCE_MS = 1_000;
+/** A renderer that is busy with a template responds late, so callers wait at most this long. */
+const STATUS_TIMEOUT_MS = 1_000;
 
 /**
- * The renderer's status for frequent callers: concurrent callers share one request, and no further request is sent
- * while one is unanswered.
+ * Requests the renderer's status on behalf of frequent callers, such as scrapes and probes. Concurrent callers share
+ * one request, and no further request is sent while one is pending.
  */
-export class LatestStatus {
+export class StatusPoller {
   readonly #render: Pick<RenderControl, 'status'>;
   readonly #clock: Clock;
   #last = RenderStatusResponse.fromPartial({});
   /** Why the last request failed; '' if it succeeded. */
   #failure = '';
-  #asked: Promise<true> | undefined;
+  #pending: Promise<true> | undefined;
 
   constructor(render: Pick<RenderControl, 'status'>, clock: Clock) {
     this.#render = render;
     this.#clock = clock;
   }
 
-  /** The last known status if the renderer is busy; a status without a source if it has stopped. */
+  /**
+   * Returns the current status, or the last known one if the renderer is busy. If the renderer has stopped,
+   * `sourceState` is empty.
+   */
   async get(): Promise<RenderStatusResponse> {
-    await this.#answered();
+    await this.#refresh();
     return this.#last;
   }
 
-  /**
-   * The current status of the renderer, or the reason why there is none. Never an older status, which may be outdated.
-   */
+  /** Returns the current status, or the reason why there is none; never a stale one. */
   async fresh(): Promise<RenderStatusResponse | string> {
-    if (!(await this.#answered())) return 'the renderer does not respond';
+    if (!(await this.#refresh())) return 'the renderer does not respond';
     return this.#failure === '' ? this.#last : this.#failure;
   }
 
-  /** Whether the renderer responded in time. */
-  async #answered(): Promise<boolean> {
-    this.#asked ??= this.#ask();
-    return (await withTimeout(this.#clock, PATIENCE_MS, this.#asked)) ?? false;
+  /** Resolves with whether the renderer responded in time. */
+  async #refresh(): Promise<boolean> {
+    this.#pending ??= this.#request();
+    return (await withTimeout(this.#clock, STATUS_TIMEOUT_MS, this.#pending)) ?? false;
   }
 
-  async #ask(): Promise<true> {
+  async #request(): Promise<true> {
     try {
       this.#last = await this.#render.status();
       this.#failure = '';
@@ -51,7 +52,7 @@ export class LatestStatus {
       this.#failure = messageOf(error) || 'the renderer does not respond';
       this.#last = { ...this.#last, sourceState: '' };
     }
-    this.#asked = undefined;
+    this.#pending = undefined;
     return true;
   }
 }

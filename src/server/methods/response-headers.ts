@@ -1,16 +1,17 @@
-import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
+import { type ResponseHeader, WatchResponse } from '../../proto/generated/etcd_rpc.js';
 import type { MemberService } from '../../store/index.js';
-import { encodeHeader } from '../grpc/services/watch/encoding.js';
 
-type Source = Pick<MemberService, 'identity' | 'revision' | 'term' | 'appliedIndex'>;
+type HeaderSource = Pick<MemberService, 'identity' | 'revision' | 'term' | 'appliedIndex'>;
+
+const NO_FIELDS = WatchResponse.fromPartial({});
 
 /** Creates the headers of responses that the member doesn't create itself. */
 export class ResponseHeaders {
-  readonly #member: Source;
-  #encodedOf = { revision: -1, term: -1 };
+  readonly #member: HeaderSource;
+  #encodedFor = { revision: -1, term: -1 };
   #encoded: Buffer = Buffer.alloc(0);
 
-  constructor(member: Source) {
+  constructor(member: HeaderSource) {
     this.#member = member;
   }
 
@@ -24,18 +25,21 @@ export class ResponseHeaders {
     return { clusterId: identity.clusterId, memberId: identity.memberId, revision, raftTerm: term };
   }
 
-  /** The same header, encoded. The buffer is shared by the responses of many watchers and must not be modified. */
+  /**
+   * A WatchResponse that has only this header, encoded. The buffer is shared by the responses of many watchers and must
+   * not be modified.
+   */
   encoded(revision: number): Buffer {
     const { term } = this.#member;
-    if (revision !== this.#encodedOf.revision || term !== this.#encodedOf.term) {
-      this.#encoded = encodeHeader(this.at(revision));
-      this.#encodedOf = { revision, term };
+    if (revision !== this.#encodedFor.revision || term !== this.#encodedFor.term) {
+      this.#encoded = WatchResponse.encode({ ...NO_FIELDS, header: this.at(revision) }).finish();
+      this.#encodedFor = { revision, term };
     }
     return this.#encoded;
   }
 
   /** The HTTP headers of etcd's v2 keys API. */
-  ofKeys(index = this.#member.revision): Readonly<Record<string, string>> {
+  v2Keys(index = this.#member.revision): Readonly<Record<string, string>> {
     const { appliedIndex, term } = this.#member;
     return {
       'X-Etcd-Index': String(index),

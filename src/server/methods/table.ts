@@ -1,17 +1,14 @@
 import type { Registry } from 'prom-client';
-import { etcdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { ElectionService } from '../../proto/generated/etcd_election.js';
 import type { LockService } from '../../proto/generated/etcd_lock.js';
-import {
-  AlarmRequest_AlarmAction,
-  type ClusterService,
-  type KVService,
-  type LeaseService,
-  type MaintenanceService,
-  type ResponseHeader,
-  type StatusResponse,
-  type WatchService,
+import type {
+  ClusterService,
+  KVService,
+  LeaseService,
+  MaintenanceService,
+  ResponseHeader,
+  WatchService,
 } from '../../proto/generated/etcd_rpc.js';
 import type { HistoryService } from '../../proto/generated/history.js';
 import { Accesses, recheckPermission } from '../../store/auth/index.js';
@@ -26,7 +23,7 @@ import { type HealthMethods, healthMethods } from './health.js';
 import { memberPaths, type PathMethods } from './http-paths.js';
 import { leaseMethods } from './lease.js';
 import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
-import { downgrade, snapshotBlobs } from './maintenance.js';
+import { maintenanceMethods } from './maintenance.js';
 import type { ServiceMethods } from './method.js';
 import { MemberGate } from './method.js';
 import { type RenderMethods, renderMethods } from './render.js';
@@ -41,7 +38,7 @@ import {
   checkRangeStream,
   checkTxn,
 } from './validation.js';
-import { type ApiVersions, duringDowngrade } from './versions.js';
+import type { ApiVersions } from './versions.js';
 
 /**
  * All methods that clients can call on a member. Protocols use this table, never the member or the renderer directly,
@@ -69,8 +66,8 @@ export interface MethodTable {
   endStreams(): void;
 }
 
-/** The components that implement the methods. */
-export interface MethodTableParts {
+/** The components behind the methods. */
+export interface MethodTableDeps {
   readonly member: MemberService;
   readonly clock: Clock;
   readonly versions: ApiVersions;
@@ -84,10 +81,11 @@ export interface MethodTableParts {
   readonly registry?: Registry;
 }
 
-export function createMethodTable(parts: MethodTableParts): MethodTable {
-  const { member, clock, render, snapshots } = parts;
-  const limits = { ...DEFAULT_API_LIMITS, ...parts.limits };
-  const gate = new MemberGate(member, clock, parts.electionTimeoutMs);
+/** Builds the table. Each entry states the permission that it requires, its validation and its handler. */
+export function createMethodTable(deps: MethodTableDeps): MethodTable {
+  const { member, clock, render, snapshots } = deps;
+  const limits = { ...DEFAULT_API_LIMITS, ...deps.limits };
+  const gate = new MemberGate(member, clock, deps.electionTimeoutMs);
   const headers = new ResponseHeaders(member);
   const accesses = new Accesses((lease, from) => member.nextLeaseKey(lease, from));
   /** The cluster service's headers contain no revision: membership isn't part of the keyspace. */
@@ -163,63 +161,7 @@ export function createMethodTable(parts: MethodTableParts): MethodTable {
         },
       }),
     },
-    Maintenance: {
-      alarm: gate.method({
-        permission: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'user' : 'root'),
-        run: (request, author) => member.alarm(request, author),
-      }),
-      status: gate.method({
-        permission: 'user',
-        learner: () => true,
-        run: async () => statusOf(member, headers, parts.versions),
-      }),
-      // Like moveLeader's, the response has no header: etcdctl prints `{}`.
-      defragment: gate.method({
-        permission: 'root',
-        run: async () => {
-          await member.defragment();
-          return { header: undefined };
-        },
-      }),
-      hash: gate.method({
-        permission: 'root',
-        run: async () => ({ hash: (await member.hashKv(0)).hash, header: headers.now() }),
-      }),
-      hashKv: gate.method({
-        permission: 'root',
-        run: async ({ revision }) => {
-          const { compactRevision, ...hashed } = await member.hashKv(revision);
-          // The header has the current revision, whichever one is hashed; a store that was never compacted reports -1.
-          return {
-            ...hashed,
-            header: headers.now(),
-            compactRevision: compactRevision === 0 ? -1 : compactRevision,
-          };
-        },
-      }),
-      snapshot: gate.stream({
-        permission: 'root',
-        learner: true,
-        // As in etcd, data that is being downgraded has no version.
-        run: (_request, _caller, signal) =>
-          snapshotBlobs(snapshots, member.downgradeTarget === '' ? parts.versions : {}, signal),
-      }),
-      moveLeader: gate.method({
-        permission: 'root',
-        linearizableAuth: true,
-        run: async ({ targetID }) => {
-          await member.moveLeader(targetID);
-          return { header: undefined };
-        },
-      }),
-      downgrade: gate.method({
-        permission: 'root',
-        run: async (request, author) => ({
-          version: await downgrade(request, author, member, parts.versions),
-          header: headers.now(),
-        }),
-      }),
-    },
+    Maintenance: maintenanceMethods({ member, gate, headers, versions: deps.versions, snapshots }),
     Auth: authMethods(member, gate),
     History: {
       changes: gate.method({
@@ -232,35 +174,12 @@ export function createMethodTable(parts: MethodTableParts): MethodTable {
     Health: healthMethods(gate),
     V2: v2Methods(member, gate),
     Render: render === undefined ? undefined : renderMethods(render, memberRenderAuthorizer(gate, member)),
-    paths: memberPaths(parts),
+    paths: memberPaths(deps),
     limits,
     headers,
     endStreams: () => gate.endStreams(),
   };
   const { KV, Lease } = methods;
-  const queues = { KV, Lease, member, headers, newest: new Map() };
+  const queues = { KV, Lease, member, headers, newestWaiters: new Map() };
   return { ...methods, Lock: lockMethods(queues, gate), Election: electionMethods(queues, gate) };
-}
-
-function statusOf(member: MemberService, headers: ResponseHeaders, versions: ApiVersions): StatusResponse {
-  const now = member.status();
-  const targetVersion = member.downgradeTarget;
-  const leaderless = etcdError('noLeader').message;
-  const errors = [...now.errors];
-  if (now.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
-  return {
-    header: headers.at(now.revision),
-    version: versions.server,
-    dbSize: now.dbSize,
-    leader: now.leader,
-    raftIndex: now.committedIndex,
-    raftTerm: now.term,
-    raftAppliedIndex: now.appliedIndex,
-    errors,
-    dbSizeInUse: now.dbSizeInUse,
-    isLearner: now.isLearner,
-    storageVersion: duringDowngrade(versions, targetVersion).storage ?? '',
-    dbSizeQuota: now.dbSizeQuota,
-    downgradeInfo: { enabled: targetVersion !== '', targetVersion },
-  };
 }

@@ -1,7 +1,9 @@
 import { type ByteString, etcdError, type Interval, intervalOf, toByteString } from '../../lib/index.js';
 import type { RequestOp } from '../../proto/generated/etcd_rpc.js';
 
-/** A half-open range that one operation of the list deletes. */
+/**
+ * A half-open range that is deleted. `owner` is the index of the nested transaction that deletes it, or OWN_DELETES.
+ */
 interface Deletion extends Interval {
   readonly owner: number;
 }
@@ -15,8 +17,8 @@ interface Writes {
 const OWN_DELETES = -1;
 const OWN_PUTS = -2;
 /** Covered by the deletes of several owners. */
-const SEVERAL = -3;
-const NOBODY = -4;
+const MULTIPLE_OWNERS = -3;
+const NO_OWNER = -4;
 
 /**
  * Throws `duplicate key` (invalid_argument) if two operations of a list write the same key, unless both are deletes. A
@@ -25,10 +27,10 @@ const NOBODY = -4;
  * in a later one conflict in either order.
  */
 export function checkWriteConflicts(ops: readonly RequestOp[]): void {
-  writesOf(ops);
+  collectWrites(ops);
 }
 
-function writesOf(ops: readonly RequestOp[]): Writes {
+function collectWrites(ops: readonly RequestOp[]): Writes {
   const deletions: Deletion[] = [];
   const ownerOfPut = new Map<ByteString, number>();
   const put = (key: ByteString, owner: number) => {
@@ -44,8 +46,8 @@ function writesOf(ops: readonly RequestOp[]): Writes {
       const { start, end } = intervalOf(request.value.key, request.value.rangeEnd);
       if (start < end) deletions.push({ start, end, owner: OWN_DELETES });
     } else if (request.$case === 'requestTxn') {
-      const whenTrue = writesOf(request.value.success);
-      const whenFalse = writesOf(request.value.failure);
+      const whenTrue = collectWrites(request.value.success);
+      const whenFalse = collectWrites(request.value.failure);
       for (const key of new Set([...whenTrue.puts.keys(), ...whenFalse.puts.keys()])) put(key, owner);
       for (const branch of [whenTrue, whenFalse]) {
         for (const { start, end } of branch.deletions) deletions.push({ start, end, owner });
@@ -55,8 +57,8 @@ function writesOf(ops: readonly RequestOp[]): Writes {
   if (deletions.length > 0 && ownerOfPut.size > 0) {
     const covered = coverage(deletions);
     for (const [key, owner] of ownerOfPut) {
-      const by = covered.at(key);
-      if (by !== NOBODY && by !== owner) throw etcdError('duplicateKey');
+      const deleter = covered.at(key);
+      if (deleter !== NO_OWNER && deleter !== owner) throw etcdError('duplicateKey');
     }
   }
   return { puts: ownerOfPut, deletions };
@@ -82,7 +84,7 @@ function coverage(deletions: readonly Deletion[]): { at(key: ByteString): number
     if (edges[index + 1]?.at === at) return;
     const [first] = active.keys();
     starts.push(at);
-    owners.push(first === undefined ? NOBODY : active.size > 1 ? SEVERAL : first);
+    owners.push(first === undefined ? NO_OWNER : active.size > 1 ? MULTIPLE_OWNERS : first);
   });
   return {
     at(key) {
@@ -93,7 +95,7 @@ function coverage(deletions: readonly Deletion[]): { at(key: ByteString): number
         if ((starts[middle] as ByteString) <= key) low = middle + 1;
         else high = middle;
       }
-      return low === 0 ? NOBODY : (owners[low - 1] as number);
+      return low === 0 ? NO_OWNER : (owners[low - 1] as number);
     },
   };
 }

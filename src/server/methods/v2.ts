@@ -9,7 +9,7 @@ import type { V2ActionCounts, V2Event, V2Query, V2WatchSink, V2WatchSpec } from 
 import { changeAccesses, nodeAccesses, treeAccesses, V2Error } from '../../store/v2/index.js';
 import type { MemberGate, Method, StreamMethod } from './method.js';
 
-/** In etcd, the role of this name is for callers without credentials; here it is the user of this name. */
+/** In etcd, the role with this name applies to callers without credentials; here it is the user with this name. */
 const GUEST = 'guest';
 
 /** The methods of etcd's v2 API. Changes of the membership are in the Cluster service. */
@@ -17,7 +17,7 @@ export interface V2Methods {
   readonly get: Method<V2Query, V2Event>;
   readonly change: Method<V2Request, V2Event>;
   readonly watch: StreamMethod<V2WatchSpec, (spec: V2WatchSpec, sink: V2WatchSink) => Watcher>;
-  /** As this member knows them. */
+  /** The members from this member's local state, which may be stale. */
   readonly members: Method<void, readonly Member[]>;
   /** Undefined during an election. */
   readonly leader: Method<void, Member | undefined>;
@@ -30,9 +30,9 @@ export interface V2Methods {
 export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
   const keys = member.v2;
   const members = async () => (await member.memberList({ linearizable: false })).members;
-  const anywhere = { permission: 'none', learner: () => true } as const;
-  // Needs no access to keys, but a user who exists.
-  const forUsers = { ...anywhere, permission: () => [], guest: GUEST } as const;
+  const unrestricted = { permission: 'none', learner: () => true } as const;
+  // These methods require an existing user, but no access to keys.
+  const forUsers = { ...unrestricted, permission: () => [], guest: GUEST } as const;
   const { rules } = member;
   return {
     get: gate.method({
@@ -41,7 +41,7 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
       learner: ({ quorum }) => !quorum,
       run: async (query, author) => {
         const event = await keys.get(query);
-        // Only now it is known whether the response shows what is in a directory.
+        // Only the result shows whether the response reveals the contents of a directory.
         requirePermission(rules, author.user, event.node.isDirectory ? treeAccesses : nodeAccesses, query);
         return event;
       },
@@ -69,8 +69,8 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
       ...forUsers,
       run: async () => (await members()).find(({ ID }) => ID === member.leader),
     }),
-    isRemoved: gate.method({ ...anywhere, run: async (id) => member.isRemoved(id) }),
-    statistics: gate.method({ ...anywhere, run: async () => member.statistics() }),
-    outcomes: gate.method({ ...anywhere, run: async () => keys.counts }),
+    isRemoved: gate.method({ ...unrestricted, run: async (id) => member.isRemoved(id) }),
+    statistics: gate.method({ ...unrestricted, run: async () => member.statistics() }),
+    outcomes: gate.method({ ...unrestricted, run: async () => keys.counts }),
   };
 }

@@ -18,7 +18,7 @@ import { checkKey, MAX_KEY_COST } from '../../store/mvcc/index.js';
 import type { ApiLimits } from './limits.js';
 import { checkWriteConflicts } from './txn-conflicts.js';
 
-type Bounds = Pick<ApiLimits, 'maxTxnOps' | 'maxRequestBytes'>;
+type RequestLimits = Pick<ApiLimits, 'maxTxnOps' | 'maxRequestBytes'>;
 
 /** etcd's limit in seconds, about 285 years. */
 const MAX_LEASE_TTL_S = 9_000_000_000;
@@ -49,7 +49,7 @@ export function checkChanges({ key, revision, limit, next }: ChangesRequest): vo
     throw new ConfetdError('invalid_argument', 'confetd: revision, limit and next must not be negative');
 }
 
-/** Throws `unimplemented` for what can't be read in the order of the keys; clients then use Range. */
+/** Throws `unimplemented` for a request that can't be served in key order; clients then fall back to Range. */
 export function checkRangeStream(request: RangeRequest): void {
   checkRange(request);
   const { sortOrder, sortTarget } = request;
@@ -61,29 +61,30 @@ export function checkRangeStream(request: RangeRequest): void {
     throw new ConfetdError('unimplemented', 'RangeStream does not support revision filters');
 }
 
-export function checkPut(request: PutRequest, { maxRequestBytes }: Bounds): void {
+export function checkPut(request: PutRequest, { maxRequestBytes }: RequestLimits): void {
   checkPutOp(request);
   // The exact size is computed only near the limit: encoding every request a second time would cost more than handling
   // it.
   if (request.key.length + request.value.length + OP_OVERHEAD_BYTES <= maxRequestBytes) return;
-  refuseAbove(maxRequestBytes, PutRequest.encode(request).finish());
+  checkSize(maxRequestBytes, PutRequest.encode(request).finish());
 }
 
-export function checkDeleteRange(request: DeleteRangeRequest, { maxRequestBytes }: Bounds): void {
+export function checkDeleteRange(request: DeleteRangeRequest, { maxRequestBytes }: RequestLimits): void {
   checkDeleteOp(request);
   if (request.key.length + request.rangeEnd.length + OP_OVERHEAD_BYTES <= maxRequestBytes) return;
-  refuseAbove(maxRequestBytes, DeleteRangeRequest.encode(request).finish());
+  checkSize(maxRequestBytes, DeleteRangeRequest.encode(request).finish());
 }
 
 /**
  * Checks the number of operations, the keys, the rules of each operation, conflicting writes and the size, in this
  * order.
  */
-export function checkTxn(request: TxnRequest, { maxTxnOps, maxRequestBytes }: Bounds): void {
-  checkTree(request, maxTxnOps, { left: maxTxnOps * NESTED_OPS_FACTOR });
+export function checkTxn(request: TxnRequest, { maxTxnOps, maxRequestBytes }: RequestLimits): void {
+  checkTree(request, maxTxnOps, { remaining: maxTxnOps * NESTED_OPS_FACTOR });
   checkWriteConflicts(request.success);
   checkWriteConflicts(request.failure);
-  if (mostBytes(request) > maxRequestBytes) refuseAbove(maxRequestBytes, TxnRequest.encode(request).finish());
+  if (maxEncodedBytes(request) > maxRequestBytes)
+    checkSize(maxRequestBytes, TxnRequest.encode(request).finish());
 }
 
 /** Throws out_of_range. */
@@ -103,18 +104,18 @@ function checkDeleteOp(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw etcdError('emptyKey');
 }
 
-function checkTree(txn: TxnRequest, maxOps: number, budget: { left: number }): void {
+function checkTree(txn: TxnRequest, maxOps: number, budget: { remaining: number }): void {
   const ops = Math.max(txn.compare.length, txn.success.length, txn.failure.length);
   if (ops > maxOps) throw etcdError('tooManyOps');
-  budget.left -= txn.compare.length + txn.success.length + txn.failure.length;
-  if (budget.left < 0) throw etcdError('tooManyOps');
+  budget.remaining -= txn.compare.length + txn.success.length + txn.failure.length;
+  if (budget.remaining < 0) throw etcdError('tooManyOps');
   for (const compare of txn.compare) if (compare.key.length === 0) throw etcdError('emptyKey');
   // The operations of this level reduce the budget of the nested levels.
   for (const op of txn.success) checkOp(op, maxOps - ops, budget);
   for (const op of txn.failure) checkOp(op, maxOps - ops, budget);
 }
 
-function checkOp({ request }: RequestOp, maxOps: number, budget: { left: number }): void {
+function checkOp({ request }: RequestOp, maxOps: number, budget: { remaining: number }): void {
   switch (request?.$case) {
     case 'requestRange':
       checkRange(request.value);
@@ -134,7 +135,7 @@ function checkOp({ request }: RequestOp, maxOps: number, budget: { left: number 
 }
 
 /** An upper bound of the encoded size, computed without encoding. */
-function mostBytes(txn: TxnRequest): number {
+function maxEncodedBytes(txn: TxnRequest): number {
   let bytes = OP_OVERHEAD_BYTES;
   for (const compare of txn.compare) {
     const value = compare.targetUnion?.$case === 'value' ? compare.targetUnion.value.length : 0;
@@ -144,7 +145,7 @@ function mostBytes(txn: TxnRequest): number {
     for (const { request } of ops) {
       bytes += OP_OVERHEAD_BYTES;
       if (request === undefined) continue;
-      if (request.$case === 'requestTxn') bytes += mostBytes(request.value);
+      if (request.$case === 'requestTxn') bytes += maxEncodedBytes(request.value);
       else if (request.$case === 'requestPut') bytes += request.value.key.length + request.value.value.length;
       else bytes += request.value.key.length + request.value.rangeEnd.length;
     }
@@ -152,6 +153,6 @@ function mostBytes(txn: TxnRequest): number {
   return bytes;
 }
 
-function refuseAbove(maxBytes: number, encoded: Uint8Array): void {
+function checkSize(maxBytes: number, encoded: Uint8Array): void {
   if (encoded.length > maxBytes) throw etcdError('requestTooLarge');
 }

@@ -8,7 +8,7 @@ export interface ApiVersions {
   readonly storage?: string;
 }
 
-/** What etcd reports as its versions if its own is `server`. */
+/** Returns the versions that an etcd of version `server` reports. */
 export function apiVersions(server: string): ApiVersions {
   const [major = 0, minor = 0] = server.split('.').map(Number);
   const cluster = `${major}.${minor}.0`;

@@ -26,21 +26,21 @@ export class MethodCounts {
     this.#clock = clock;
     const [, service = '', method = ''] = path.split('/');
     this.labels = {
-      grpc_type: typeOf(requestStream, responseStream),
+      grpc_type: callType(requestStream, responseStream),
       grpc_service: service,
       grpc_method: method,
     };
   }
 
-  /** Returns what {@link ended} needs. */
+  /** Counts the start of a call, and returns the start time to pass to {@link ended}. */
   begin(): number {
     this.started++;
     return this.#clock.monotonicMs();
   }
 
-  ended(code: number, beganMs: number): void {
+  ended(code: number, startMs: number): void {
     this.byCode.set(code, (this.byCode.get(code) ?? 0) + 1);
-    this.durations.observe((this.#clock.monotonicMs() - beganMs) / 1000);
+    this.durations.observe((this.#clock.monotonicMs() - startMs) / 1000);
   }
 }
 
@@ -56,7 +56,7 @@ export class CallCounts {
 
     const started = { name: 'grpc_server_started_total', help: 'Calls started on the server.', labelNames };
     registerSeries(registry, Counter, started, () =>
-      [...methods.values()].map((one) => [one.started, one.labels]),
+      [...methods.values()].map((counts) => [counts.started, counts.labels]),
     );
     const handled = {
       name: 'grpc_server_handled_total',
@@ -65,7 +65,8 @@ export class CallCounts {
     };
     registerSeries(registry, Counter, handled, () =>
       [...methods.values()].flatMap(({ labels, started, byCode }) =>
-        // Only a series that exists before the first error shows its rate. Unused methods need none for errors.
+        // rate() misses the first error unless the series exists before it. Methods that were never called get only the
+        // series for OK.
         (started === 0 ? [0] : CODES).map(
           (code) => [byCode.get(code) ?? 0, { ...labels, grpc_code: codeName(code) }] as const,
         ),
@@ -77,21 +78,23 @@ export class CallCounts {
       labelNames,
     };
     registerHistogram(registry, handling, () =>
-      [...methods.values()].filter(({ started }) => started > 0).map((one) => [one.durations, one.labels]),
+      [...methods.values()]
+        .filter(({ started }) => started > 0)
+        .map((counts) => [counts.durations, counts.labels]),
     );
   }
 
-  /** The counts of a method, which is shown from now on. */
+  /** Returns the counts of a method, and exports its series from now on. */
   of(method: CountedMethod): MethodCounts {
-    const known = this.#methods.get(method.path);
-    if (known !== undefined) return known;
+    const existing = this.#methods.get(method.path);
+    if (existing !== undefined) return existing;
     const counts = new MethodCounts(method, this.#clock);
     this.#methods.set(method.path, counts);
     return counts;
   }
 }
 
-function typeOf(requestStream: boolean, responseStream: boolean): string {
+function callType(requestStream: boolean, responseStream: boolean): string {
   if (requestStream) return responseStream ? 'bidi_stream' : 'client_stream';
   return responseStream ? 'server_stream' : 'unary';
 }

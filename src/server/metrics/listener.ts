@@ -217,10 +217,10 @@ function methodsOf({
   const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
-  const hidesReasons = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
+  const redactsErrors = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
   const health = method({
     permission: 'none',
-    run: () => healthOf(publicStatus(render, hidesReasons), clock),
+    run: () => healthOf(publicStatus(render, redactsErrors), clock),
   });
   return {
     ...always,
@@ -247,7 +247,7 @@ interface Health {
 }
 
 async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<Health> {
-  const beganMs = clock.monotonicMs();
+  const startMs = clock.monotonicMs();
   const { status, message } = await answerOf(render, clock);
   const source = status?.source ?? '';
   // A source that no resource wants to watch counts as healthy.
@@ -255,7 +255,7 @@ async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Pr
   return {
     healthy,
     message: healthy ? `${source} backend is healthy` : status?.sourceError || message || 'no response yet',
-    duration_ms: Math.round(clock.monotonicMs() - beganMs),
+    duration_ms: Math.round(clock.monotonicMs() - startMs),
     checked_at: new Date(clock.wallMs()).toISOString(),
     details:
       status === undefined

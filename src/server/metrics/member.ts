@@ -10,13 +10,13 @@ export interface MemberMeters {
   backendCommit(seconds: number): void;
 }
 
-/** This member's own requests in the log. */
+/** Counts of the proposals that this member has made. */
 export interface ProposalCounts {
   readonly pendingProposals: number;
   readonly failedProposals: number;
 }
 
-/** For members that save snapshots regularly. */
+/** Registers the metrics of a member that saves scheduled snapshots. */
 export function registerSnapshotMetrics(
   registry: Registry,
   scheduled: { readonly lastSuccessMs: number },
@@ -74,17 +74,17 @@ export function registerMetrics(
   );
   gauge(
     'etcd_server_quota_backend_bytes',
-    'Size of the state in bytes above which puts are refused.',
+    'Size of the state in bytes above which puts are rejected.',
     () => quotaBytes,
   );
   gauge('etcd_debugging_mvcc_current_revision', 'Current revision of the store.', () => member.revision);
 
   // etcd's buckets: from 1 ms to 8 s, each twice the previous one.
   const buckets = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power);
-  const durations = (name: string, of: string) => {
+  const durations = (name: string, operation: string) => {
     const histogram = new Histogram({
       name,
-      help: `Duration of ${of} in seconds.`,
+      help: `Duration of ${operation} in seconds.`,
       buckets,
       registers: [registry],
     });

@@ -2,16 +2,16 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../lib/io/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
 import type { RenderControl } from '../methods/render-control.js';
-import { LatestStatus } from '../methods/render-status.js';
+import { StatusPoller } from '../methods/render-status.js';
 import { registerHistogram, registerSeries } from './series.js';
 
 const STATES = ['in_sync', 'pending', 'failed', 'held'];
 
 /** Registers metrics of the renderer and its source. They are requested from the renderer at each scrape. */
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
-  const latest = new LatestStatus(render, clock);
+  const poller = new StatusPoller(render, clock);
   const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
-    registerSeries(registry, Gauge, { name, help }, async () => [[read(await latest.get())]]);
+    registerSeries(registry, Gauge, { name, help }, async () => [[read(await poller.get())]]);
   // A source that no resource wants to watch counts as connected.
   const connected = ({ sourceState }: RenderStatusResponse): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
@@ -36,24 +36,27 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   gauge('confetd_render_config_errors', 'Current number of errors in conf.d and templates.', (status) => {
     return status.configErrors.length;
   });
-  registerResourceMetrics(registry, latest);
-  registerDurations(registry, latest);
+  registerResourceMetrics(registry, poller);
+  registerDurations(registry, poller);
   const byState = {
     name: 'confetd_render_resources',
     help: 'Number of resources by state.',
     labelNames: ['state'],
   };
   registerSeries(registry, Gauge, byState, async () => {
-    const { resources } = await latest.get();
-    return STATES.map((state) => [resources.filter((one) => one.state === state).length, { state }]);
+    const { resources } = await poller.get();
+    return STATES.map((state) => [
+      resources.filter((resource) => resource.state === state).length,
+      { state },
+    ]);
   });
 }
 
 /** Resources beyond this number are counted, but have no series of their own. */
 const MAX_SERIES = 2_000;
 
-/** Metrics of each file. Counters restart with the renderer. */
-function registerResourceMetrics(registry: Registry, latest: LatestStatus): void {
+/** Registers the metrics of each file. Counters restart with the renderer. */
+function registerResourceMetrics(registry: Registry, poller: StatusPoller): void {
   const labelNames = ['resource', 'dest'];
   type Read = (resource: ResourceStatus) => number;
   const register = (Metric: typeof Gauge | typeof Counter, name: string, help: string, read: Read): void =>
@@ -62,8 +65,11 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
       Metric,
       { name: `confetd_render_resource_${name}`, help, labelNames },
       async () => {
-        const found = (await latest.get()).resources.slice(0, MAX_SERIES);
-        return found.map((one) => [read(one), { resource: one.name, dest: one.dest }]);
+        const resources = (await poller.get()).resources.slice(0, MAX_SERIES);
+        return resources.map((resource) => [
+          read(resource),
+          { resource: resource.name, dest: resource.dest },
+        ]);
       },
     );
   const gauge = (name: string, help: string, read: Read) => register(Gauge, name, help, read);
@@ -96,7 +102,7 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
   );
   gauge(
     'refused',
-    'Whether its service has refused the latest change of the file, and uses the previous one (1 or 0).',
+    'Whether the service rejected the latest change of the file and still uses the previous version (1 or 0).',
     ({ service }) => (service?.status === 'rejected' ? 1 : 0),
   );
   counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
@@ -120,13 +126,13 @@ function registerResourceMetrics(registry: Registry, latest: LatestStatus): void
   counter('failed_reloads', 'Number of failed reloads.', ({ failedReloads }) => failedReloads);
 }
 
-/** Durations over all files: separate series for each bucket and file would be too many. */
-function registerDurations(registry: Registry, latest: LatestStatus): void {
+/** Registers histograms over all files together: a series for each bucket and file would be too many. */
+function registerDurations(registry: Registry, poller: StatusPoller): void {
   const named = async (...names: readonly string[]) =>
-    (await latest.get()).histograms.filter(({ name }) => names.includes(name));
+    (await poller.get()).histograms.filter(({ name }) => names.includes(name));
   const histogram = (name: string, help: string, meter: string): void =>
     registerHistogram(registry, { name: `confetd_render_${name}_seconds`, help }, async () =>
-      (await named(meter)).map((one) => [one]),
+      (await named(meter)).map((durations) => [durations]),
     );
   histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
   histogram(
@@ -137,6 +143,6 @@ function registerDurations(registry: Registry, latest: LatestStatus): void {
   const name = 'confetd_render_command_duration_seconds';
   const help = 'Duration of check, verify and reload commands in seconds.';
   registerHistogram(registry, { name, help, labelNames: ['command'] }, async () =>
-    (await named('check', 'verify', 'reload')).map((one) => [one, { command: one.name }]),
+    (await named('check', 'verify', 'reload')).map((durations) => [durations, { command: durations.name }]),
   );
 }

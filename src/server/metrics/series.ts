@@ -1,7 +1,7 @@
 import { type Counter, type Gauge, Histogram, type Registry } from 'prom-client';
-import type { Histogram as Counted } from '../../lib/index.js';
+import type { Histogram as LocalHistogram } from '../../lib/index.js';
 
-/* Metrics whose values are kept elsewhere, also in another thread, and read at each scrape. */
+/* Helpers for metrics whose values are kept elsewhere, possibly in another thread, and are read at each scrape. */
 
 interface Description {
   readonly name: string;
@@ -9,10 +9,10 @@ interface Description {
   readonly labelNames?: readonly string[];
 }
 
-/** Returns the value and the labels of each series. Series that are gone disappear. */
+/** Returns the value and the labels of each series. Series that it no longer returns are removed. */
 type Read<Value> = () => readonly Sample<Value>[] | Promise<readonly Sample<Value>[]>;
 type Sample<Value> = readonly [value: Value, labels?: Readonly<Record<string, string>>];
-type Buckets = Pick<Counted, 'bounds' | 'counts' | 'sum'>;
+type Buckets = Pick<LocalHistogram, 'bounds' | 'counts' | 'sum'>;
 
 export function registerSeries(
   registry: Registry,
@@ -36,24 +36,24 @@ export function registerHistogram(registry: Registry, description: Description, 
   Object.assign(new Histogram({ ...description, registers: [registry] }), {
     // The registry calls this for the text format, although its types don't declare it.
     async getForPromString() {
-      const values = (await read()).flatMap((sample) => linesOf(name, sample));
+      const values = (await read()).flatMap((sample) => histogramLines(name, sample));
       return { name, help, type: 'histogram', aggregator: 'sum', values };
     },
   });
 }
 
-function linesOf(name: string, [{ bounds, counts, sum }, sharedLabels = {}]: Sample<Buckets>) {
+function histogramLines(name: string, [{ bounds, counts, sum }, sharedLabels = {}]: Sample<Buckets>) {
   const line = (suffix: string, value: number, le?: number | string) => ({
     metricName: `${name}_${suffix}`,
     labels: le === undefined ? {} : { le },
     sharedLabels,
     value,
   });
-  let upTo = 0;
+  let cumulative = 0;
   const buckets = bounds.map((bound, at) => {
-    upTo += counts[at] ?? 0;
-    return line('bucket', upTo, bound);
+    cumulative += counts[at] ?? 0;
+    return line('bucket', cumulative, bound);
   });
-  const count = counts.reduce((total, one) => total + one, 0);
+  const count = counts.reduce((total, value) => total + value, 0);
   return [...buckets, line('bucket', count, '+Inf'), line('sum', sum), line('count', count)];
 }

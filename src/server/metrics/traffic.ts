@@ -2,7 +2,7 @@ import { Counter, type Registry } from 'prom-client';
 import type { PeerStats } from '../../store/transport/index.js';
 import { registerHistogram, registerSeries } from './series.js';
 
-/** Registers the traffic of gRPC clients, with the framing of HTTP/2. */
+/** Registers the traffic of gRPC clients, including HTTP/2 framing. */
 export function registerClientTraffic(
   registry: Registry,
   bytes: { readonly received: number; readonly sent: number },
@@ -34,7 +34,7 @@ export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigin
     ({ sendFailures }) => sendFailures,
   );
   const name = 'etcd_network_peer_round_trip_time_seconds';
-  const help = 'Time until a member answers a ping, in seconds.';
+  const help = 'Time until a member responds to a ping, in seconds.';
   registerHistogram(registry, { name, help, labelNames: ['To'] }, () =>
     [...peers].map(([id, { roundTrips }]) => [roundTrips, { To: id.toString(16) }]),
   );

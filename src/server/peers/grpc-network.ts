@@ -34,16 +34,16 @@ export class GrpcNetwork implements PeerNetwork {
   readonly #options: GrpcNetworkOptions;
   readonly #limits: PeerLimits;
   #host: PeerHost | undefined;
-  #dialled = 0;
+  #callsInFlight = 0;
 
   constructor(options: GrpcNetworkOptions) {
     this.#options = { ...options, log: rateLimitedLog(options.log, options.clock) };
     this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
     const { clock, log, random, tls } = this.#options;
-    const ports = { clock, log, limits: this.#limits, traffic: this.traffic };
-    this.service = new PeerServer(ports);
+    const deps = { clock, log, limits: this.#limits, traffic: this.traffic };
+    this.service = new PeerServer(deps);
     this.#transport = new PeerTransport(
-      { ...ports, random, tls, encoder: new MessageEncoder() },
+      { ...deps, random, tls, encoder: new MessageEncoder() },
       (url, request, timeoutMs) => this.call(url, request, timeoutMs),
       this.service,
     );
@@ -51,22 +51,22 @@ export class GrpcNetwork implements PeerNetwork {
 
   async call(url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
     const { clock, tls } = this.#options;
-    if (this.#dialled >= this.#limits.maxOneOffCalls) {
+    if (this.#callsInFlight >= this.#limits.maxOneOffCalls) {
       throw new ConfetdError('unavailable', `${url}: too many calls to unreachable members are in progress`);
     }
-    this.#dialled++;
+    this.#callsInFlight++;
     try {
-      const beganMs = clock.monotonicMs();
+      const startMs = clock.monotonicMs();
       const session = await dial(url, { clock, tls, limits: this.#limits }, timeoutMs);
       try {
         const hello = request.hello ?? this.#host?.hello;
-        const leftMs = Math.max(1, timeoutMs - (clock.monotonicMs() - beganMs));
-        return await unaryCall(session, { ...request, hello }, clock, leftMs);
+        const remainingMs = Math.max(1, timeoutMs - (clock.monotonicMs() - startMs));
+        return await unaryCall(session, { ...request, hello }, clock, remainingMs);
       } finally {
         session.destroy();
       }
     } finally {
-      this.#dialled--;
+      this.#callsInFlight--;
     }
   }
 

@@ -13,7 +13,7 @@ import { type GrpcStatus, Status } from '../grpc/status.js';
 /** Size limit of the first batch, which contains only a hello. */
 const MAX_HELLO_BYTES = 64 * 1024;
 
-export interface IncomingPorts {
+export interface PeerServerDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly limits: PeerLimits;
@@ -29,10 +29,10 @@ export interface AdmittedPeer {
 /** Checks the hello of a peer and the member ID that it wants to reach. */
 export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | Refusal>;
 
-/** Is told of the streams of admitted peers. */
+/** Is notified when the stream of an admitted peer opens or closes. */
 export interface StreamTracker {
-  began(stream: IncomingMessages, hello: Hello): void;
-  ended(stream: IncomingMessages, hello: Hello): void;
+  onStreamOpened(stream: IncomingMessages, hello: Hello): void;
+  onStreamClosed(stream: IncomingMessages, hello: Hello): void;
 }
 
 /**
@@ -40,78 +40,78 @@ export interface StreamTracker {
  * (transport/calls/direct.ts).
  */
 export class IncomingMessages implements StreamHandler<Buffer> {
-  /** Names this stream in the request for a direct connection. */
+  /** Identifies this stream in the request for a direct connection. */
   readonly ticket = randomBytes(16).toString('hex');
   readonly #call: StreamCall<Welcome>;
-  readonly #ports: IncomingPorts;
+  readonly #deps: PeerServerDeps;
   readonly #admit: Admit;
   readonly #tracker: StreamTracker;
   #hasHello = false;
   #peer: AdmittedPeer | undefined;
   #direct: Duplex | undefined;
-  #isOver = false;
+  #isClosed = false;
 
-  constructor(call: StreamCall<Welcome>, ports: IncomingPorts, admit: Admit, tracker: StreamTracker) {
+  constructor(call: StreamCall<Welcome>, deps: PeerServerDeps, admit: Admit, tracker: StreamTracker) {
     this.#call = call;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#admit = admit;
     this.#tracker = tracker;
   }
 
-  request(bytes: Buffer): void {
-    this.#count(bytes);
+  onMessage(bytes: Buffer): void {
+    this.#countBytes(bytes);
     try {
-      this.#take(bytes);
+      this.#receiveBatch(bytes);
     } catch (error) {
-      this.#refuse(error);
+      this.#rejectInvalid(error);
     }
   }
 
-  requestsEnded(): void {
+  onHalfClose(): void {
     this.end();
   }
 
-  left(): undefined {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  onCancel(): undefined {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#direct?.destroy();
-    if (this.#peer !== undefined) this.#tracker.ended(this, this.#peer.hello);
+    if (this.#peer !== undefined) this.#tracker.onStreamClosed(this, this.#peer.hello);
   }
 
   end(failure?: GrpcStatus): void {
     this.#call.end(failure);
-    this.left();
+    this.onCancel();
   }
 
-  ping(responded: () => void): void {
-    this.#call.ping?.(responded);
+  ping(onAck: () => void): void {
+    this.#call.ping?.(onAck);
   }
 
   /** Reads messages also from a direct connection, which ends with this stream. */
   readDirectly(socket: Duplex): void {
     this.#direct = socket;
-    const reader = new MessageReader(this.#ports.limits.receiveBytes);
+    const reader = new MessageReader(this.#deps.limits.receiveBytes);
     socket.on('data', (chunk: Buffer) => {
-      this.#count(chunk);
+      this.#countBytes(chunk);
       try {
         for (const bytes of reader.read(chunk)) {
           if (bytes.length === 0) respondToPing(socket);
-          else this.#take(bytes);
+          else this.#receiveBatch(bytes);
         }
       } catch (error) {
-        this.#refuse(error);
+        this.#rejectInvalid(error);
       }
     });
     socket.on('end', () => socket.destroy());
   }
 
-  #count({ length }: Buffer): void {
+  #countBytes({ length }: Buffer): void {
     if (this.#peer !== undefined)
-      this.#ports.traffic.forPeer(this.#peer.hello.memberId).receivedBytes += length;
+      this.#deps.traffic.forPeer(this.#peer.hello.memberId).receivedBytes += length;
   }
 
-  #take(bytes: Buffer): void {
-    if (this.#isOver) return;
+  #receiveBatch(bytes: Buffer): void {
+    if (this.#isClosed) return;
     const peer = this.#peer;
     if (peer === undefined && (this.#hasHello || bytes.length > MAX_HELLO_BYTES)) throw notAdmitted();
     const { hello, to, messages } = MessageBatch.decode(bytes);
@@ -121,17 +121,17 @@ export class IncomingMessages implements StreamHandler<Buffer> {
     } else {
       if (messages.length > 0) throw notAdmitted();
       this.#hasHello = true;
-      void this.#greet(hello, to);
+      void this.#handshake(hello, to);
     }
   }
 
-  async #greet(hello: Hello | undefined, to: bigint): Promise<void> {
+  async #handshake(hello: Hello | undefined, to: bigint): Promise<void> {
     const admitted = await this.#admit(hello, to);
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     if (typeof admitted === 'object') {
       this.#peer = admitted;
       this.#call.send({ refusal: Refusal.ADMITTED, hello: admitted.host.hello, ticket: this.ticket });
-      this.#tracker.began(this, admitted.hello);
+      this.#tracker.onStreamOpened(this, admitted.hello);
     } else {
       this.#call.send({ refusal: admitted, hello: undefined, ticket: '' });
       this.end();
@@ -139,12 +139,12 @@ export class IncomingMessages implements StreamHandler<Buffer> {
   }
 
   /** Invalid data from a peer ends only that peer's stream. */
-  #refuse(error: unknown): void {
-    const why = messageOf(error);
+  #rejectInvalid(error: unknown): void {
+    const reason = messageOf(error);
     const peer = this.#peer === undefined ? 'unknown' : this.#peer.host.memberName(this.#peer.hello.memberId);
     const { address } = this.#call.caller;
-    this.#ports.log.warn({ peer, address }, `closing the stream of a peer that sent invalid data: ${why}`);
-    this.end({ code: Status.INVALID_ARGUMENT, details: `invalid message: ${why}` });
+    this.#deps.log.warn({ peer, address }, `closing the stream of a peer that sent invalid data: ${reason}`);
+    this.end({ code: Status.INVALID_ARGUMENT, details: `invalid message: ${reason}` });
   }
 }
 
@@ -156,7 +156,7 @@ function notAdmitted(): ConfetdError {
  * Message types that members send each other in batches. A SNAP is sent with its state; the other types never leave a
  * member.
  */
-const SAID: ReadonlySet<MessageType> = new Set([
+const BATCHED_TYPES: ReadonlySet<MessageType> = new Set([
   MessageType.PROP,
   MessageType.APP,
   MessageType.APP_RESP,
@@ -176,11 +176,11 @@ const SAID: ReadonlySet<MessageType> = new Set([
  * Throws `invalid_argument` unless the decoded batch can be a valid one from member `from`. Damaged data that still
  * decodes must not reach the log.
  */
-export function checkMessages(messages: readonly Message[], from: bigint, to: bigint): void {
-  if (messages.length === 0) throw garbage('an empty batch');
+function checkMessages(messages: readonly Message[], from: bigint, to: bigint): void {
+  if (messages.length === 0) throw invalidBatch('an empty batch');
   for (const message of messages) {
-    if (message.from !== from || message.to !== to) throw garbage('a message between other members');
-    if (!SAID.has(message.type)) throw garbage(`a message of type ${message.type}`);
+    if (message.from !== from || message.to !== to) throw invalidBatch('a message between other members');
+    if (!BATCHED_TYPES.has(message.type)) throw invalidBatch(`a message of type ${message.type}`);
     if (message.type === MessageType.APP) checkEntries(message);
   }
 }
@@ -189,10 +189,11 @@ export function checkMessages(messages: readonly Message[], from: bigint, to: bi
 function checkEntries({ entries, index, term }: Message): void {
   let expected = index + 1;
   for (const entry of entries) {
-    if (entry.index !== expected++ || entry.term > term) throw garbage(`entries with a gap after ${index}`);
+    if (entry.index !== expected++ || entry.term > term)
+      throw invalidBatch(`entries with a gap after ${index}`);
   }
 }
 
-function garbage(what: string): ConfetdError {
-  return new ConfetdError('invalid_argument', what);
+function invalidBatch(description: string): ConfetdError {
+  return new ConfetdError('invalid_argument', description);
 }

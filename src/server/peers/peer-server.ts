@@ -17,7 +17,12 @@ import { grpcServer } from '../grpc/server.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
 import type { Http2Service } from '../listener/listener.js';
-import { type Admit, IncomingMessages, type IncomingPorts, type StreamTracker } from './incoming-messages.js';
+import {
+  type Admit,
+  IncomingMessages,
+  type PeerServerDeps,
+  type StreamTracker,
+} from './incoming-messages.js';
 import { IncomingSnapshot } from './incoming-snapshot.js';
 
 const MAX_STREAMS = 256;
@@ -32,7 +37,7 @@ const DEFINITION = {
 
 /** The gRPC service that members offer each other, on connections that a listener accepts. */
 export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
-  readonly #ports: IncomingPorts;
+  readonly #deps: PeerServerDeps;
   readonly #server: Http2Server;
   /** The newest stream of each admitted member. */
   readonly #streams = new Map<bigint, IncomingMessages>();
@@ -43,14 +48,14 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   /** The newest snapshot transfer to this member. */
   #transfer: IncomingSnapshot | undefined;
 
-  constructor(ports: IncomingPorts) {
-    const { clock, log, limits } = ports;
-    this.#ports = ports;
+  constructor(deps: PeerServerDeps) {
+    const { clock, log, limits } = deps;
+    this.#deps = deps;
     const handlers = {
-      messages: (call: StreamCall<Welcome>) => new IncomingMessages(call, ports, this.#admit, this),
+      messages: (call: StreamCall<Welcome>) => new IncomingMessages(call, deps, this.#admit, this),
       installSnapshot: (call: StreamCall<SnapshotReceipt>) =>
-        new IncomingSnapshot(call, ports, this.#admit, this.#replaceTransfer),
-      call: (request: PeerRequest) => this.#answer(request),
+        new IncomingSnapshot(call, deps, this.#admit, this.#replaceTransfer),
+      call: (request: PeerRequest) => this.#handleCall(request),
     };
     this.#server = new Http2Server({
       serve: grpcServer([{ definition: DEFINITION, handlers }], {
@@ -72,14 +77,14 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     });
   }
 
-  /** Sets the host that handles requests. Before this, peers are told that the member is starting. */
+  /** Sets the host that handles requests. Until then, peers get the response that the member is starting. */
   connect(host: PeerHost, meetings: IncomingPeerListener): void {
     this.#host = host;
     this.#meetings = meetings;
   }
 
-  take(socket: Duplex): void {
-    this.#server.take(socket);
+  accept(socket: Duplex): void {
+    this.#server.accept(socket);
   }
 
   /** Takes over a connection from an HTTP/1.1 server if the request to upgrade it has a valid ticket. */
@@ -107,21 +112,21 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   async isResponsive(id: bigint): Promise<boolean> {
     const stream = this.#streams.get(id);
     if (stream === undefined) return false;
-    const { clock, limits } = this.#ports;
-    const responded = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
-    return (await withTimeout(clock, limits.pingAfterMs, responded)) ?? false;
+    const { clock, limits } = this.#deps;
+    const acknowledged = new Promise<boolean>((resolve) => stream.ping(() => resolve(true)));
+    return (await withTimeout(clock, limits.pingAfterMs, acknowledged)) ?? false;
   }
 
-  began(stream: IncomingMessages, hello: Hello): void {
-    const earlier = this.#streams.get(hello.memberId);
+  onStreamOpened(stream: IncomingMessages, hello: Hello): void {
+    const previous = this.#streams.get(hello.memberId);
     this.#streams.set(hello.memberId, stream);
     this.#tickets.set(stream.ticket, stream);
-    // The remains of an earlier stream are older than anything on the new one.
-    earlier?.end();
+    // Whatever is still in flight on the previous stream is older than anything on the new one.
+    previous?.end();
     this.#meetings?.onPeerConnected(hello);
   }
 
-  ended(stream: IncomingMessages, { memberId: id }: Hello): void {
+  onStreamClosed(stream: IncomingMessages, { memberId: id }: Hello): void {
     this.#tickets.delete(stream.ticket);
     if (this.#streams.get(id) !== stream) return;
     this.#streams.delete(id);
@@ -139,13 +144,13 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
 
   /** The newer state supersedes the older one, and a leader that starts again has abandoned its first transfer. */
   readonly #replaceTransfer = async (transfer: IncomingSnapshot): Promise<void> => {
-    const earlier = this.#transfer;
+    const previous = this.#transfer;
     this.#transfer = transfer;
-    earlier?.stop();
-    await earlier?.ended;
+    previous?.stop();
+    await previous?.ended;
   };
 
-  async #answer(request: PeerRequest): Promise<PeerResponse> {
+  async #handleCall(request: PeerRequest): Promise<PeerResponse> {
     const isDescribe = request.kind?.$case === 'describe';
     if (isDescribe && this.#host !== undefined) return await this.#host.handleCall(request);
     const admitted = await this.#admit(request.hello, request.to);
@@ -153,7 +158,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     const message =
       admitted === Refusal.STARTING
         ? 'the member is starting'
-        : `the member refused the request: ${rejectionName(admitted)}`;
+        : `the member rejected the request: ${rejectionName(admitted)}`;
     return { refusal: admitted, error: { code: 'unavailable', message }, kind: undefined };
   }
 }

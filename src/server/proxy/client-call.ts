@@ -1,37 +1,37 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { Readable } from 'node:stream';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
-import { fail } from '../grpc/response.js';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { endWithError } from '../grpc/response.js';
 import type { GrpcStatus } from '../grpc/status.js';
 import { HeaderEncoder } from '../http2/hpack/encoder.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 
 const ENCODER = new HeaderEncoder();
 
-/** A client's call: reading it gives the request, as received. */
+/** The client's side of a proxied gRPC call. Reading this stream yields the raw bytes of the request. */
 export class ClientCall extends Readable implements StreamReceiver {
   readonly headers: OutgoingHttpHeaders;
   readonly #stream: Http2Stream;
-  readonly #ended: () => void;
-  /** What has been read of the request, and is still in the reader's memory. */
+  readonly #onEnd: () => void;
+  /** The bytes of the request that have been read, and are still in the reader's memory. */
   retainedBytes = 0;
-  /** The client has left. */
-  onLeft = (): void => {};
-  /** Everything that was written has been sent. */
-  onSent = (): void => {};
+  /** Called when the client has cancelled or disconnected. */
+  onCancel = (): void => {};
+  /** Called when everything that was written has been sent. */
+  onDrain = (): void => {};
 
-  /** `ended` is called once: the response is complete, or the client has left. */
-  constructor(stream: Http2Stream, ended: () => void) {
+  /** `onEnd` is called when the response is complete, or the client has cancelled. */
+  constructor(stream: Http2Stream, onEnd: () => void) {
     super();
     this.#stream = stream;
-    this.#ended = ended;
-    this.headers = headersOf(stream.headers.fields);
-    if (restrictionOf(stream.socket) !== undefined) this.headers[REQUIRE_AUTHENTICATION] = 'true';
-    stream.receiveWith(this);
+    this.#onEnd = onEnd;
+    this.headers = toNodeHeaders(stream.headers.fields);
+    if (restrictionMessage(stream.socket) !== undefined) this.headers[REQUIRE_AUTHENTICATION] = 'true';
+    stream.setReceiver(this);
   }
 
-  get isOver(): boolean {
-    return this.#stream.isOver;
+  get isClosed(): boolean {
+    return this.#stream.isClosed;
   }
 
   get path(): string {
@@ -42,61 +42,60 @@ export class ClientCall extends Readable implements StreamReceiver {
     return [this.headers.via ?? []].flat().join(', ') || undefined;
   }
 
-  /** Whether the response has begun. */
-  get hasBegun(): boolean {
-    return this.#stream.hasResponse;
+  get headersSent(): boolean {
+    return this.#stream.headersSent;
   }
 
   override _read(): void {
-    this.#stream.keep(this.readableLength + this.retainedBytes);
-    this.#stream.pause(false);
+    this.#stream.setRetainedBytes(this.readableLength + this.retainedBytes);
+    this.#stream.setPaused(false);
   }
 
-  data(bytes: Buffer): void {
-    if (!this.push(bytes)) this.#stream.pause(true);
-    this.#stream.keep(this.readableLength + this.retainedBytes);
-    if (this.#stream.hasRequest) this.push(null);
+  onData(bytes: Buffer): void {
+    if (!this.push(bytes)) this.#stream.setPaused(true);
+    this.#stream.setRetainedBytes(this.readableLength + this.retainedBytes);
+    if (this.#stream.isRequestComplete) this.push(null);
   }
 
-  sent(): void {
-    if (this.#stream.unsentBytes === 0) this.onSent();
+  onReady(): void {
+    if (this.#stream.unsentBytes === 0) this.onDrain();
   }
 
-  aborted(): void {
+  onAbort(): void {
     this.destroy();
-    this.#ended();
-    this.onLeft();
+    this.#onEnd();
+    this.onCancel();
   }
 
   respond(headers: IncomingHttpHeaders, isEnd: boolean): void {
-    this.#stream.respond(ENCODER.encode(fieldsOf(headers)), isEnd);
-    if (isEnd) this.#ended();
+    this.#stream.respond(ENCODER.encode(toHeaderFields(headers)), isEnd);
+    if (isEnd) this.#onEnd();
   }
 
-  /** Returns false if the rest should wait for {@link onSent}. */
+  /** Returns false if the rest should wait for {@link onDrain}. */
   write(bytes: Buffer): boolean {
     this.#stream.write(bytes);
     return this.#stream.unsentBytes === 0;
   }
 
   end(trailers: IncomingHttpHeaders): void {
-    this.#stream.end(ENCODER.encode(fieldsOf(trailers)));
-    this.#ended();
+    this.#stream.end(ENCODER.encode(toHeaderFields(trailers)));
+    this.#onEnd();
   }
 
   /** Ends the call with a status of this proxy, before or after the response has begun. */
   fail(status: GrpcStatus): void {
-    fail(this.#stream, status);
-    this.#ended();
+    endWithError(this.#stream, status);
+    this.#onEnd();
   }
 
   reset(code: number): void {
     this.#stream.reset(code);
-    this.#ended();
+    this.#onEnd();
   }
 }
 
-function headersOf(fields: readonly string[]): OutgoingHttpHeaders {
+function toNodeHeaders(fields: readonly string[]): OutgoingHttpHeaders {
   const headers: Record<string, string[]> = {};
   for (let at = 0; at < fields.length; at += 2) {
     const name = fields[at] as string;
@@ -107,8 +106,8 @@ function headersOf(fields: readonly string[]): OutgoingHttpHeaders {
   );
 }
 
-function fieldsOf(headers: IncomingHttpHeaders): string[] {
+function toHeaderFields(headers: IncomingHttpHeaders): string[] {
   return Object.entries(headers).flatMap(([name, value]) =>
-    [value ?? []].flat().flatMap((each) => [name, String(each)]),
+    [value ?? []].flat().flatMap((item) => [name, String(item)]),
   );
 }

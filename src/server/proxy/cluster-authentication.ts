@@ -7,32 +7,33 @@ import { framed } from '../../proto/index.js';
 import type { Authentication } from '../authorization/admin-group-gate.js';
 import { Status } from '../grpc/status.js';
 import type { Hops } from './headers.js';
-import type { Connections } from './member-connections.js';
+import type { ConnectionPool } from './member-connections.js';
 
 const POLL_MS = 1_000;
 const PROBE_TIMEOUT_MS = 1_000;
 const REQUEST = RangeRequest.fromPartial({ key: Buffer.of(0), serializable: true, countOnly: true });
 
-export interface ClusterAuthenticationPorts {
-  readonly connections: Pick<Connections, 'ready'>;
+export interface ClusterAuthenticationDeps {
+  readonly connections: Pick<ConnectionPool, 'ready'>;
   readonly hops: Hops;
   readonly clock: Clock;
 }
 
 /**
- * Whether a proxy's cluster has authentication enabled: whether it refuses a read without credentials that this proxy
- * sends. It is asked only while restricted clients are connected. If it doesn't respond, its last answer stays.
+ * Detects whether a proxy's cluster has authentication enabled, by probing whether it denies a read without
+ * credentials. It polls only while restricted clients are connected. If the cluster doesn't respond, the last result
+ * stays.
  */
 export class ClusterAuthentication implements Authentication {
   isEnabled = false;
-  readonly #ports: ClusterAuthenticationPorts;
+  readonly #deps: ClusterAuthenticationDeps;
   readonly #listeners: (() => void)[] = [];
   #clients = 0;
   #refreshing: Promise<void> | undefined;
   #poll: Timer | undefined;
 
-  constructor(ports: ClusterAuthenticationPorts) {
-    this.#ports = ports;
+  constructor(deps: ClusterAuthenticationDeps) {
+    this.#deps = deps;
   }
 
   onChange(listener: () => void): void {
@@ -48,7 +49,7 @@ export class ClusterAuthentication implements Authentication {
   }
 
   #refresh(): Promise<void> {
-    const { clock } = this.#ports;
+    const { clock } = this.#deps;
     this.#poll?.cancel();
     this.#refreshing ??= withTimeout(clock, PROBE_TIMEOUT_MS, this.#probe())
       .catch(() => undefined)
@@ -61,9 +62,9 @@ export class ClusterAuthentication implements Authentication {
     return this.#refreshing;
   }
 
-  /** Undefined if no member tells. */
+  /** Resolves with undefined if no member gives a conclusive response. */
   async #probe(): Promise<boolean | undefined> {
-    const { connections, hops, clock } = this.#ports;
+    const { connections, hops, clock } = this.#deps;
     const connection = await connections.ready();
     if (connection === undefined) return undefined;
     const { path, requestSerialize } = KVService.range;
@@ -75,16 +76,16 @@ export class ClusterAuthentication implements Authentication {
       via: hops.next(undefined, '2.0'),
     });
     const timer = clock.schedule(PROBE_TIMEOUT_MS, () => call.close(constants.NGHTTP2_CANCEL));
-    let outcome: IncomingHttpHeaders = {};
+    let status: IncomingHttpHeaders = {};
     for (const event of ['response', 'trailers'])
       call.on(event, (headers: IncomingHttpHeaders) => {
-        outcome = headers;
+        status = headers;
       });
     call.on('error', () => {});
     call.resume().end(framed(requestSerialize(REQUEST)));
-    await new Promise((closed) => call.on('close', closed));
+    await new Promise((resolve) => call.on('close', resolve));
     timer.cancel();
-    if (outcome['grpc-status'] === String(Status.OK)) return false;
-    return outcome['grpc-message'] === etcdMessage('userEmpty') ? true : undefined;
+    if (status['grpc-status'] === String(Status.OK)) return false;
+    return status['grpc-message'] === etcdMessage('userEmpty') ? true : undefined;
   }
 }

@@ -10,28 +10,29 @@ import { MessageReader } from '../../proto/index.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { ClientCall } from './client-call.js';
-import type { Endpoints } from './endpoints.js';
-import type { Hops } from './headers.js';
-import type { Connections, MemberConnection } from './member-connections.js';
-import { effectOf } from './read-only.js';
-import { CIRCLE, READ_ONLY, STOPPING } from './words.js';
+import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
+import { type Hops, LOOP_DETECTED } from './headers.js';
+import type { ConnectionPool, MemberConnection } from './member-connections.js';
+import { methodEffect, READ_ONLY } from './read-only.js';
 
 export interface GrpcForwarderOptions {
-  readonly connections: Connections;
+  readonly connections: ConnectionPool;
   readonly endpoints: Endpoints;
   readonly hops: Hops;
   readonly clock: Clock;
   readonly readOnly: boolean;
   /** Called when a call ends without a member's response. */
-  readonly dropped: () => void;
+  readonly onDropped: () => void;
 }
 
-/** A request whose effect depends on its contents, such as a transaction; above etcd's default limit. */
+/**
+ * The limit for a request whose effect depends on its contents, such as a transaction. It is above etcd's default
+ * limit.
+ */
 const MAX_INSPECTED_BYTES = 4 * 1024 * 1024;
-/** How long an unresponsive member may take before a client that gives up has a reason to avoid it. */
-const PATIENCE_MS = 1_000;
+const STOPPING = 'confetd: this proxy is stopping';
 
-/** Passes gRPC calls on to the members, unchanged. */
+/** Forwards gRPC calls to the members, unchanged. */
 export class GrpcForwarder {
   readonly #options: GrpcForwarderOptions;
   readonly #calls = new Set<ClientCall>();
@@ -42,11 +43,11 @@ export class GrpcForwarder {
   }
 
   /** Never throws. */
-  take(stream: Http2Stream): void {
+  serve(stream: Http2Stream): void {
     const call: ClientCall = new ClientCall(stream, () => this.#calls.delete(call));
     this.#calls.add(call);
-    if (this.#isClosing) this.#refuse(call, Status.UNAVAILABLE, STOPPING);
-    else if (this.#options.hops.isCircle(call.via)) this.#refuse(call, Status.UNAVAILABLE, CIRCLE);
+    if (this.#isClosing) this.#reject(call, Status.UNAVAILABLE, STOPPING);
+    else if (this.#options.hops.isLoop(call.via)) this.#reject(call, Status.UNAVAILABLE, LOOP_DETECTED);
     else void this.#forward(call);
   }
 
@@ -58,47 +59,48 @@ export class GrpcForwarder {
 
   async #forward(call: ClientCall): Promise<void> {
     const { connections, endpoints, clock, hops, readOnly } = this.#options;
-    const admitted = readOnly ? await this.#onlyReads(call) : {};
-    const connection = admitted && (await connections.ready());
-    if (admitted === undefined || call.isOver) return;
+    const allowed = readOnly ? await this.#enforceReadOnly(call) : {};
+    const connection = allowed && (await connections.ready());
+    if (allowed === undefined || call.isClosed) return;
     if (connection === undefined) {
-      this.#refuse(call, Status.UNAVAILABLE, `confetd: ${endpoints.trouble}`);
+      this.#reject(call, Status.UNAVAILABLE, `confetd: ${endpoints.unavailableReason}`);
       return;
     }
-    const beganMs = clock.monotonicMs();
+    const startMs = clock.monotonicMs();
     const authority = new URL(connection.url).host;
     relay(call, connection, {
       headers: { ...call.headers, ':authority': authority, via: hops.next(call.via, '2.0') },
-      head: admitted.head,
-      gaveUp: () => {
-        const isSilent = connection.heardMs <= beganMs && clock.monotonicMs() - beganMs >= PATIENCE_MS;
-        if (isSilent) endpoints.avoid(connection.url);
+      head: allowed.head,
+      onTimeout: () => {
+        const isUnresponsive =
+          connection.lastReceivedMs <= startMs && clock.monotonicMs() - startMs >= UNRESPONSIVE_MS;
+        if (isUnresponsive) endpoints.deprioritize(connection.url);
       },
-      unavailable: () => endpoints.avoid(connection.url),
+      onUnavailable: () => endpoints.deprioritize(connection.url),
     });
   }
 
   /**
-   * Refuses a call that changes something; returns undefined in that case. Otherwise returns what has been read of the
-   * request to find that out.
+   * Rejects a call that writes, and returns undefined. For other calls, returns the part of the request that had to be
+   * read to decide.
    */
-  async #onlyReads(call: ClientCall): Promise<{ readonly head?: Buffer } | undefined> {
-    const effect = effectOf(call.path);
+  async #enforceReadOnly(call: ClientCall): Promise<{ readonly head?: Buffer } | undefined> {
+    const effect = methodEffect(call.path);
     if (effect === 'read') return {};
     try {
       if (effect !== 'write') {
         const { raw, message } = await readRequest(call, MAX_INSPECTED_BYTES);
         if (effect(message) === 'read') return { head: raw };
       }
-      this.#refuse(call, Status.PERMISSION_DENIED, READ_ONLY);
+      this.#reject(call, Status.PERMISSION_DENIED, READ_ONLY);
     } catch (error) {
-      this.#refuse(call, Status.INVALID_ARGUMENT, `confetd: ${messageOf(error)}`);
+      this.#reject(call, Status.INVALID_ARGUMENT, `confetd: ${messageOf(error)}`);
     }
     return undefined;
   }
 
-  #refuse(call: ClientCall, code: GrpcStatus['code'], details: string): void {
-    this.#options.dropped();
+  #reject(call: ClientCall, code: GrpcStatus['code'], details: string): void {
+    this.#options.onDropped();
     call.fail({ code, details });
   }
 }
@@ -107,57 +109,58 @@ interface RelayOptions {
   readonly headers: OutgoingHttpHeaders;
   /** A part of the request that has been read already. */
   readonly head: Buffer | undefined;
-  /** The client gave up, or the call's deadline passed, before the member sent a result. */
-  readonly gaveUp: () => void;
-  /** The member answered that it can't serve the call now, for example because it has no leader. */
-  readonly unavailable: () => void;
+  /** Called if the client cancels, or the deadline passes, before the member sends a result. */
+  readonly onTimeout: () => void;
+  /** Called if the member responds with UNAVAILABLE, for example because it has no leader. */
+  readonly onUnavailable: () => void;
 }
 
 /**
- * Passes a call on to a member: headers, messages and trailers unchanged, each direction as fast as its receiver reads.
- * Returns when the call has begun; it never throws.
+ * Forwards a call's headers, messages and trailers unchanged, with backpressure in both directions. Returns when the
+ * call has started, and never throws.
  */
 function relay(client: ClientCall, connection: MemberConnection, options: RelayOptions): void {
-  const lost = (details: string) => client.fail({ code: Status.UNAVAILABLE, details: `confetd: ${details}` });
+  const failUnavailable = (details: string) =>
+    client.fail({ code: Status.UNAVAILABLE, details: `confetd: ${details}` });
   let call: ClientHttp2Stream;
   try {
     call = connection.call(options.headers);
   } catch {
-    lost(connection.failure);
+    failUnavailable(connection.failure);
     return;
   }
-  const judge = ({ 'grpc-status': status }: IncomingHttpHeaders): void => {
-    if (Number(status) === Status.UNAVAILABLE) options.unavailable();
-    else if (Number(status) === Status.DEADLINE_EXCEEDED) options.gaveUp();
+  const checkStatus = ({ 'grpc-status': status }: IncomingHttpHeaders): void => {
+    if (Number(status) === Status.UNAVAILABLE) options.onUnavailable();
+    else if (Number(status) === Status.DEADLINE_EXCEEDED) options.onTimeout();
   };
   let trailers: IncomingHttpHeaders | undefined;
   call.on('response', (headers, flags) => {
-    judge(headers);
-    connection.heard();
+    checkStatus(headers);
+    connection.markReceived();
     client.respond(headers, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0);
   });
   call.on('trailers', (received: IncomingHttpHeaders) => {
-    judge(received);
+    checkStatus(received);
     trailers = received;
   });
   call.on('data', (chunk: Buffer) => {
-    connection.heard();
+    connection.markReceived();
     if (!client.write(chunk)) call.pause();
   });
-  client.onSent = () => void call.resume();
+  client.onDrain = () => void call.resume();
   call.on('end', () => {
     if (trailers !== undefined) client.end(trailers);
   });
-  // The close event follows and decides what the client is told.
+  // The 'close' event follows, and determines the client's status.
   call.on('error', () => {});
   call.on('close', () => {
     if (connection.isLost || call.rstCode === constants.NGHTTP2_NO_ERROR)
-      lost(`lost the member during the call: ${connection.failure}`);
+      failUnavailable(`lost the member during the call: ${connection.failure}`);
     else client.reset(call.rstCode);
   });
-  client.onLeft = () => {
+  client.onCancel = () => {
     if (call.destroyed || call.closed) return;
-    if (!client.hasBegun) options.gaveUp();
+    if (!client.headersSent) options.onTimeout();
     call.close(constants.NGHTTP2_CANCEL);
   };
   if (options.head !== undefined) call.write(options.head);

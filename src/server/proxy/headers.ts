@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Random } from '../../lib/io/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionOf } from '../authorization/restricted-callers.js';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
 const HOP_BY_HOP = new Set([
@@ -8,7 +8,10 @@ const HOP_BY_HOP = new Set([
   ...['proxy-authenticate', 'proxy-authorization', 'expect'],
 ]);
 
-/** The headers to pass on, as a flat list of names and values in their original form. `dropped` is for lower case. */
+/**
+ * Returns the headers to forward, as alternating names and values in their original form. `dropped` is matched against
+ * names in lower case.
+ */
 function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): string[] {
   const named = (headers.connection ?? '')
     .toLowerCase()
@@ -30,7 +33,7 @@ export function requestHeaders(request: IncomingMessage, hops: Hops, authority: 
   const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
   const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
   list.push('X-Forwarded-For', from, 'Via', hops.next(headers.via, '1.1'));
-  if (restrictionOf(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
+  if (restrictionMessage(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
   // The length of the body is unknown, and without this header a member would take it for the next request.
   if (headers['transfer-encoding'] !== undefined) list.push('Transfer-Encoding', 'chunked');
   return list;
@@ -41,9 +44,12 @@ export function responseHeaders(response: IncomingMessage): string[] {
   return endToEnd(response, /^access-control-/);
 }
 
+export const LOOP_DETECTED =
+  'confetd: the request came back to this proxy: --advertise-client-urls of the members must lead to members, not to proxies';
+
 /**
- * Detects requests that come back, because a member's client URL leads to this proxy or because two proxies use each
- * other. Each proxy adds its name to the header `Via` (RFC 9110, section 7.6.3).
+ * Detects forwarding loops, which occur if a member's client URL leads to this proxy or if two proxies use each other.
+ * Each proxy adds its name to the `Via` header (RFC 9110, section 7.6.3).
  */
 export class Hops {
   /** Unique to this process. */
@@ -54,11 +60,11 @@ export class Hops {
   }
 
   /** Whether a request with this header has been here before. */
-  isCircle(via: string | readonly string[] | undefined): boolean {
+  isLoop(via: string | readonly string[] | undefined): boolean {
     return via !== undefined && [via].flat().join().includes(this.name);
   }
 
-  /** The header of the request that is passed on. */
+  /** Returns the `Via` header for the forwarded request. */
   next(via: string | readonly string[] | undefined, version: '1.1' | '2.0'): string {
     return [...(via === undefined ? [] : [via].flat()), `${version} ${this.name}`].join(', ');
   }

@@ -9,26 +9,26 @@ import { responseHeaders } from './headers.js';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {
-  /** For connecting. */
+  /** The time to connect. */
   readonly dialMs: number;
-  /** Without receiving anything from the member, once the request has been sent. */
+  /** The time without data from the member, once the request has been sent. */
   readonly readMs: number;
-  /** Without being able to send more of the request. */
+  /** The time for which the member may accept no more of the request. */
   readonly writeMs: number;
 }
 
-export type Outcome =
+export type ExchangeResult =
   | { readonly kind: 'done'; readonly status: number }
-  /** The client has disconnected; `silentMs`: how long the member had not sent anything. */
-  | { readonly kind: 'abandoned'; readonly silentMs: number }
+  /** The client has disconnected, after the member had sent nothing for `unresponsiveMs`. */
+  | { readonly kind: 'abandoned'; readonly unresponsiveMs: number }
   /** Nothing has been sent to the client, and if `wasSent` is false, nothing to the member. */
   | { readonly kind: 'failed'; readonly error: Error; readonly wasSent: boolean };
 
-/** A response without new data for this long is waiting for a change. */
-const WAIT_MS = 500;
+/** A response without new data for this long counts as a long poll. */
+const LONG_POLL_IDLE_MS = 500;
 
-/** One request to one member. */
-export class Exchange {
+/** Forwards one HTTP request to one member, and its response to the client. */
+export class HttpExchange {
   readonly #upstream: ClientRequest;
   readonly #timeouts: HttpTimeouts;
   readonly #clock: Clock;
@@ -36,34 +36,34 @@ export class Exchange {
   #sentMs = 0;
   #timer: Timer | undefined;
   #response: ServerResponse | undefined;
-  #heardMs = 0;
+  #lastReceivedMs = 0;
   #isComplete = false;
 
-  constructor(upstream: ClientRequest, ports: { readonly timeouts: HttpTimeouts; readonly clock: Clock }) {
+  constructor(upstream: ClientRequest, deps: { readonly timeouts: HttpTimeouts; readonly clock: Clock }) {
     this.#upstream = upstream;
-    this.#timeouts = ports.timeouts;
-    this.#clock = ports.clock;
+    this.#timeouts = deps.timeouts;
+    this.#clock = deps.clock;
   }
 
   /** Ends a long poll or a stream of events that is waiting for a change. */
-  endWait(): void {
-    if (this.#response !== undefined && this.#clock.monotonicMs() - this.#heardMs >= WAIT_MS)
+  endLongPoll(): void {
+    if (this.#response !== undefined && this.#clock.monotonicMs() - this.#lastReceivedMs >= LONG_POLL_IDLE_MS)
       this.#response.destroy();
   }
 
   /** Never rejects. */
-  async run(request: IncomingMessage, response: ServerResponse): Promise<Outcome> {
+  async run(request: IncomingMessage, response: ServerResponse): Promise<ExchangeResult> {
     const upstream = this.#upstream;
-    return await new Promise<Outcome>((resolve) => {
-      const leave = (): void => {
+    return await new Promise<ExchangeResult>((resolve) => {
+      const onClientClose = (): void => {
         upstream.destroy();
-        const silentMs = this.#wasSent ? this.#clock.monotonicMs() - this.#sentMs : 0;
+        const unresponsiveMs = this.#wasSent ? this.#clock.monotonicMs() - this.#sentMs : 0;
         const status = response.statusCode;
-        resolve(response.headersSent ? { kind: 'done', status } : { kind: 'abandoned', silentMs });
+        resolve(response.headersSent ? { kind: 'done', status } : { kind: 'abandoned', unresponsiveMs });
       };
-      response.on('close', leave);
+      response.on('close', onClientClose);
       upstream.on('socket', (socket) => this.#connect(socket, request));
-      upstream.on('response', (answer) => this.#respond(answer, request, response));
+      upstream.on('response', (upstreamResponse) => this.#respond(upstreamResponse, request, response));
       upstream.on('error', (error) => {
         // A member may respond and close the connection before it has received the whole request.
         if (this.#isComplete) return;
@@ -73,53 +73,53 @@ export class Exchange {
       });
       upstream.on('close', () => {
         this.#timer?.cancel();
-        if (!response.headersSent) response.off('close', leave);
+        if (!response.headersSent) response.off('close', onClientClose);
       });
     });
   }
 
   #connect(socket: Socket, request: IncomingMessage): void {
-    this.#limit(this.#timeouts.dialMs, 'no connection');
+    this.#setTimeout(this.#timeouts.dialMs, 'no connection');
     const isTls = 'encrypted' in socket;
     socket.once(isTls ? 'secureConnect' : 'connect', () => {
       this.#wasSent = true;
       this.#sentMs = this.#clock.monotonicMs();
-      this.#limit(this.#timeouts.readMs, 'no response');
-      const body = hasBody(request) ? readingFirst(request, this.#clock) : request;
+      this.#setTimeout(this.#timeouts.readMs, 'no response');
+      const body = hasBody(request) ? yieldingBody(request, this.#clock) : request;
       pump(body, this.#upstream, { readMs: 0, writeMs: this.#timeouts.writeMs }, this.#clock, () =>
         this.#fail(`the member read nothing for ${this.#timeouts.writeMs / 1000} s`),
       );
     });
   }
 
-  #respond(answer: IncomingMessage, request: IncomingMessage, response: ServerResponse): void {
+  #respond(upstreamResponse: IncomingMessage, request: IncomingMessage, response: ServerResponse): void {
     this.#timer?.cancel();
-    answer.on('error', () => response.destroy());
+    upstreamResponse.on('error', () => response.destroy());
     if (response.destroyed) return;
-    const headers = [...presetHeaders(response), ...responseHeaders(answer)];
+    const headers = [...presetHeaders(response), ...responseHeaders(upstreamResponse)];
     // The rest of the request may never be read.
     if (!request.complete) headers.push('Connection', 'close');
-    response.writeHead(answer.statusCode ?? 502, answer.statusMessage, headers);
+    response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.statusMessage, headers);
     // A long poll gets its headers immediately, and its body when something changes.
     response.flushHeaders();
     this.#response = response;
-    this.#heardMs = this.#clock.monotonicMs();
-    answer.on('end', () => {
+    this.#lastReceivedMs = this.#clock.monotonicMs();
+    upstreamResponse.on('end', () => {
       this.#isComplete = true;
     });
-    answer.on('data', () => {
-      this.#heardMs = this.#clock.monotonicMs();
+    upstreamResponse.on('data', () => {
+      this.#lastReceivedMs = this.#clock.monotonicMs();
     });
     const { readMs } = this.#timeouts;
-    pump(answer, response, { readMs, writeMs: 0 }, this.#clock, () =>
+    pump(upstreamResponse, response, { readMs, writeMs: 0 }, this.#clock, () =>
       this.#fail(`the member sent nothing for ${readMs / 1000} s`),
     );
   }
 
-  #limit(ms: number, what: string): void {
+  #setTimeout(ms: number, problem: string): void {
     this.#timer?.cancel();
     this.#timer =
-      ms === 0 ? undefined : this.#clock.schedule(ms, () => this.#fail(`${what} within ${ms / 1000} s`));
+      ms === 0 ? undefined : this.#clock.schedule(ms, () => this.#fail(`${problem} within ${ms / 1000} s`));
   }
 
   #fail(reason: string): void {
@@ -128,10 +128,10 @@ export class Exchange {
 }
 
 /**
- * A request's body that waits a turn of the event loop before each piece. If the member has refused the request and
- * closed the connection, its response is read in that turn; writing first would fail and lose the response.
+ * Returns the request's body, yielding to the event loop before each chunk. If the member has rejected the request and
+ * closed the connection, its response is read meanwhile; writing first would fail and lose the response.
  */
-function readingFirst(request: IncomingMessage, clock: Clock): Readable {
+function yieldingBody(request: IncomingMessage, clock: Clock): Readable {
   return request.pipe(
     new Transform({
       transform: callbackify(async (chunk: Buffer, _encoding: BufferEncoding) => {
@@ -149,7 +149,7 @@ interface PumpLimits {
 }
 
 /**
- * Copies a body as fast as the receiver accepts it, and then ends the receiver. Calls `stalled` if one of them takes too
+ * Copies a body as fast as the receiver accepts it, and then ends the receiver. Calls `onTimeout` if one of them takes too
  * long. Stops when `from` closes.
  */
 function pump(
@@ -157,30 +157,30 @@ function pump(
   to: Writable,
   { readMs, writeMs }: PumpLimits,
   clock: Clock,
-  stalled: () => void,
+  onTimeout: () => void,
 ): void {
-  // An earlier attempt has read it.
+  // An earlier attempt has already consumed the stream.
   if (from.readableEnded) {
     to.end();
     return;
   }
   let timer: Timer | undefined;
-  const expect = (side: 'read' | 'write'): void => {
+  const armTimer = (side: 'read' | 'write'): void => {
     const ms = side === 'read' ? readMs : writeMs;
     timer?.cancel();
-    timer = ms === 0 ? undefined : clock.schedule(ms, stalled);
+    timer = ms === 0 ? undefined : clock.schedule(ms, onTimeout);
   };
   const stop = (): void => timer?.cancel();
   from.on('data', (chunk: Buffer) => {
     if (to.write(chunk)) {
-      expect('read');
+      armTimer('read');
       return;
     }
     from.pause();
-    expect('write');
+    armTimer('write');
   });
   to.on('drain', () => {
-    expect('read');
+    armTimer('read');
     from.resume();
   });
   from.on('end', () => {
@@ -189,5 +189,5 @@ function pump(
   });
   from.on('close', stop);
   to.on('close', stop);
-  expect('read');
+  armTimer('read');
 }

@@ -7,10 +7,10 @@ import type { PeerTls } from '../../store/transport/index.js';
 import { connectError, parsePeerUrl } from '../../store/transport/index.js';
 import { hasBody } from '../http/body.js';
 import { json, send } from '../http/response.js';
-import type { Endpoints } from './endpoints.js';
-import { type Hops, requestHeaders } from './headers.js';
-import { Exchange, type HttpTimeouts } from './http-exchange.js';
-import { CIRCLE, READ_ONLY } from './words.js';
+import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
+import { type Hops, LOOP_DETECTED, requestHeaders } from './headers.js';
+import { HttpExchange, type HttpTimeouts } from './http-exchange.js';
+import { READ_ONLY } from './read-only.js';
 
 export interface HttpForwarderOptions {
   readonly endpoints: Endpoints;
@@ -20,18 +20,16 @@ export interface HttpForwarderOptions {
   readonly tls: (() => Promise<PeerTls>) | undefined;
   readonly readOnly: boolean;
   /** Called when a request ends without a member's response. */
-  readonly dropped: () => void;
+  readonly onDropped: () => void;
 }
 
-/** A member that has been silent for this long when a client gives up is avoided. */
-const PATIENCE_MS = 1_000;
 /** Statuses of a member that can't serve requests now, for example because it has no leader. */
-const UNABLE: ReadonlySet<number> = new Set([500, 503, 504]);
+const UNAVAILABLE_STATUSES: ReadonlySet<number> = new Set([500, 503, 504]);
 
-/** Passes HTTP/1.1 requests on to the members, as etcd's proxy does. */
+/** Forwards HTTP/1.1 requests to the members, as etcd's proxy does. */
 export class HttpForwarder {
   readonly #options: HttpForwarderOptions;
-  readonly #exchanges = new Set<Exchange>();
+  readonly #exchanges = new Set<HttpExchange>();
 
   constructor(options: HttpForwarderOptions) {
     this.#options = options;
@@ -42,49 +40,50 @@ export class HttpForwarder {
     request.on('error', () => {});
     const { hops, readOnly } = this.#options;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
-    if (hops.isCircle(request.headers.via)) this.#refuse(response, 508, CIRCLE);
-    else if (readOnly && !isRead) this.#refuse(response, 501, READ_ONLY);
+    if (hops.isLoop(request.headers.via)) this.#reject(response, 508, LOOP_DETECTED);
+    else if (readOnly && !isRead) this.#reject(response, 501, READ_ONLY);
     else {
       this.#forward(request, response, isRead && !hasBody(request)).catch((error: unknown) => {
         // For example a header that Node receives but doesn't send.
-        this.#refuse(response, 400, `confetd: can't pass this request on: ${messageOf(error)}`);
+        this.#reject(response, 400, `confetd: can't forward this request: ${messageOf(error)}`);
       });
     }
   };
 
-  /** Ends the requests that wait for a change; the others are completed. */
+  /** Ends long polls; other requests may complete. */
   close(): void {
-    for (const exchange of this.#exchanges) exchange.endWait();
+    for (const exchange of this.#exchanges) exchange.endLongPoll();
   }
 
   /**
    * Tries one member after the other. A request that may have changed something is sent only once, unlike in etcd's
    * proxy.
    */
-  async #forward(request: IncomingMessage, response: ServerResponse, mayRepeat: boolean): Promise<void> {
+  async #forward(request: IncomingMessage, response: ServerResponse, isRetryable: boolean): Promise<void> {
     const { endpoints, timeouts, clock, tls } = this.#options;
-    await endpoints.asked;
+    await endpoints.initialized;
     for (const url of endpoints.available) {
       const files = url.startsWith('https:') ? await tls?.() : undefined;
       if (response.destroyed) return;
-      const exchange = new Exchange(this.#open(url, request, files), { timeouts, clock });
+      const exchange = new HttpExchange(this.#open(url, request, files), { timeouts, clock });
       this.#exchanges.add(exchange);
-      const outcome = await exchange.run(request, response);
+      const result = await exchange.run(request, response);
       this.#exchanges.delete(exchange);
-      if (outcome.kind === 'abandoned' && outcome.silentMs >= PATIENCE_MS) endpoints.avoid(url);
-      if (outcome.kind === 'done' && UNABLE.has(outcome.status)) endpoints.avoid(url);
-      if (outcome.kind !== 'failed') return;
-      const { message } = connectError(url, outcome.error);
-      // A member also closes the connection to refuse a request, such as one that is too long. If it is gone, the next
-      // attempt to connect will tell.
-      if (outcome.wasSent && isClosed(outcome.error)) endpoints.avoid(url);
-      else endpoints.failed(url, message);
-      if (outcome.wasSent && !mayRepeat) {
-        this.#refuse(response, 502, `confetd: ${message}; the request may have been carried out`);
+      if (result.kind === 'abandoned' && result.unresponsiveMs >= UNRESPONSIVE_MS)
+        endpoints.deprioritize(url);
+      if (result.kind === 'done' && UNAVAILABLE_STATUSES.has(result.status)) endpoints.deprioritize(url);
+      if (result.kind !== 'failed') return;
+      const { message } = connectError(url, result.error);
+      // A member also closes the connection to reject a request, such as one that is too long. If the member is down,
+      // the next attempt to connect will show that.
+      if (result.wasSent && isConnectionReset(result.error)) endpoints.deprioritize(url);
+      else endpoints.markFailed(url, message);
+      if (result.wasSent && !isRetryable) {
+        this.#reject(response, 502, `confetd: ${message}; the request may have been executed`);
         return;
       }
     }
-    this.#refuse(response, 503, `confetd: ${endpoints.trouble}`);
+    this.#reject(response, 503, `confetd: ${endpoints.unavailableReason}`);
   }
 
   #open(url: string, request: IncomingMessage, files: PeerTls = {}): ClientRequest {
@@ -101,14 +100,14 @@ export class HttpForwarder {
     });
   }
 
-  #refuse(response: ServerResponse, status: number, message: string): void {
-    this.#options.dropped();
+  #reject(response: ServerResponse, status: number, message: string): void {
+    this.#options.onDropped();
     // The rest of the request isn't read.
     response.setHeader('Connection', 'close');
     send(response, json(status, { message }));
   }
 }
 
-function isClosed(error: Error): boolean {
+function isConnectionReset(error: Error): boolean {
   return ['ECONNRESET', 'EPIPE'].includes(systemCode(error) ?? '');
 }

@@ -5,38 +5,38 @@ import { KeepAlive } from '../../lib/io/index.js';
 import { connectError, connectHttp2, type PeerTls } from '../../store/transport/index.js';
 import type { Endpoints } from './endpoints.js';
 
-export interface ConnectionsPorts {
+export interface ConnectionPoolDeps {
   readonly clock: Clock;
   readonly tls: (() => Promise<PeerTls>) | undefined;
   /** Timeout for connecting to one member. */
   readonly dialTimeoutMs: number;
 }
 
-/** Memory limit of one HTTP/2 session, in MB: room for tens of thousands of watches. */
+/** The memory limit of one HTTP/2 session: enough for tens of thousands of watches. */
 const SESSION_MEMORY_MB = 1_024;
-const MAX_TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
-/** The HTTP/2 connections to the members: one for each, and another one when it is full. */
-export class Connections {
+/** The HTTP/2 connections to the members: one for each, replaced when it reaches its limit of concurrent streams. */
+export class ConnectionPool {
   readonly #endpoints: Endpoints;
-  readonly #ports: ConnectionsPorts;
+  readonly #deps: ConnectionPoolDeps;
   /** By client URL. */
   readonly #current = new Map<string, Promise<MemberConnection>>();
   readonly #abort = new AbortController();
 
-  constructor(endpoints: Endpoints, ports: ConnectionsPorts) {
+  constructor(endpoints: Endpoints, deps: ConnectionPoolDeps) {
     this.#endpoints = endpoints;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** A connection to the first member that can be reached; undefined if there is none. */
   async ready(): Promise<MemberConnection | undefined> {
-    await this.#endpoints.asked;
+    await this.#endpoints.initialized;
     for (const url of this.#endpoints.available) {
       try {
-        return await this.#to(url);
+        return await this.#acquire(url);
       } catch (error) {
-        this.#endpoints.failed(url, messageOf(error));
+        this.#endpoints.markFailed(url, messageOf(error));
       }
     }
     return undefined;
@@ -44,30 +44,30 @@ export class Connections {
 
   close(): void {
     this.#abort.abort();
-    for (const url of this.#current.keys()) this.#forget(url, (connection) => connection.destroy());
+    for (const url of this.#current.keys()) this.#remove(url, (connection) => connection.destroy());
   }
 
-  async #to(url: string): Promise<MemberConnection> {
-    for (let tries = 0; tries < MAX_TRIES; tries++) {
+  async #acquire(url: string): Promise<MemberConnection> {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const current = this.#current.get(url) ?? this.#connect(url);
       const connection = await current;
-      if (connection.hasRoom) return connection;
-      if (this.#current.get(url) === current) this.#forget(url, (full) => full.retire());
+      if (connection.hasCapacity) return connection;
+      if (this.#current.get(url) === current) this.#remove(url, (full) => full.retire());
     }
     throw new ConfetdError('unavailable', `${url}: the member accepts connections, but no calls`);
   }
 
   #connect(url: string): Promise<MemberConnection> {
     for (const other of this.#current.keys()) {
-      if (!this.#endpoints.all.includes(other)) this.#forget(other, (connection) => connection.retire());
+      if (!this.#endpoints.all.includes(other)) this.#remove(other, (connection) => connection.retire());
     }
-    const { clock, tls, dialTimeoutMs } = this.#ports;
+    const { clock, tls, dialTimeoutMs } = this.#deps;
     const options = { maxSessionMemory: SESSION_MEMORY_MB };
     const connecting = connectHttp2(url, { clock, tls }, dialTimeoutMs, this.#abort.signal, options).then(
       (session) =>
         new MemberConnection(url, session, clock, (reason) => {
-          this.#endpoints.avoid(url);
-          this.#endpoints.failed(url, reason);
+          this.#endpoints.deprioritize(url);
+          this.#endpoints.markFailed(url, reason);
         }),
     );
     this.#current.set(url, connecting);
@@ -77,14 +77,16 @@ export class Connections {
     return connecting;
   }
 
-  #forget(url: string, end: (connection: MemberConnection) => void): void {
-    // A connection attempt that fails has nothing to end.
+  #remove(url: string, end: (connection: MemberConnection) => void): void {
+    // A failed connection attempt leaves nothing to close.
     this.#current.get(url)?.then(end, () => undefined);
     this.#current.delete(url);
   }
 }
 
-/** During calls. etcd closes connections that are pinged more often than every 5 s, or while there are no calls. */
+/**
+ * Pings are sent only during calls: etcd closes connections that are pinged while idle, or more often than every 5 s.
+ */
 const KEEP_ALIVE = { intervalMs: 6_000, timeoutMs: 3_000 };
 /** Flow-control window for all calls together. Each call has 64 KiB, so a client that reads slowly blocks no other. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -94,39 +96,39 @@ export class MemberConnection {
   readonly url: string;
   readonly #session: ClientHttp2Session;
   readonly #clock: Clock;
-  readonly #failed: (reason: string) => void;
+  readonly #onFailure: (reason: string) => void;
   #calls = 0;
   #isRetired = false;
   #keepAlive: KeepAlive | undefined;
-  #heardMs = 0;
-  #hasBegun = false;
+  #lastReceivedMs = 0;
+  #hasSettings = false;
   #failure: string;
 
   /**
-   * `failed` is called when the member has stopped responding, or has closed the connection before it sent anything: in
+   * `onFailure` is called when the member has stopped responding, or has closed the connection before it sent anything: in
    * TLS 1.3, a connection is established before the member checks this proxy's certificate.
    */
-  constructor(url: string, session: ClientHttp2Session, clock: Clock, failed: (reason: string) => void) {
+  constructor(url: string, session: ClientHttp2Session, clock: Clock, onFailure: (reason: string) => void) {
     this.url = url;
     this.#failure = `${url}: the peer closed the connection`;
-    this.#failed = failed;
+    this.#onFailure = onFailure;
     this.#session = session;
     this.#clock = clock;
     session.on('error', (error) => {
       this.#failure = connectError(url, error).message;
     });
     session.once('remoteSettings', () => {
-      this.#hasBegun = true;
+      this.#hasSettings = true;
     });
     session.on('close', () => {
       this.#keepAlive?.stop();
-      if (!this.#hasBegun && !this.#isRetired) this.#failed(this.#failure);
+      if (!this.#hasSettings && !this.#isRetired) this.#onFailure(this.#failure);
     });
     session.once('connect', () => session.setLocalWindowSize(WINDOW_BYTES));
   }
 
   /** Whether another call can begin. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { closed, destroyed, remoteSettings } = this.#session;
     return !closed && !destroyed && this.#calls < (remoteSettings.maxConcurrentStreams ?? Infinity);
   }
@@ -141,21 +143,21 @@ export class MemberConnection {
   }
 
   /** When the member last sent a part of a response; on the monotonic clock. */
-  get heardMs(): number {
-    return this.#heardMs;
+  get lastReceivedMs(): number {
+    return this.#lastReceivedMs;
   }
 
-  /** To be called whenever the member has sent a part of a response. */
-  readonly heard = (): void => {
-    this.#heardMs = this.#clock.monotonicMs();
+  /** Must be called whenever the member has sent a part of a response. */
+  readonly markReceived = (): void => {
+    this.#lastReceivedMs = this.#clock.monotonicMs();
     this.#keepAlive?.onActivity();
   };
 
-  /** Begins a call. Throws if the connection was closed in this turn. */
+  /** Starts a call. Throws if the connection has been closed since it was acquired. */
   call(headers: OutgoingHttpHeaders): ClientHttp2Stream {
     const call = this.#session.request(headers, { endStream: false });
     this.#calls++;
-    if (this.#calls === 1) this.#keepAlive = this.#watch();
+    if (this.#calls === 1) this.#keepAlive = this.#startKeepAlive();
     call.on('close', () => {
       this.#calls--;
       if (this.#calls > 0) return;
@@ -176,19 +178,19 @@ export class MemberConnection {
     this.#session.destroy();
   }
 
-  #watch(): KeepAlive {
+  #startKeepAlive(): KeepAlive {
     const session = this.#session;
     const ping = (): void => {
       // A member that is shutting down completes its calls or closes the connection.
       if (session.closed) keepAlive.onActivity();
       else if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.onActivity()));
     };
-    const lost = (): void => {
+    const onTimeout = (): void => {
       this.#failure = `${this.url}: the member has stopped responding`;
-      this.#failed(this.#failure);
+      this.#onFailure(this.#failure);
       session.destroy();
     };
-    const keepAlive = new KeepAlive(this.#clock, KEEP_ALIVE, ping, lost);
+    const keepAlive = new KeepAlive(this.#clock, KEEP_ALIVE, ping, onTimeout);
     return keepAlive;
   }
 }

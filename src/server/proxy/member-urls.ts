@@ -1,13 +1,14 @@
+import * as v from 'valibot';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { SendHttp } from '../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../lib/text/index.js';
+import { parseJson } from '../../lib/text/index.js';
 import { connectError } from '../../store/transport/index.js';
 import { CLIENT_URLS_HEADER } from '../peer-api.js';
 
 /** The URLs of a cluster's members. */
 export interface MemberUrls {
   readonly peerUrls: readonly string[];
-  /** Without those of learners, which refuse most requests. */
+  /** Excludes learners, which reject most requests. */
   readonly clientUrls: readonly string[];
   /** Whether every member has published its client URLs; it does that when it starts for the first time. */
   readonly isComplete: boolean;
@@ -25,30 +26,41 @@ const TIMEOUT_MS = 5_000;
 const CLUSTER_ID_TIMEOUT_MS = 1_000;
 const CLUSTER_ID_HEADER = 'x-etcd-cluster-id';
 
+const MemberUrlList = v.array(v.pipe(v.string(), v.check(isHttpUrl)));
+/** The response of `/members`. Client URLs are validated only where they are used, which excludes learners. */
+const MemberList = v.array(
+  v.object({
+    peerURLs: MemberUrlList,
+    clientURLs: v.optional(v.unknown()),
+    isLearner: v.optional(v.unknown()),
+  }),
+);
+
 /**
- * Asks the members for the list of all members, at their peer URLs, as etcd's proxy does. The first valid response
- * counts; with `clusterId`, only of members of that cluster. Rejects with `unavailable` and the reason of each failure.
+ * Requests the member list from all peer URLs, as etcd's proxy does. The first valid response wins; with `clusterId`,
+ * only members of that cluster count.
+ * @throws `unavailable` with the reason of each failure.
  */
-export async function askForMembers(
+export async function fetchMembers(
   peerUrls: readonly string[],
   { send, sendToClientUrl = send }: Senders,
   signal: AbortSignal,
   clusterId?: string,
 ): Promise<MemberUrls> {
-  const enough = new AbortController();
-  const either = AbortSignal.any([signal, enough.signal]);
-  const ask = async (peerUrl: string): Promise<MemberUrls> => {
+  const done = new AbortController();
+  const either = AbortSignal.any([signal, done.signal]);
+  const fetchFrom = async (peerUrl: string): Promise<MemberUrls> => {
     try {
       const url = new URL('/members', peerUrl);
       const response = await send({ method: 'GET', url, timeoutMs: TIMEOUT_MS }, either);
       if (response === undefined) throw new Error(`no response within ${TIMEOUT_MS / 1000} s`);
-      const lone = response.headers[CLIENT_URLS_HEADER]?.toString();
-      if (response.status !== 200 && lone === undefined)
+      const singleMemberUrls = response.headers[CLIENT_URLS_HEADER]?.toString();
+      if (response.status !== 200 && singleMemberUrls === undefined)
         throw new Error(`status ${response.status} instead of a list of members`);
       const members =
-        lone === undefined
+        singleMemberUrls === undefined
           ? { ...parseMembers(response.text), clusterId: response.headers[CLUSTER_ID_HEADER]?.toString() }
-          : await loneMember(peerUrl, lone, sendToClientUrl, either);
+          : await fetchSingleMember(peerUrl, singleMemberUrls, sendToClientUrl, either);
       const reported = members.clusterId;
       if (clusterId !== undefined && reported !== undefined && reported !== clusterId) {
         throw new Error(
@@ -61,26 +73,26 @@ export async function askForMembers(
     }
   };
   try {
-    return await Promise.any(peerUrls.map(ask));
+    return await Promise.any(peerUrls.map(fetchFrom));
   } catch (error) {
     const reasons = error instanceof AggregateError ? error.errors.map(messageOf) : [messageOf(error)];
     throw new ConfetdError('unavailable', reasons.join('; '), { cause: error });
   } finally {
-    enough.abort();
+    done.abort();
   }
 }
 
 /**
- * A lone member's peer port tells only its client URLs, in `header`. The cluster ID comes from its client port, unless the
- * v2 API is off there.
+ * The peer port of a single-member cluster reports only its client URLs, in `header`. The cluster ID comes from its
+ * client port, unless the v2 API is disabled there.
  */
-async function loneMember(
+async function fetchSingleMember(
   peerUrl: string,
   header: string,
   send: SendHttp,
   signal: AbortSignal,
 ): Promise<MemberUrls> {
-  const clientUrls = urlsOf(header.split(',').map(decodeURIComponent)).map(withClientPort);
+  const clientUrls = parse(MemberUrlList, header.split(',').map(decodeURIComponent)).map(withClientPort);
   const url = new URL('/v2/members', clientUrls[0]);
   const response = await send({ method: 'GET', url, timeoutMs: CLUSTER_ID_TIMEOUT_MS }, signal).catch(
     () => undefined,
@@ -90,24 +102,23 @@ async function loneMember(
 }
 
 function parseMembers(text: string): Omit<MemberUrls, 'clusterId'> {
-  const members = parseJson(text);
-  if (!Array.isArray(members) || members.length === 0) throw notMembers();
-  const [peerUrls, clientUrls]: [string[], string[]] = [[], []];
-  let isComplete = true;
-  for (const member of members as readonly unknown[]) {
-    const { peerURLs, clientURLs, isLearner } = fieldsOf(member);
-    peerUrls.push(...urlsOf(peerURLs));
-    if (clientURLs === undefined) isComplete = false;
-    if (isLearner !== true) clientUrls.push(...urlsOf(clientURLs ?? []).map(withClientPort));
-  }
-  if (peerUrls.length === 0) throw notMembers();
-  return { peerUrls, clientUrls, isComplete };
+  const members = parse(MemberList, parseJson(text));
+  const peerUrls = members.flatMap(({ peerURLs }) => peerURLs);
+  if (peerUrls.length === 0) throw invalidMemberList();
+  const voters = members.filter(({ isLearner }) => isLearner !== true);
+  return {
+    peerUrls,
+    clientUrls: voters
+      .flatMap(({ clientURLs }) => parse(MemberUrlList, clientURLs ?? []))
+      .map(withClientPort),
+    isComplete: members.every(({ clientURLs }) => clientURLs !== undefined),
+  };
 }
 
-function urlsOf(value: unknown): readonly string[] {
-  const isValid = (url: unknown): url is string => typeof url === 'string' && isHttpUrl(url);
-  if (!Array.isArray(value) || !value.every(isValid)) throw notMembers();
-  return value;
+function parse<Schema extends v.GenericSchema>(schema: Schema, value: unknown): v.InferOutput<Schema> {
+  const result = v.safeParse(schema, value);
+  if (!result.success) throw invalidMemberList();
+  return result.output;
 }
 
 /** Adds etcd's client port to a URL without a port. */
@@ -120,6 +131,6 @@ export function isHttpUrl(url: string): boolean {
   return /^https?:\/\/[^/?#@\s]+\/?$/.test(url) && URL.canParse(url);
 }
 
-function notMembers(): Error {
+function invalidMemberList(): Error {
   return new Error('the response is not a list of members: expected the peer URL of a member');
 }

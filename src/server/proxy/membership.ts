@@ -1,25 +1,29 @@
 import { messageOf } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import type { Endpoints } from './endpoints.js';
-import { askForMembers, type Senders } from './member-urls.js';
+import { fetchMembers, type Senders } from './member-urls.js';
 import type { SavedCluster, SavedPeers } from './saved-peers.js';
 
-/** How often to ask while no member can be used, and while one of them hasn't published its client URLs. */
-const URGENT_MS = 1_000;
-const INCOMPLETE_MS = 5_000;
+/** The refresh interval while no member is available. */
+const URGENT_REFRESH_MS = 1_000;
+/** The refresh interval while a member hasn't published its client URLs. */
+const INCOMPLETE_REFRESH_MS = 5_000;
+const MIN_REFRESH_MS = 100;
+const ADVERTISE_HINT =
+  'start the members with an --advertise-client-urls that other hosts can reach, not with localhost';
 
 /** Where to find the members. */
 export interface KnownPeers extends Partial<SavedCluster> {
   /** The last known peer URLs of the members. */
   readonly peerUrls: readonly string[];
   /**
-   * The configured peer URLs, used if none of `peerUrls` answers, which may have been saved long ago. They must lead to
-   * the same cluster.
+   * The configured peer URLs. They are the fallback if none of `peerUrls` responds, since those may have been saved
+   * long ago. They must lead to the same cluster.
    */
   readonly initial: readonly string[];
 }
 
-export interface MembershipPorts extends Senders {
+export interface MembershipDeps extends Senders {
   readonly clock: Clock;
   readonly log: Log;
   readonly saved: Pick<SavedPeers, 'write'>;
@@ -31,7 +35,7 @@ export interface MembershipPorts extends Senders {
 export class Membership {
   readonly #endpoints: Endpoints;
   readonly #refreshMs: number;
-  readonly #ports: MembershipPorts;
+  readonly #deps: MembershipDeps;
   readonly #abort = new AbortController();
   readonly #initial: readonly string[];
   #peerUrls: readonly string[];
@@ -39,79 +43,79 @@ export class Membership {
   #saved = '';
   #isComplete = true;
   #timer: Timer | undefined;
-  #asking: Promise<void> | undefined;
+  #refreshing: Promise<void> | undefined;
   /** The last failure that was logged. */
-  #trouble = '';
+  #lastWarning = '';
 
   constructor(
     { peerUrls, initial, clusterId }: KnownPeers,
     endpoints: Endpoints,
     refreshMs: number,
-    ports: MembershipPorts,
+    deps: MembershipDeps,
   ) {
     this.#peerUrls = peerUrls;
     this.#initial = initial;
     this.#clusterId = clusterId;
     this.#endpoints = endpoints;
-    endpoints.exhausted = () => this.#schedule();
+    endpoints.onExhausted = () => this.#schedule();
     this.#refreshMs = refreshMs;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
-  /** Asks the members now and from then on regularly. Never rejects. */
+  /** Refreshes the member list now, and periodically from then on. Never rejects. */
   readonly refresh = (): Promise<void> => {
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
-      this.#endpoints.haveAsked();
+    this.#refreshing ??= this.#update().finally(() => {
+      this.#refreshing = undefined;
+      this.#endpoints.markInitialized();
       this.#schedule();
     });
-    return this.#asking;
+    return this.#refreshing;
   };
 
   async close(): Promise<void> {
     this.#abort.abort();
     this.#timer?.cancel();
-    await this.#asking;
+    await this.#refreshing;
   }
 
   #schedule(): void {
     this.#timer?.cancel();
     if (this.#abort.signal.aborted) return;
     const isUrgent = this.#endpoints.available.length === 0;
-    const mostMs = isUrgent ? URGENT_MS : this.#isComplete ? Infinity : INCOMPLETE_MS;
-    const delayMs = Math.min(mostMs, this.#refreshMs);
-    this.#timer = this.#ports.clock.schedule(Math.max(delayMs, MIN_MS), () => void this.refresh());
+    const maxDelayMs = isUrgent ? URGENT_REFRESH_MS : this.#isComplete ? Infinity : INCOMPLETE_REFRESH_MS;
+    const delayMs = Math.min(maxDelayMs, this.#refreshMs);
+    this.#timer = this.#deps.clock.schedule(Math.max(delayMs, MIN_REFRESH_MS), () => void this.refresh());
   }
 
-  async #ask(): Promise<void> {
-    const { log, isSelf } = this.#ports;
+  async #update(): Promise<void> {
+    const { log, isSelf } = this.#deps;
     const { signal } = this.#abort;
     try {
-      const { peerUrls, clientUrls, isComplete, clusterId } = await askForMembers(
+      const { peerUrls, clientUrls, isComplete, clusterId } = await fetchMembers(
         this.#peerUrls,
-        this.#ports,
+        this.#deps,
         signal,
       ).catch((error) => {
         if (this.#initial.every((url) => this.#peerUrls.includes(url))) throw error;
-        return askForMembers(this.#initial, this.#ports, signal, this.#clusterId);
+        return fetchMembers(this.#initial, this.#deps, signal, this.#clusterId);
       });
-      const others: string[] = [];
+      const usable: string[] = [];
       await Promise.all(
         clientUrls.map(async (url) => {
-          if (this.#endpoints.all.includes(url) || !(await isSelf(url, signal))) others.push(url);
-          else this.#warn(`${url} leads to this proxy: ${NOT_LOCAL}`);
+          if (this.#endpoints.all.includes(url) || !(await isSelf(url, signal))) usable.push(url);
+          else this.#warn(`${url} leads to this proxy: ${ADVERTISE_HINT}`);
         }),
       );
       if (signal.aborted) return;
-      this.#endpoints.replace(others);
+      this.#endpoints.replace(usable);
       this.#peerUrls = peerUrls;
       this.#clusterId = clusterId ?? this.#clusterId;
       this.#isComplete = isComplete;
-      if (others.length === clientUrls.length) this.#trouble = '';
+      if (usable.length === clientUrls.length) this.#lastWarning = '';
       await this.#save();
     } catch (error) {
       if (signal.aborted) return;
-      this.#warn(`no member names the others: ${messageOf(error)}`);
+      this.#warn(`can't fetch the member list: ${messageOf(error)}`);
       if (this.#endpoints.all.length > 0) log.debug({}, 'proxy: the known members stay in use');
     }
   }
@@ -121,7 +125,7 @@ export class Membership {
     const contents = [clusterId, ...[...peerUrls].sort()].join();
     if (contents === this.#saved) return;
     try {
-      await this.#ports.saved.write({ peerUrls, clusterId });
+      await this.#deps.saved.write({ peerUrls, clusterId });
       this.#saved = contents;
     } catch (error) {
       this.#warn(`can't save the list of members: ${messageOf(error)}`);
@@ -129,13 +133,9 @@ export class Membership {
   }
 
   /** Logs a problem once, not at each attempt. */
-  #warn(sentence: string): void {
-    if (sentence === this.#trouble) return;
-    this.#trouble = sentence;
-    this.#ports.log.warn({}, `proxy: ${sentence}`);
+  #warn(message: string): void {
+    if (message === this.#lastWarning) return;
+    this.#lastWarning = message;
+    this.#deps.log.warn({}, `proxy: ${message}`);
   }
 }
-
-const MIN_MS = 100;
-const NOT_LOCAL =
-  'start the members with an --advertise-client-urls that other hosts can reach, not with localhost';

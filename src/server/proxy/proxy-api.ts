@@ -38,10 +38,13 @@ export interface ProxyApiOptions {
   readonly logsIn: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
-  /** That of the cluster. */
+  /** Whether the cluster has authentication enabled. */
   readonly authentication: Authentication;
-  /** Client URLs of members, if this proxy can't serve their web page: its requests look like writes. */
-  readonly pagesAt: (() => readonly string[]) | undefined;
+  /**
+   * Set if this proxy is read-only, and so can't serve the members' web page, whose requests look like writes. Returns
+   * the client URLs to refer to.
+   */
+  readonly webPageUrls: (() => readonly string[]) | undefined;
   /** The response of {@link SELF_PATH}. */
   readonly self: () => GoJson;
   readonly clock: Clock;
@@ -53,18 +56,19 @@ export interface ProxyApiOptions {
 /** Where a proxy describes itself; the path is that of etcd's proxy. */
 export const SELF_PATH = '/v2/config/local/proxy';
 
-/** The client ports of a proxy. Requests that concern this host are handled here, all others are passed on. */
+/** The client ports of a proxy. Requests that concern this host are handled here, and all others are forwarded. */
 export class ProxyApi extends Listener {
   constructor(options: ProxyApiOptions) {
-    const { render, registry, grpc, http, browsers, logsIn, pagesAt, self, clock, log, tls } = options;
+    const { render, registry, grpc, http, browsers, logsIn, webPageUrls, self, clock, log, tls } = options;
     const { adminGroup, authentication } = options;
-    const accounts = new AdminGroupGate(adminGroup, authentication);
-    let serve: ServeStream = (stream) => grpc.take(stream);
+    const gate = new AdminGroupGate(adminGroup, authentication);
+    let serve: ServeStream = (stream) => grpc.serve(stream);
     if (render !== undefined) {
       const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
-      const ports = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
-      const own = grpcServer([{ definition: RenderService, handlers }], ports);
-      serve = (stream) => (stream.headers.path.startsWith(RENDER_SERVICE) ? own(stream) : grpc.take(stream));
+      const deps = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
+      const local = grpcServer([{ definition: RenderService, handlers }], deps);
+      serve = (stream) =>
+        stream.headers.path.startsWith(RENDER_SERVICE) ? local(stream) : grpc.serve(stream);
     }
     const paths = {
       '/livez': livez,
@@ -73,33 +77,33 @@ export class ProxyApi extends Listener {
     };
     const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
     const page =
-      pagesAt === undefined
+      webPageUrls === undefined
         ? []
         : noPageRoutes(() => {
-            const [url = 'http://MEMBER:2379'] = pagesAt();
+            const [url = 'http://MEMBER:2379'] = webPageUrls();
             return `This proxy is read-only. Open the web page on a member: ${url}/ui`;
           });
     const routes = [...pathRoutes(paths, PATH_FORMATTERS), describe, ...page];
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
-    const own = new Set(routes.map(({ path }) => path));
+    const localPaths = new Set(routes.map(({ path }) => path));
     super({
       // HTTP/1 needs no budget here: a body is read only as fast as the member takes it.
       grpc: new Http2Server({
-        serve: accounts.grpc(serve),
+        serve: gate.grpc(serve),
         limits: DEFAULT_HTTP2_LIMITS,
-        requests: new RequestBudget(),
+        requestBudget: new RequestBudget(),
         clock,
         log,
       }),
       http: enforceBrowserPolicy(
-        accounts.http((request: IncomingMessage, response: ServerResponse) => {
+        gate.http((request: IncomingMessage, response: ServerResponse) => {
           const [path = ''] = (request.url ?? '').split('?');
-          if (own.has(path)) router(request, response);
+          if (localPaths.has(path)) router(request, response);
           else http(request, response);
         }),
         browsers,
       ),
-      admit: accounts.admit,
+      admit: gate.admit,
       clock,
       log,
       tls,

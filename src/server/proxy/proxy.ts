@@ -14,7 +14,7 @@ import { GrpcForwarder } from './grpc-forwarder.js';
 import { Hops } from './headers.js';
 import type { HttpTimeouts } from './http-exchange.js';
 import { HttpForwarder } from './http-forwarder.js';
-import { Connections } from './member-connections.js';
+import { ConnectionPool } from './member-connections.js';
 import type { Senders } from './member-urls.js';
 import { type KnownPeers, Membership } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
@@ -22,7 +22,7 @@ import type { SavedPeers } from './saved-peers.js';
 
 export interface ProxyOptions {
   readonly peers: KnownPeers;
-  /** Refuses everything that changes something. */
+  /** Whether to reject all writes. */
   readonly readOnly: boolean;
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether the renderer needs credentials for its keys. */
@@ -31,12 +31,12 @@ export interface ProxyOptions {
   readonly adminGroup?: AdminGroup | undefined;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
-  /** How often the members are asked for changes of the membership. */
+  /** How often the member list is refreshed. */
   readonly refreshMs: number;
   readonly timeouts: HttpTimeouts;
 }
 
-export interface ProxyPorts extends Senders {
+export interface ProxyDeps extends Senders {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -48,60 +48,62 @@ export interface ProxyPorts extends Senders {
 }
 
 const SELF_TIMEOUT_MS = 1_000;
+/** The longest delay of Node's timers. */
+const NO_LIMIT_MS = 2 ** 31 - 1;
 
 /**
- * Serves clients in the name of a cluster without being a member: it has no keys and no vote, and passes requests on to
+ * Serves clients on behalf of a cluster without being a member: it has no keys and no vote, and forwards requests to
  * the members.
  */
 export class ClusterProxy {
   readonly registry = new Registry();
-  readonly #ports: ProxyPorts;
+  readonly #deps: ProxyDeps;
   readonly #hops: Hops;
   readonly #endpoints: Endpoints;
-  readonly #connections: Connections;
+  readonly #connections: ConnectionPool;
   readonly #membership: Membership;
   readonly #grpc: GrpcForwarder;
   readonly #http: HttpForwarder;
   readonly #options: ProxyOptions;
   #api: ProxyApi | undefined;
 
-  constructor(options: ProxyOptions, ports: ProxyPorts) {
-    const { clock, random, tls } = ports;
+  constructor(options: ProxyOptions, deps: ProxyDeps) {
+    const { clock, random, tls } = deps;
     const { peers, readOnly, failureWaitMs, refreshMs, timeouts } = options;
-    const log = rateLimitedLog(ports.log, clock);
-    this.#ports = ports;
+    const log = rateLimitedLog(deps.log, clock);
+    this.#deps = deps;
     this.#options = options;
     this.#hops = new Hops(random);
     this.#endpoints = new Endpoints(failureWaitMs, { clock, random, log });
     this.#membership = new Membership(peers, this.#endpoints, refreshMs, {
-      ...ports,
+      ...deps,
       log,
       isSelf: (url, signal) => this.#isSelf(url, signal),
     });
     const dialTimeoutMs = timeouts.dialMs || NO_LIMIT_MS;
-    this.#connections = new Connections(this.#endpoints, { clock, tls, dialTimeoutMs });
+    this.#connections = new ConnectionPool(this.#endpoints, { clock, tls, dialTimeoutMs });
     const dropped = this.#registerMetrics();
     const common = { endpoints: this.#endpoints, hops: this.#hops, clock, readOnly };
     this.#grpc = new GrpcForwarder({
       ...common,
       connections: this.#connections,
-      dropped: () => dropped.inc({ protocol: 'grpc' }),
+      onDropped: () => dropped.inc({ protocol: 'grpc' }),
     });
     this.#http = new HttpForwarder({
       ...common,
       timeouts,
       tls,
-      dropped: () => dropped.inc({ protocol: 'http' }),
+      onDropped: () => dropped.inc({ protocol: 'http' }),
     });
   }
 
   /** Serves clients; see {@link ProxyApi.listen}. Returns the bound addresses. */
   async serve(
     urls: readonly string[],
-    instead: string,
+    suggestion: string,
     render: RenderControl | undefined,
   ): Promise<{ host: string; port: number }[]> {
-    const { clock, log, listenerTls: tls } = this.#ports;
+    const { clock, log, listenerTls: tls } = this.#deps;
     if (render !== undefined) registerRenderMetrics(this.registry, render, clock);
     const api = new ProxyApi({
       render,
@@ -112,7 +114,7 @@ export class ClusterProxy {
       logsIn: this.#options.logsIn,
       adminGroup: this.#options.adminGroup,
       authentication: new ClusterAuthentication({ connections: this.#connections, hops: this.#hops, clock }),
-      pagesAt: this.#options.readOnly ? () => this.#endpoints.available : undefined,
+      webPageUrls: this.#options.readOnly ? () => this.#endpoints.available : undefined,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
       clock,
       log,
@@ -120,8 +122,8 @@ export class ClusterProxy {
     });
     this.#api = api;
     const bound = [];
-    for (const url of urls) bound.push(await api.listen(url, instead));
-    // Not before the ports are open: a member's client URL may lead to one of them. Requests wait for the result.
+    for (const url of urls) bound.push(await api.listen(url, suggestion));
+    // The ports must be open first, to detect a client URL that leads to one of them. Requests wait for the result.
     void this.#membership.refresh();
     return bound;
   }
@@ -136,7 +138,7 @@ export class ClusterProxy {
   }
 
   async #isSelf(url: string, signal: AbortSignal): Promise<boolean> {
-    const { send, sendToClientUrl } = this.#ports;
+    const { send, sendToClientUrl } = this.#deps;
     const request = { method: 'GET', url: new URL(SELF_PATH, url), timeoutMs: SELF_TIMEOUT_MS } as const;
     const response = await (sendToClientUrl ?? send)(request, signal).catch(() => undefined);
     return response?.text.includes(this.#hops.name) === true;
@@ -146,19 +148,16 @@ export class ClusterProxy {
     const endpoints = this.#endpoints;
     collectDefaultMetrics({ register: this.registry });
     const name = 'confetd_proxy_members';
-    const help = 'Client URLs of members, by whether requests are passed on to them.';
+    const help = 'Client URLs of members, by whether requests are forwarded to them.';
     registerSeries(this.registry, Gauge, { name, help, labelNames: ['state'] }, () => [
       [endpoints.available.length, { state: 'available' }],
       [endpoints.all.length - endpoints.available.length, { state: 'failed' }],
     ]);
     return new Counter({
       name: 'confetd_proxy_requests_dropped_total',
-      help: 'Requests that the proxy refused or could not pass on.',
+      help: 'Requests that the proxy rejected or could not forward.',
       labelNames: ['protocol'],
       registers: [this.registry],
     });
   }
 }
-
-/** The longest delay of Node's timers. */
-const NO_LIMIT_MS = 2 ** 31 - 1;

@@ -15,6 +15,9 @@ import { HealthService as Health } from '../../proto/generated/grpc_health.js';
 import { HistoryService as History } from '../../proto/generated/history.js';
 import { RenderService as Render } from '../../proto/generated/render.js';
 
+export const READ_ONLY =
+  'confetd: this proxy is read-only (--proxy readonly): send changes to a member, or to a proxy with --proxy on';
+
 type Effect = 'read' | 'write';
 
 /** The methods that change nothing, whatever the request. */
@@ -31,18 +34,18 @@ const REFLECTION = '/grpc.reflection.';
  * Whether a gRPC method changes anything. If that depends on the request, returns a function of the encoded message,
  * which throws if the message is invalid. An unknown method counts as `write`.
  */
-export function effectOf(path: string): Effect | ((message: Buffer) => Effect) {
-  if (path === KV.txn.path) return (message) => (hasChange(TxnRequest.decode(message)) ? 'write' : 'read');
+export function methodEffect(path: string): Effect | ((message: Buffer) => Effect) {
+  if (path === KV.txn.path) return (message) => (txnWrites(TxnRequest.decode(message)) ? 'write' : 'read');
   if (path === Maintenance.alarm.path)
     return (message) => (AlarmRequest.decode(message).action === AlarmAction.Get ? 'read' : 'write');
   return path.startsWith(REFLECTION) || READS.some((method) => method.path === path) ? 'read' : 'write';
 }
 
-function hasChange({ success, failure }: TxnRequest): boolean {
-  return [...success, ...failure].some(changes);
+function txnWrites({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(opWrites);
 }
 
-function changes({ request }: RequestOp): boolean {
-  if (request?.$case === 'requestTxn') return hasChange(request.value);
+function opWrites({ request }: RequestOp): boolean {
+  if (request?.$case === 'requestTxn') return txnWrites(request.value);
   return request?.$case !== 'requestRange';
 }

@@ -1,19 +1,32 @@
+import * as v from 'valibot';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../lib/io/index.js';
 import { isHttpUrl } from './member-urls.js';
 
 const MAX_BYTES = 1 << 20;
 
+const EXPECTED = 'expected {"PeerURLs":["http://HOST:2380"]}';
+const ClusterFile = v.object(
+  {
+    ClusterID: v.optional(v.string('ClusterID is not a string')),
+    PeerURLs: v.pipe(
+      v.array(v.pipe(v.string(EXPECTED), v.check(isHttpUrl, EXPECTED)), EXPECTED),
+      v.nonEmpty(EXPECTED),
+    ),
+  },
+  EXPECTED,
+);
+
 /** How to find the members of a cluster again. */
 export interface SavedCluster {
   readonly peerUrls: readonly string[];
-  /** As members report it; undefined in a file of etcd's proxy. */
+  /** In hexadecimal, as members report it; undefined in a file of etcd's proxy. */
   readonly clusterId: string | undefined;
 }
 
 /**
- * The members' peer URLs and the cluster's ID in `DIRECTORY/proxy/cluster`, the file that etcd's proxy uses. It outlives a restart, so that
- * the proxy finds the cluster even if all of its initial members have been replaced.
+ * Stores the members' peer URLs and the cluster's ID in `DIRECTORY/proxy/cluster`, the file that etcd's proxy uses, so
+ * that after a restart the proxy finds the cluster even if all of its initial members have been replaced.
  */
 export class SavedPeers {
   readonly #disk: Disk;
@@ -31,14 +44,8 @@ export class SavedPeers {
     if (!(await this.#disk.exists(path))) return undefined;
     try {
       const saved: unknown = JSON.parse((await readFile(this.#disk, path)).subarray(0, MAX_BYTES).toString());
-      const { PeerURLs: urls, ClusterID: clusterId } = saved as Readonly<Record<string, unknown>>;
-      if (clusterId !== undefined && typeof clusterId !== 'string')
-        throw new Error('ClusterID is not a string');
-      if (Array.isArray(urls) && urls.length > 0 && urls.every((url) => typeof url === 'string')) {
-        const faulty = urls.find((url) => !isHttpUrl(url));
-        if (faulty === undefined) return { peerUrls: urls, clusterId };
-      }
-      throw new Error('expected {"PeerURLs":["http://HOST:2380"]}');
+      const { PeerURLs, ClusterID } = v.parse(ClusterFile, saved);
+      return { peerUrls: PeerURLs, clusterId: ClusterID };
     } catch (error) {
       throw new ConfetdError(
         'data_dir',
@@ -48,7 +55,7 @@ export class SavedPeers {
     }
   }
 
-  /** Replaces the file completely or not at all. */
+  /** Replaces the file atomically. */
   async write({ peerUrls, clusterId }: SavedCluster): Promise<void> {
     const path = `${this.#directory}/cluster`;
     await this.#disk.makeDirectory(this.#directory);

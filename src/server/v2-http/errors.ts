@@ -1,11 +1,10 @@
-import { ConfetdError, etcdMessage } from '../../lib/index.js';
+import { ConfetdError, isEtcdError } from '../../lib/index.js';
 import { goJson } from '../../lib/text/index.js';
-import { noPasswordError } from '../../store/auth/index.js';
 import { V2Error } from '../../store/v2/index.js';
 import { jsonLine, type Reply } from '../http/response.js';
 
-/** etcd's codes and messages for requests that can be refused without looking at the keys. */
-const FAULTS = {
+/** etcd's codes and messages for requests that can be rejected without reading any keys. */
+const MESSAGES = {
   201: 'PrevValue is Required in POST form',
   202: 'The given TTL in POST form is not a number',
   203: 'The given index in POST form is not a number',
@@ -15,36 +14,37 @@ const FAULTS = {
   212: 'A TTL must be provided on refresh',
 } as const;
 
-export type FaultCode = keyof typeof FAULTS;
+export type KeyRequestErrorCode = keyof typeof MESSAGES;
 
-/** A request that is wrong in itself. */
-export class KeyRequestFault extends ConfetdError {
-  readonly errorCode: FaultCode;
-  /** What is wrong, in etcd's words. */
+/** A malformed request for `/v2/keys`. */
+export class KeyRequestError extends ConfetdError {
+  readonly errorCode: KeyRequestErrorCode;
+  /** The `cause` field of the response, with etcd's text. */
   readonly reason: string;
 
-  constructor(errorCode: FaultCode, reason: string) {
-    super('invalid_argument', `${FAULTS[errorCode]} (${reason})`);
+  constructor(errorCode: KeyRequestErrorCode, reason: string) {
+    super('invalid_argument', `${MESSAGES[errorCode]} (${reason})`);
     this.errorCode = errorCode;
     this.reason = reason;
   }
 }
 
 const NO_ACCESS = 'Insufficient credentials';
-const LOGIN_ERRORS = [etcdMessage('userEmpty'), etcdMessage('authFailed'), noPasswordError().message];
 
-/** Whether other credentials are needed. */
-export function isUnauthorized({ code, message }: ConfetdError): boolean {
-  return code === 'unauthenticated' || code === 'permission_denied' || LOGIN_ERRORS.includes(message);
+/** Whether the request failed because of missing, wrong or insufficient credentials. */
+export function isUnauthorized(error: ConfetdError): boolean {
+  if (error.code === 'unauthenticated' || error.code === 'permission_denied') return true;
+  // etcd reports these with general codes.
+  return isEtcdError(error, 'userEmpty', 'authFailed', 'noPassword');
 }
 
-/** The response of the other v2 paths than `/v2/keys` to a request that needs other credentials. */
-export function unauthorizedAnswer(): Reply {
-  return messageAnswer(401, NO_ACCESS);
+/** The response to an unauthorized request, for all v2 paths except `/v2/keys`. */
+export function unauthorizedReply(): Reply {
+  return messageReply(401, NO_ACCESS);
 }
 
-/** All other codes have status 400. */
-const STATUS: Readonly<Record<number, number>> = {
+/** The HTTP status by v2 error code. All other codes have status 400. */
+const HTTP_STATUS: Readonly<Record<number, number>> = {
   100: 404,
   101: 412,
   102: 403,
@@ -55,14 +55,14 @@ const STATUS: Readonly<Record<number, number>> = {
 };
 
 /** The response of `/v2/keys` to a request that failed. */
-export function keyErrorAnswer(error: ConfetdError): Reply {
-  const words = inEtcdsWords(error);
-  // From 500 on, etcd's clients would try another member and hide the message.
-  const status = error.code === 'unimplemented' ? 409 : (STATUS[words.errorCode] ?? 400);
-  return { ...jsonLine(status, words), headers: { 'X-Etcd-Index': String(words.index) } };
+export function keyErrorReply(error: ConfetdError): Reply {
+  const body = toV2ErrorBody(error);
+  // With a status of 500 or above, etcd's clients would try another member and hide the message.
+  const status = error.code === 'unimplemented' ? 409 : (HTTP_STATUS[body.errorCode] ?? 400);
+  return { ...jsonLine(status, body), headers: { 'X-Etcd-Index': String(body.index) } };
 }
 
-function inEtcdsWords(error: ConfetdError): {
+function toV2ErrorBody(error: ConfetdError): {
   readonly errorCode: number;
   readonly message: string;
   readonly cause: string;
@@ -70,8 +70,8 @@ function inEtcdsWords(error: ConfetdError): {
 } {
   if (error instanceof V2Error)
     return { errorCode: error.errorCode, message: error.text, cause: error.reason, index: error.index };
-  if (error instanceof KeyRequestFault)
-    return { errorCode: error.errorCode, message: FAULTS[error.errorCode], cause: error.reason, index: 0 };
+  if (error instanceof KeyRequestError)
+    return { errorCode: error.errorCode, message: MESSAGES[error.errorCode], cause: error.reason, index: 0 };
   if (isUnauthorized(error))
     return {
       errorCode: 110,
@@ -80,19 +80,19 @@ function inEtcdsWords(error: ConfetdError): {
       index: 0,
     };
   if (error.code === 'invalid_argument')
-    return { errorCode: 209, message: FAULTS[209], cause: error.message, index: 0 };
+    return { errorCode: 209, message: MESSAGES[209], cause: error.message, index: 0 };
   return { errorCode: 300, message: 'Raft Internal Error', cause: error.message, index: 0 };
 }
 
-/** The response of the other v2 paths to a request that failed. */
-export function messageAnswer(status: number, message: string): Reply {
+/** The response to a failed request, for all v2 paths except `/v2/keys`. */
+export function messageReply(status: number, message: string): Reply {
   return { status, contentType: 'application/json', body: goJson({ message }) };
 }
 
-/** For `catch`: responds to a refusal, and throws any other error. */
-export function refusedWith(answer: (error: ConfetdError) => Reply): (error: unknown) => Reply {
+/** Returns a handler for `catch` that converts a ConfetdError to a response, and rethrows any other error. */
+export function catchAsReply(toReply: (error: ConfetdError) => Reply): (error: unknown) => Reply {
   return (error) => {
-    if (error instanceof ConfetdError) return answer(error);
+    if (error instanceof ConfetdError) return toReply(error);
     throw error;
   };
 }

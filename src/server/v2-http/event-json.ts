@@ -2,44 +2,44 @@ import { toBytes } from '../../lib/index.js';
 import { goJsonString } from '../../lib/text/index.js';
 import type { V2Event, V2Node } from '../../store/v2/index.js';
 
-/** Characters of JSON that are built and sent in one turn of the event loop. */
-const PIECE = 64 * 1024;
+/** The characters of JSON that are generated and sent in one iteration of the event loop. */
+const CHUNK_LENGTH = 64 * 1024;
 
-/** An event in etcd's format, in pieces of limited size: a directory may contain a million nodes. */
+/** Formats an event as etcd does, in chunks of limited size, because a directory may contain a million nodes. */
 export function* eventJson(event: V2Event, nowMs: number): Generator<string, void, void> {
   let text = `{"action":"${event.action}","node":`;
   /** The open directories, innermost last, with the number of nodes that have been written. */
   const open: { readonly node: V2Node; written: number }[] = [];
   const begin = (node: V2Node) => {
-    text += beginning(node, nowMs);
-    if (node.nodes === undefined || node.nodes.length === 0) text += ending(node);
+    text += nodePrefix(node, nowMs);
+    if (node.nodes === undefined || node.nodes.length === 0) text += nodeSuffix(node);
     else open.push({ node, written: 0 });
   };
   begin(event.node);
   for (let inner = open.at(-1); inner !== undefined; inner = open.at(-1)) {
     const next = inner.node.nodes?.[inner.written];
     if (next === undefined) {
-      text += `]${ending(inner.node)}`;
+      text += `]${nodeSuffix(inner.node)}`;
       open.pop();
     } else {
       text += inner.written++ === 0 ? ',"nodes":[' : ',';
       begin(next);
     }
-    if (text.length >= PIECE) {
+    if (text.length >= CHUNK_LENGTH) {
       yield text;
       text = '';
     }
   }
   if (event.previous !== undefined) {
-    // Nothing is left of the TTL of a node that has expired, even if the clocks of the members differ.
-    const thenMs = event.action === 'expire' ? Number.POSITIVE_INFINITY : nowMs;
-    text += `,"prevNode":${beginning(event.previous, thenMs)}${ending(event.previous)}`;
+    // An expired node has no remaining TTL, even if the clocks of the members differ.
+    const referenceMs = event.action === 'expire' ? Number.POSITIVE_INFINITY : nowMs;
+    text += `,"prevNode":${nodePrefix(event.previous, referenceMs)}${nodeSuffix(event.previous)}`;
   }
   yield `${text}}\n`;
 }
 
-/** Everything before the nodes in a directory. The root has no key. */
-function beginning({ path, value, isDirectory, expiresAtMs }: V2Node, nowMs: number): string {
+/** The fields of a node that precede its children. The root has no key. */
+function nodePrefix({ path, value, isDirectory, expiresAtMs }: V2Node, nowMs: number): string {
   let fields = '';
   if (path !== '/') fields += `,"key":${quoteBytes(toBytes(path))}`;
   if (value !== undefined) fields += `,"value":${quoteBytes(value)}`;
@@ -57,7 +57,7 @@ function quoteBytes(bytes: Buffer): string {
   return goJsonString(bytes.toString('utf8'));
 }
 
-function ending({ modifiedIndex, createdIndex }: V2Node): string {
+function nodeSuffix({ modifiedIndex, createdIndex }: V2Node): string {
   return createdIndex === 0 ? '}' : `,"modifiedIndex":${modifiedIndex},"createdIndex":${createdIndex}}`;
 }
 

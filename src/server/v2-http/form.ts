@@ -1,6 +1,6 @@
 import { goQuote } from '../../lib/text/index.js';
 import type { HttpRequest } from '../http/router.js';
-import { KeyRequestFault } from './errors.js';
+import { KeyRequestError } from './errors.js';
 
 /** The fields of a request. If one is given several times, the first one counts. */
 export type Form = ReadonlyMap<string, Buffer>;
@@ -31,13 +31,13 @@ export async function readForm({ verb, query, headers, body }: HttpRequest): Pro
 function addFields(form: Map<string, Buffer>, bytes: Buffer): void {
   let fields = 0;
   for (let at = 0; at < bytes.length; ) {
-    if (++fields > MAX_FIELDS) throw new KeyRequestFault(210, `there are more than ${MAX_FIELDS} fields`);
+    if (++fields > MAX_FIELDS) throw new KeyRequestError(210, `there are more than ${MAX_FIELDS} fields`);
     const found = bytes.indexOf(AMPERSAND, at);
     const end = found === -1 ? bytes.length : found;
     const field = bytes.subarray(at, end);
     at = end + 1;
     if (field.length === 0) continue;
-    if (field.includes(SEMICOLON)) throw new KeyRequestFault(210, 'invalid semicolon separator in query');
+    if (field.includes(SEMICOLON)) throw new KeyRequestError(210, 'invalid semicolon separator in query');
     const equals = field.indexOf(EQUALS);
     const name = decode(equals === -1 ? field : field.subarray(0, equals)).toString('latin1');
     const value = decode(equals === -1 ? Buffer.alloc(0) : field.subarray(equals + 1));
@@ -58,7 +58,7 @@ function decode(bytes: Buffer): Buffer {
       byte = hexDigit(bytes[at + 1]) * 16 + hexDigit(bytes[at + 2]);
       if (Number.isNaN(byte)) {
         const found = bytes.subarray(at, at + 3).toString('utf8');
-        throw new KeyRequestFault(210, `invalid URL escape ${goQuote(found)}`);
+        throw new KeyRequestError(210, `invalid URL escape ${goQuote(found)}`);
       }
       at += 2;
     }
@@ -67,7 +67,7 @@ function decode(bytes: Buffer): Buffer {
   return decoded.subarray(0, length);
 }
 
-/** NaN if it isn't one. */
+/** Returns NaN if the byte isn't a hexadecimal digit. */
 function hexDigit(byte: number | undefined): number {
   if (byte === undefined) return Number.NaN;
   if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
@@ -79,20 +79,23 @@ const TOKEN = "[!#$%&'*+\\-.^_`|~0-9A-Za-z]+";
 const MEDIA_TYPE = new RegExp(`^\\s*(${TOKEN})(/(${TOKEN})?)?\\s*(.*)$`, 's');
 const PARAMETERS = new RegExp(`^(\\s*;\\s*${TOKEN}\\s*=\\s*(${TOKEN}|"([^"\\\\]|\\\\.)*"))*\\s*(;\\s*)?$`);
 
-/** The type in a Content-Type header, in lower case. Invalid ones are refused in the words of Go's mime package. */
+/**
+ * Returns the type in a Content-Type header, in lower case. Invalid headers are rejected with the messages of Go's mime
+ * package.
+ */
 function mediaType(header: string): string {
   const semicolon = header.indexOf(';');
   const type = semicolon === -1 ? header : header.slice(0, semicolon);
   const [, main, slash, sub, rest] = MEDIA_TYPE.exec(type) ?? [];
-  if (main === undefined) throw new KeyRequestFault(210, 'mime: no media type');
+  if (main === undefined) throw new KeyRequestError(210, 'mime: no media type');
   if (slash !== undefined && sub === undefined)
-    throw new KeyRequestFault(210, 'mime: expected token after slash');
+    throw new KeyRequestError(210, 'mime: expected token after slash');
   if (rest !== '') {
-    const fault =
+    const problem =
       slash === undefined ? 'expected slash after first token' : 'unexpected content after media subtype';
-    throw new KeyRequestFault(210, `mime: ${fault}`);
+    throw new KeyRequestError(210, `mime: ${problem}`);
   }
   if (semicolon !== -1 && !PARAMETERS.test(header.slice(semicolon)))
-    throw new KeyRequestFault(210, 'mime: invalid media parameter');
+    throw new KeyRequestError(210, 'mime: invalid media parameter');
   return type.trim().toLowerCase();
 }

@@ -4,86 +4,89 @@ import type { Watcher } from '../../store/mvcc/index.js';
 import type { V2Event, V2WatchSink } from '../../store/v2/index.js';
 import { Batcher, type Flushable } from '../http/batcher.js';
 import type { HttpCaller } from '../http/caller.js';
-import { begin } from '../http/response.js';
+import { writeHead } from '../http/response.js';
 import type { ResponseHeaders } from '../methods/response-headers.js';
 import type { V2Methods } from '../methods/v2.js';
 import { eventJson } from './event-json.js';
 import type { KeyRequest } from './key-request.js';
 
-/** Characters that may wait to be written to one client. */
-const MAX_PENDING = 64 * 1024;
+/** The characters that may be buffered for one client. */
+const MAX_PENDING_LENGTH = 64 * 1024;
 
-export interface WatchParts {
+export interface KeyWatchDeps {
   readonly methods: Pick<V2Methods, 'watch'>;
   readonly headers: ResponseHeaders;
-  readonly outbox: Outbox;
-  /** Counts the clients that wait. */
+  readonly batcher: EventBatcher;
+  /** Counts the open watches, for `/v2/stats/store`. */
   readonly waiting: { clients: number };
 }
 
 /**
- * Responds with the next event, or with all of them. There may be many thousands of these, so each keeps little. A slow
- * client gets events as fast as it receives them: its watcher pauses at a position in the history.
+ * A v2 watch: responds with the next event, or with `stream` with all of them. There may be many thousands of watches,
+ * so each keeps little state. A slow client causes backpressure: its watcher pauses at a position in the history.
  */
 export class KeyWatch implements V2WatchSink, Flushable {
   readonly #response: ServerResponse;
-  readonly #parts: WatchParts;
+  readonly #deps: KeyWatchDeps;
   readonly #stream: boolean;
-  #admitted: ReturnType<V2Methods['watch']> | undefined;
+  #authorized: ReturnType<V2Methods['watch']> | undefined;
   #watcher: Watcher | undefined;
   #pending = '';
-  /** Whether the client must receive what was written before it gets more. */
-  #isFull = false;
+  /** Whether the response's buffer is full. */
+  #needsDrain = false;
   /** Why there won't be more events. */
   #end: 'compacted' | 'shutdown' | undefined;
 
-  private constructor(response: ServerResponse, parts: WatchParts, stream: boolean) {
+  private constructor(response: ServerResponse, deps: KeyWatchDeps, stream: boolean) {
     this.#response = response;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#stream = stream;
   }
 
-  /** Sends the headers immediately, so that the client knows that it is watching. Rejects if nothing can be watched. */
+  /**
+   * Starts the watch and sends the headers immediately, so that the client knows that it is watching. Rejects if the
+   * watch is denied or its index was compacted.
+   */
   static async start(
     { spec, stream }: Extract<KeyRequest, { is: 'watch' }>,
     caller: HttpCaller,
     response: ServerResponse,
-    parts: WatchParts,
+    deps: KeyWatchDeps,
   ): Promise<void> {
-    const started = new KeyWatch(response, parts, stream);
-    const admitted = parts.methods.watch(caller, {
-      end: () => started.#finish('shutdown'),
+    const keyWatch = new KeyWatch(response, deps, stream);
+    const authorized = deps.methods.watch(caller, {
+      end: () => keyWatch.#finish('shutdown'),
       *reauthorize(pace) {
-        // The client connects again and is told that it needs other credentials.
-        if (admitted.refusal(spec) !== undefined) started.#finish('shutdown');
+        // The client will reconnect, and then gets status 401.
+        if (authorized.denial(spec) !== undefined) keyWatch.#finish('shutdown');
         if (pace.consume(1)) yield;
       },
     });
     try {
-      const watch = await admitted.admit(spec);
-      // If the client has left meanwhile, nothing would end the watcher.
-      if (response.destroyed) return admitted.close();
-      started.#watcher = watch(spec, started);
+      const watch = await authorized.authorize(spec);
+      // If the client has disconnected meanwhile, nothing would cancel the watcher.
+      if (response.destroyed) return authorized.close();
+      keyWatch.#watcher = watch(spec, keyWatch);
     } catch (error) {
-      admitted.close();
+      authorized.close();
       throw error;
     }
-    started.#admitted = admitted;
-    parts.waiting.clients++;
-    response.on('close', () => started.#close());
-    if (stream) response.on('drain', () => started.#drained());
-    begin(response, { status: 200, contentType: 'application/json', headers: parts.headers.ofKeys() });
+    keyWatch.#authorized = authorized;
+    deps.waiting.clients++;
+    response.on('close', () => keyWatch.#close());
+    if (stream) response.on('drain', () => keyWatch.#onDrain());
+    writeHead(response, { status: 200, contentType: 'application/json', headers: deps.headers.v2Keys() });
     response.flushHeaders();
   }
 
   deliver(event: V2Event): boolean {
-    const { outbox } = this.#parts;
-    this.#pending += outbox.jsonOf(event);
-    if (!this.#isFull) outbox.add(this);
-    return this.#stream && !this.#isFull && this.#pending.length < MAX_PENDING;
+    const { batcher } = this.#deps;
+    this.#pending += batcher.format(event);
+    if (!this.#needsDrain) batcher.add(this);
+    return this.#stream && !this.#needsDrain && this.#pending.length < MAX_PENDING_LENGTH;
   }
 
-  /** The client connects again and is told why it can't continue at its position. */
+  /** Ends the response. The client will reconnect, and then gets the error that its index was compacted. */
   compacted(): void {
     this.#finish('compacted');
   }
@@ -100,30 +103,30 @@ export class KeyWatch implements V2WatchSink, Flushable {
     } else if (this.#response.write(text)) {
       this.#watcher?.resume();
     } else {
-      this.#isFull = true;
+      this.#needsDrain = true;
     }
   }
 
-  #drained(): void {
-    this.#isFull = false;
+  #onDrain(): void {
+    this.#needsDrain = false;
     if (this.#pending === '') this.#watcher?.resume();
-    else this.#parts.outbox.add(this);
+    else this.#deps.batcher.add(this);
   }
 
   #finish(end: 'compacted' | 'shutdown'): void {
     this.#end ??= end;
-    this.#parts.outbox.add(this);
+    this.#deps.batcher.add(this);
   }
 
   #close(): void {
-    this.#parts.waiting.clients--;
+    this.#deps.waiting.clients--;
     this.#watcher?.cancel();
-    this.#admitted?.close();
+    this.#authorized?.close();
   }
 }
 
-/** Sends events to waiting clients. */
-export class Outbox extends Batcher {
+/** Sends events to the watching clients in batches. */
+export class EventBatcher extends Batcher {
   readonly #wallClock: Pick<Clock, 'wallMs'>;
   #last: { readonly event: V2Event; readonly json: string } | undefined;
 
@@ -132,14 +135,14 @@ export class Outbox extends Batcher {
     this.#wallClock = clock;
   }
 
-  /** The same text for all clients that wait for this event. */
-  jsonOf(event: V2Event): string {
+  /** Formats an event once for all clients that watch it. */
+  format(event: V2Event): string {
     if (this.#last?.event !== event)
       this.#last = { event, json: [...eventJson(event, this.#wallClock.wallMs())].join('') };
     return this.#last.json;
   }
 
-  protected override idle(): void {
+  protected override onIdle(): void {
     this.#last = undefined;
   }
 }

@@ -2,58 +2,58 @@ import type { Clock } from '../../lib/io/index.js';
 import type { V2Event } from '../../store/v2/index.js';
 import { HttpCaller } from '../http/caller.js';
 import { cleanPath } from '../http/request-target.js';
-import { preset, type Reply, sendPieces } from '../http/response.js';
+import { presetHeader, type Reply, sendChunked } from '../http/response.js';
 import type { HttpRequest, Route } from '../http/router.js';
 import type { V2Methods } from '../methods/v2.js';
-import { keyErrorAnswer, refusedWith } from './errors.js';
+import { catchAsReply, keyErrorReply } from './errors.js';
 import { eventJson } from './event-json.js';
 import { readForm } from './form.js';
 import { parseKeyRequest } from './key-request.js';
-import { KeyWatch, type WatchParts } from './key-watch.js';
+import { KeyWatch, type KeyWatchDeps } from './key-watch.js';
 
 const PREFIX = '/v2/keys';
 /** A form encodes each byte with at most three characters. */
-const ENCODED_SIZE = 3;
+const FORM_EXPANSION = 3;
 
-interface KeyParts extends WatchParts {
+interface KeysRouteDeps extends KeyWatchDeps {
   readonly methods: V2Methods;
   readonly clock: Clock;
   readonly maxRequestBytes: number;
 }
 
 /** `/v2/keys`: files and directories. */
-export function keysRoute(parts: KeyParts): Route {
+export function keysRoute(deps: KeysRouteDeps): Route {
   return {
     path: `${PREFIX}/`,
-    maxBodyBytes: ENCODED_SIZE * parts.maxRequestBytes,
+    maxBodyBytes: FORM_EXPANSION * deps.maxRequestBytes,
     verbs: ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'],
     serve: (request) => {
-      preset(request.response, 'X-Etcd-Cluster-Id', parts.headers.clusterId);
-      return serve(request, parts).catch(refusedWith(keyErrorAnswer));
+      presetHeader(request.response, 'X-Etcd-Cluster-Id', deps.headers.clusterId);
+      return serve(request, deps).catch(catchAsReply(keyErrorReply));
     },
   };
 }
 
-async function serve(request: HttpRequest, parts: KeyParts): Promise<Reply | undefined> {
+async function serve(request: HttpRequest, deps: KeysRouteDeps): Promise<Reply | undefined> {
   const { verb, response } = request;
-  const { methods, headers, clock } = parts;
+  const { methods, headers, clock } = deps;
   const path = cleanPath(request.path.slice(PREFIX.length)).replace(/(?<=.)\/$/s, '');
-  const asked = parseKeyRequest(verb, path, await readForm(request), clock.wallMs());
+  const parsed = parseKeyRequest(verb, path, await readForm(request), clock.wallMs());
   const caller = new HttpCaller(request);
-  if (asked.is === 'watch') {
-    await KeyWatch.start(asked, caller, response, parts);
+  if (parsed.is === 'watch') {
+    await KeyWatch.start(parsed, caller, response, deps);
     return;
   }
-  const event = await (asked.is === 'get'
-    ? methods.get(asked.query, caller)
-    : methods.change(asked.request, caller));
-  const answer: Omit<Reply, 'body'> = {
+  const event = await (parsed.is === 'get'
+    ? methods.get(parsed.query, caller)
+    : methods.change(parsed.request, caller));
+  const reply: Omit<Reply, 'body'> = {
     status: isCreated(event) ? 201 : 200,
     contentType: 'application/json',
-    headers: headers.ofKeys(event.index),
+    headers: headers.v2Keys(event.index),
   };
-  if (asked.is === 'change' && asked.isQuiet) return { ...answer, body: `{"action":"${event.action}"}\n` };
-  await sendPieces(response, answer, eventJson(event, clock.wallMs()), clock);
+  if (parsed.is === 'change' && parsed.omitsNode) return { ...reply, body: `{"action":"${event.action}"}\n` };
+  await sendChunked(response, reply, eventJson(event, clock.wallMs()), clock);
   return;
 }
 

@@ -1,13 +1,14 @@
+import * as v from 'valibot';
 import { ConfetdError, codeOf } from '../../lib/index.js';
 import type { GoJson } from '../../lib/text/index.js';
-import { findJsonSyntaxError, jsonKind, parseJson } from '../../lib/text/index.js';
+import { findJsonSyntaxError, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { HttpCaller } from '../http/caller.js';
-import { jsonLine, preset, type Reply, text } from '../http/response.js';
+import { jsonLine, presetHeader, type Reply, text } from '../http/response.js';
 import type { HttpRequest, Route } from '../http/router.js';
 import type { MethodTable } from '../methods/table.js';
 import type { V2Methods } from '../methods/v2.js';
-import { isUnauthorized, messageAnswer, refusedWith, unauthorizedAnswer } from './errors.js';
+import { catchAsReply, isUnauthorized, messageReply, unauthorizedReply } from './errors.js';
 
 const PREFIX = '/v2/members';
 const MAX_BODY_BYTES = 64 * 1024;
@@ -27,20 +28,20 @@ export function machinesRoute(v2: V2Methods): Route {
   return {
     path: '/v2/machines',
     verbs: ['GET', 'HEAD'],
-    serve: (request) => list(request).catch(refusedWith(refusal)),
+    serve: (request) => list(request).catch(catchAsReply(errorReply)),
   };
 }
 
-/** `/v2/members`: the members of the cluster, and changes of them. */
+/** `/v2/members`: lists, adds, updates and removes members. */
 export function membersRoute(methods: MemberMethods): Route {
   return {
     path: `${PREFIX}/`,
     verbs: ['GET', 'POST', 'DELETE', 'PUT'],
     maxBodyBytes: MAX_BODY_BYTES,
     serve: async (request) => {
-      preset(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
+      presetHeader(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
       const name = request.path.slice(PREFIX.length + 1);
-      return await SERVE[request.verb](methods, name, request).catch(refusedWith(refusal));
+      return await HANDLERS[request.verb](methods, name, request).catch(catchAsReply(errorReply));
     },
   };
 }
@@ -49,16 +50,16 @@ type Serve = (methods: MemberMethods, name: string, request: HttpRequest) => Pro
 
 const read: Serve = async ({ v2 }, name, request) => {
   const caller = new HttpCaller(request);
-  if (name === '') return jsonLine(200, { members: (await v2.members(undefined, caller)).map(inV2) });
-  if (name !== 'leader') return messageAnswer(404, 'Not found');
+  if (name === '') return jsonLine(200, { members: (await v2.members(undefined, caller)).map(toV2Member) });
+  if (name !== 'leader') return messageReply(404, 'Not found');
   const leader = await v2.leader(undefined, caller);
-  return leader === undefined ? messageAnswer(503, 'During election') : jsonLine(200, inV2(leader));
+  return leader === undefined ? messageReply(503, 'During election') : jsonLine(200, toV2Member(leader));
 };
 
 const add: Serve = async ({ cluster }, _name, request) => {
   const peerURLs = await readPeerUrls(request);
   const { member } = await cluster.memberAdd({ peerURLs, isLearner: false }, new HttpCaller(request));
-  return jsonLine(201, member === undefined ? {} : inV2(member));
+  return jsonLine(201, member === undefined ? {} : toV2Member(member));
 };
 
 const update: Serve = (methods, name, request) =>
@@ -72,7 +73,7 @@ const remove: Serve = (methods, name, request) =>
     await methods.cluster.memberRemove({ ID }, new HttpCaller(request));
   });
 
-const SERVE = { GET: read, HEAD: read, POST: add, PUT: update, DELETE: remove } as const;
+const HANDLERS = { GET: read, HEAD: read, POST: add, PUT: update, DELETE: remove } as const;
 
 async function change(
   { v2 }: MemberMethods,
@@ -80,7 +81,7 @@ async function change(
   apply: (id: bigint) => Promise<void>,
 ): Promise<Reply> {
   if (name === '') return text(405, 'Method Not Allowed\n');
-  const unknown = messageAnswer(404, `No such member: ${name}`);
+  const unknown = messageReply(404, `No such member: ${name}`);
   if (!/^[0-9a-f]{1,16}$/i.test(name)) return unknown;
   const id = BigInt(`0x${name}`);
   try {
@@ -88,50 +89,63 @@ async function change(
     return { status: 204, body: '' };
   } catch (error) {
     if (codeOf(error) !== 'not_found') throw error;
-    return (await v2.isRemoved(id)) ? messageAnswer(410, `Member permanently removed: ${name}`) : unknown;
+    return (await v2.isRemoved(id)) ? messageReply(410, `Member permanently removed: ${name}`) : unknown;
   }
 }
 
-/** Reads `{"peerURLs":["http://10.0.0.1:2380"]}`. Throws in etcd's words. */
+/** Reads `{"peerURLs":["http://10.0.0.1:2380"]}`. Throws with etcd's messages. */
 async function readPeerUrls({ headers, body }: HttpRequest): Promise<string[]> {
   const header = headers['content-type'] ?? '';
   const type = header.includes(';') ? (header.split(';', 1)[0] ?? '').trim().toLowerCase() : header;
   if (type !== 'application/json')
-    throw new UnsupportedType(`Bad Content-Type ${type}, accept application/json`);
+    throw new UnsupportedMediaTypeError(`Bad Content-Type ${type}, accept application/json`);
   const json = (await body()).toString('utf8');
-  const urls = peerUrlsOf(json);
+  const urls = parsePeerUrlsJson(json);
   if (urls.length === 0) throw new ConfetdError('invalid_argument', 'no valid URLs given');
   for (const url of urls) {
-    const fault = urlFault(url.trim());
-    if (fault !== undefined) throw new ConfetdError('invalid_argument', `${fault}: ${url.trim()}`);
+    const problem = checkPeerUrl(url.trim());
+    if (problem !== undefined) throw new ConfetdError('invalid_argument', `${problem}: ${url.trim()}`);
   }
   return urls;
 }
 
-class UnsupportedType extends ConfetdError {
+class UnsupportedMediaTypeError extends ConfetdError {
   constructor(message: string) {
     super('invalid_argument', message);
   }
 }
 
-function peerUrlsOf(json: string): string[] {
-  const parsed = parseJson(json);
-  if (parsed === undefined) throw new ConfetdError('invalid_argument', findJsonSyntaxError(json).message);
-  const wrong = (found: unknown, what: string) =>
-    new ConfetdError('invalid_argument', `json: cannot unmarshal ${jsonKind(found)} into ${what}`);
-  if (parsed === null) return [];
-  if (typeof parsed !== 'object' || Array.isArray(parsed))
-    throw wrong(parsed, 'an object such as {"peerURLs":["http://10.0.0.1:2380"]}');
-  const urls: unknown = 'peerURLs' in parsed ? parsed.peerURLs : null;
-  if (urls === null) return [];
-  if (!Array.isArray(urls)) throw wrong(urls, 'Go struct field .peerURLs of type []string');
-  return urls.map((url: unknown) => {
-    if (typeof url !== 'string') throw wrong(url, 'Go struct field .peerURLs of type string');
-    return url;
-  });
+/** Formats a value of the wrong type as Go's encoding/json does. */
+function cannotUnmarshal(target: string): (issue: v.BaseIssue<unknown>) => string {
+  return ({ input }) => `json: cannot unmarshal ${jsonKind(input)} into ${target}`;
 }
 
-function urlFault(url: string): string | undefined {
+/** As in Go, `null` counts as a missing value. */
+const MemberRequest = v.nullable(
+  v.pipe(
+    // `v.object` alone would accept an array.
+    v.custom(isRecord, cannotUnmarshal('an object such as {"peerURLs":["http://10.0.0.1:2380"]}')),
+    v.object({
+      peerURLs: v.nullish(
+        v.array(
+          v.string(cannotUnmarshal('Go struct field .peerURLs of type string')),
+          cannotUnmarshal('Go struct field .peerURLs of type []string'),
+        ),
+      ),
+    }),
+  ),
+);
+
+function parsePeerUrlsJson(json: string): string[] {
+  const parsed = parseJson(json);
+  if (parsed === undefined) throw new ConfetdError('invalid_argument', findJsonSyntaxError(json).message);
+  const result = v.safeParse(MemberRequest, parsed);
+  if (!result.success) throw new ConfetdError('invalid_argument', result.issues[0].message);
+  return result.output?.peerURLs ?? [];
+}
+
+/** Returns etcd's message if the URL is invalid. */
+function checkPeerUrl(url: string): string | undefined {
   const [, scheme, host, rest] = /^([a-z]+):\/\/([^/?#]*)(.*)$/i.exec(url) ?? [];
   if (scheme === undefined || !/^https?$/i.test(scheme))
     return 'URL scheme must be http, https, unix, or unixs';
@@ -140,16 +154,16 @@ function urlFault(url: string): string | undefined {
   return rest === '' ? undefined : 'URL must not contain a path';
 }
 
-function refusal(error: ConfetdError): Reply {
+function errorReply(error: ConfetdError): Reply {
   const { code, message } = error;
-  if (isUnauthorized(error)) return unauthorizedAnswer();
-  if (error instanceof UnsupportedType) return messageAnswer(415, message);
-  if (code === 'invalid_argument') return messageAnswer(400, message);
+  if (isUnauthorized(error)) return unauthorizedReply();
+  if (error instanceof UnsupportedMediaTypeError) return messageReply(415, message);
+  if (code === 'invalid_argument') return messageReply(400, message);
   // Such as a peer URL that another member has.
-  if (code === 'failed_precondition') return messageAnswer(409, message);
-  return messageAnswer(code === 'unavailable' ? 503 : 500, message);
+  if (code === 'failed_precondition') return messageReply(409, message);
+  return messageReply(code === 'unavailable' ? 503 : 500, message);
 }
 
-function inV2({ ID, name, peerURLs, clientURLs }: Member): GoJson {
+function toV2Member({ ID, name, peerURLs, clientURLs }: Member): GoJson {
   return { id: ID.toString(16), name, peerURLs, clientURLs };
 }

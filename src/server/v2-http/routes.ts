@@ -1,18 +1,18 @@
 import type { Clock } from '../../lib/io/index.js';
 import type { Route } from '../http/router.js';
 import type { MethodTable } from '../methods/table.js';
-import { messageAnswer } from './errors.js';
-import { Outbox } from './key-watch.js';
+import { messageReply } from './errors.js';
+import { EventBatcher } from './key-watch.js';
 import { keysRoute } from './keys.js';
 import { machinesRoute, membersRoute } from './members.js';
 import { statsRoutes } from './stats.js';
 
-/** Refuses the administration of users. With a status of 501, etcd's clients would hide the message. */
+/** Rejects the administration of users. With status 501, etcd's clients would hide the message. */
 const AUTH_ROUTE: Route = {
   path: '/v2/auth/',
   verbs: ['GET', 'PUT', 'DELETE'],
   serve: async () =>
-    messageAnswer(
+    messageReply(
       410,
       'users and roles are managed through the v3 API: use the commands user, role and auth with ETCDCTL_API=3',
     ),
@@ -28,7 +28,7 @@ export function v2Routes({ V2, Cluster, headers, limits }: MethodTable, clock: C
       headers,
       clock,
       waiting,
-      outbox: new Outbox(clock),
+      batcher: new EventBatcher(clock),
       maxRequestBytes: limits.maxRequestBytes,
     }),
     membersRoute({ v2: V2, cluster: Cluster, clusterId }),

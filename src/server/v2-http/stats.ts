@@ -6,10 +6,10 @@ import type { V2ActionCounts } from '../../store/v2/index.js';
 import { json, type Reply } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { V2Methods } from '../methods/v2.js';
-import { messageAnswer } from './errors.js';
+import { messageReply } from './errors.js';
 import { goTime } from './event-json.js';
 
-/** `/v2/stats`: what this member has done since its start. */
+/** `/v2/stats`: this member's statistics since its start. */
 export function statsRoutes(
   methods: V2Methods,
   clock: Clock,
@@ -59,7 +59,7 @@ function selfStats(stats: MemberStatistics, nowMs: number): GoJsonObject {
 }
 
 function leaderStats({ role, leader, followers }: MemberStatistics): Reply {
-  if (role !== 'leader') return messageAnswer(403, 'not current leader');
+  if (role !== 'leader') return messageReply(403, 'not current leader');
   const entries = [...followers].map(([id, follower]) => [id.toString(16), followerStats(follower)] as const);
   return json(200, { leader: leader.toString(16), followers: Object.fromEntries(entries) });
 }

@@ -1,7 +1,6 @@
 import { etcdError } from '../../lib/index.js';
 import { type Log, silentLog } from '../../lib/io/index.js';
 import type { LoginClient } from './fair-queue.js';
-import { noPasswordError } from './passwords.js';
 import type { AuthState } from './state.js';
 import type { Logins, TokenLog, TokenOwner } from './tokens.js';
 import { ANONYMOUS, type Authenticator, type Author, type Credentials } from './types.js';
@@ -85,7 +84,7 @@ export class MemberAuthenticator implements Authenticator {
 
   #verifyPassword(client: LoginClient, password: string): boolean | Promise<boolean> {
     const user = this.#parts.state.user(client.user);
-    if (user?.options?.noPassword === true) throw noPasswordError();
+    if (user?.options?.noPassword === true) throw etcdError('noPassword');
     return this.#parts.logins.passwords.check(client, user?.password, password);
   }
 

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, etcdError } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
 import { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
 import { FairQueue, type LoginClient } from './fair-queue.js';
@@ -10,15 +10,10 @@ const MAX_PASSWORD_BYTES = 72;
 /** A well-formed salt and hash that match no password, for users who don't exist. */
 const DUMMY_SALT_AND_HASH = `${'N'.repeat(21)}u${'N'.repeat(31)}`;
 
-/** etcd's error for a user who was created without a password. */
-export function noPasswordError(): ConfetdError {
-  return new ConfetdError('unknown', 'auth: authentication failed, password was given for no password user');
-}
-
 /** Decodes the base64 hash of a request into the form that the state stores. */
 export function decodeHash(base64: string): Buffer {
   const hash = Buffer.from(base64, 'base64');
-  if (hash.toString('base64') !== base64) throw noPasswordError();
+  if (hash.toString('base64') !== base64) throw etcdError('noPassword');
   return hash;
 }
 

@@ -37,7 +37,7 @@ let bytesBefore = 0;
 beforeEach(async () => {
   harness = await Harness.start({
     maxConcurrentStreams: MAX_STREAMS,
-    maxHeldBytes: MAX_HELD_BYTES,
+    maxBufferedBytes: MAX_HELD_BYTES,
     listener: { firstBytesMs: 300 },
   });
   harness.member.putAll([['large', LARGE]]);
@@ -99,7 +99,7 @@ test('streams that are reset at once (CVE-2023-44487) don’t pile up behind the
     );
     if (stream % 100 === 1) await other.ask();
   }
-  expect(harness.member.mostKeepAlives).toBeLessThanOrEqual(2 * MAX_STREAMS);
+  expect(harness.member.maxKeepAlives).toBeLessThanOrEqual(2 * MAX_STREAMS);
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_GROWTH_BYTES);
   release();
   connection.close();

@@ -117,7 +117,10 @@ test('large messages in both directions', async () => {
 test('a status with white space, a percent sign and characters of up to four bytes', async () => {
   const text = '\t\ntest with whitespace\r\nand Unicode BMP ☺ and non-BMP 😈, 100 %41\t\n';
   harness.member.failures.set('range', new ConfetdError('not_found', text));
-  const refusal = await harness.refusal(KVService.range, RangeRequest.fromPartial({ key: Buffer.from('k') }));
+  const refusal = await harness.callError(
+    KVService.range,
+    RangeRequest.fromPartial({ key: Buffer.from('k') }),
+  );
   expect(refusal).toEqual({ code: 5, details: text });
 });
 

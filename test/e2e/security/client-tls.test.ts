@@ -122,9 +122,9 @@ test('confetctl says why it can’t connect', async () => {
 test('the log says why clients are refused, at most once per second', async () => {
   await eventually(async () => {
     await confetctl(['--endpoints', url, ...flagsOf(revoked), '--command-timeout=1s', 'get', '/a']);
-    expect(member.output).toMatch(/refused a TLS connection: the client's certificate 04 is revoked/);
+    expect(member.output).toMatch(/rejected a TLS connection: the client's certificate 04 is revoked/);
   });
-  const times = [...member.output.matchAll(/"time":(\d+).*refused a TLS connection/g)].map(([, ms]) =>
+  const times = [...member.output.matchAll(/"time":(\d+).*rejected a TLS connection/g)].map(([, ms]) =>
     Number(ms),
   );
   for (const [at, ms] of times.slice(1).entries()) expect(ms - (times[at] ?? 0)).toBeGreaterThanOrEqual(990);

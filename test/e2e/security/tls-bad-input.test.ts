@@ -56,7 +56,7 @@ test('1,000 handshakes that never end don’t keep others from writing, and are 
   await connections(500, begun, 2379);
   await put();
   await eventually(
-    () => expect(daemon.output).toContain('refused a TLS connection: the handshake took too long'),
+    () => expect(daemon.output).toContain('rejected a TLS connection: the handshake took too long'),
     {
       timeoutMs: 30_000,
     },

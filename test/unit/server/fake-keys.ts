@@ -10,10 +10,10 @@ import {
 } from '../../../src/proto/generated/etcd_rpc.js';
 import type { KeyValue, StoreEvent } from '../../../src/store/mvcc/types.js';
 
-/** The newest keys of a fake member. What changes is told to `events`; the revision moves with the member's commit. */
+/** The current keys of a fake member. Changes are appended to `events`; the member's commit advances the revision. */
 export class FakeKeys {
   readonly #keys = new Map<ByteString, KeyValue>();
-  /** Fails where there is no such lease. */
+  /** Attaches a key to a lease, and throws if there is no such lease. */
   readonly #attach: (lease: bigint, key: ByteString) => void;
 
   constructor(attach: (lease: bigint, key: ByteString) => void) {
@@ -46,7 +46,7 @@ export class FakeKeys {
     };
     this.#keys.set(key, kv);
     events.push({ type: 'put', kv, previous: () => before });
-    return before === undefined ? undefined : onWire(before);
+    return before === undefined ? undefined : toWire(before);
   }
 
   delete(
@@ -54,8 +54,8 @@ export class FakeKeys {
     revision: number,
     events: StoreEvent[],
   ): KeyValue[] {
-    const gone = this.select(key, rangeEnd);
-    for (const before of gone) {
+    const deleted = this.select(key, rangeEnd);
+    for (const before of deleted) {
       this.#keys.delete(before.key);
       const kv: KeyValue = {
         key: before.key,
@@ -67,11 +67,11 @@ export class FakeKeys {
       };
       events.push({ type: 'delete', kv, previous: () => before });
     }
-    return gone;
+    return deleted;
   }
 
   txn(request: rpc.TxnRequest, revision: number, events: StoreEvent[]): rpc.TxnResponse {
-    const succeeded = request.compare.every((compare) => this.#holds(compare));
+    const succeeded = request.compare.every((compare) => this.#evaluate(compare));
     const ops = succeeded ? request.success : request.failure;
     const responses = ops.map((op) => ({ response: this.#apply(op, revision, events) }));
     return { header: undefined, succeeded, responses };
@@ -87,7 +87,7 @@ export class FakeKeys {
         return { $case: 'responseDeleteRange', value: { header, deleted, prevKvs: [] } };
       }
       case 'requestRange': {
-        const kvs = this.select(op.value.key, op.value.rangeEnd).map(onWire);
+        const kvs = this.select(op.value.key, op.value.rangeEnd).map(toWire);
         return { $case: 'responseRange', value: { header, kvs, more: false, count: kvs.length } };
       }
       case 'requestTxn':
@@ -97,7 +97,7 @@ export class FakeKeys {
     }
   }
 
-  #holds({ key, result, targetUnion }: Compare): boolean {
+  #evaluate({ key, result, targetUnion }: Compare): boolean {
     const kv = this.#keys.get(toByteString(key));
     if (targetUnion?.$case !== 'version')
       throw new ConfetdError('unimplemented', 'the fake compares versions');
@@ -109,6 +109,6 @@ export class FakeKeys {
   }
 }
 
-export function onWire(kv: KeyValue): WireKeyValue {
+export function toWire(kv: KeyValue): WireKeyValue {
   return { ...kv, key: toBytes(kv.key) };
 }

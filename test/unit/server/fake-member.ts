@@ -14,7 +14,7 @@ import type { MemberIdentity } from '../../../src/store/member/directory/identit
 import type { MemberService, MemberStatus } from '../../../src/store/member/member-service.js';
 import type { StoreEvent, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
 import type { V2Keys } from '../../../src/store/v2/types.js';
-import { FakeKeys, onWire } from './fake-keys.js';
+import { FakeKeys, toWire } from './fake-keys.js';
 import { FakeRules } from './fake-rules.js';
 import { FakeUsers } from './fake-users.js';
 import { FakeWatcher } from './fake-watcher.js';
@@ -25,8 +25,8 @@ interface Lease {
 }
 
 /**
- * A member without a log or a disk: one map of keys, all history, watchers that keep a position. It follows etcd's
- * rules for what the tests of the API look at, and lets them take the leader away or break a call.
+ * A member without a log or a disk: one map of keys, all history, and watchers that keep a position. It follows etcd's
+ * rules as far as the API's tests need them, and lets them remove the leader or inject a failure.
  */
 export class FakeMember implements MemberService {
   readonly identity: MemberIdentity = {
@@ -41,7 +41,7 @@ export class FakeMember implements MemberService {
   readonly users = new FakeUsers();
   readonly term = 2;
   isLearner = false;
-  /** Who made the last put. */
+  /** The author of the last put. */
   author: Author | undefined;
   errors: string[] = [];
   revision = 1;
@@ -50,11 +50,11 @@ export class FakeMember implements MemberService {
   readonly failures = new Map<string, unknown>();
   /** Awaited by every leaseKeepAlive and linearizable. */
   gate: Promise<void> = Promise.resolve();
-  keepAlivesUnderWay = 0;
-  mostKeepAlives = 0;
+  keepAlivesInFlight = 0;
+  maxKeepAlives = 0;
   readonly watchers = new Set<FakeWatcher>();
   readonly history: { revision: number; events: StoreEvent[] }[] = [];
-  /** Of the cluster. Changes of it follow no rules here: see Membership for those. */
+  /** The members of the cluster. Changes aren't validated here. */
   members: rpc.Member[] = [
     {
       ID: this.identity.memberId,
@@ -133,7 +133,7 @@ export class FakeMember implements MemberService {
     if (request.revision > this.revision) {
       throw new ConfetdError('out_of_range', 'etcdserver: mvcc: required revision is a future revision');
     }
-    const kvs = this.#keys.select(request.key, request.rangeEnd).map(onWire);
+    const kvs = this.#keys.select(request.key, request.rangeEnd).map(toWire);
     const limited = request.limit > 0 ? kvs.slice(0, request.limit) : kvs;
     return {
       header: this.#header(),
@@ -155,9 +155,13 @@ export class FakeMember implements MemberService {
   async deleteRange(request: rpc.DeleteRangeRequest): Promise<rpc.DeleteRangeResponse> {
     this.#maybeFail('deleteRange');
     const events: StoreEvent[] = [];
-    const gone = this.#keys.delete(request, this.revision + 1, events);
+    const deleted = this.#keys.delete(request, this.revision + 1, events);
     this.#commit(events);
-    return { header: this.#header(), deleted: gone.length, prevKvs: request.prevKv ? gone.map(onWire) : [] };
+    return {
+      header: this.#header(),
+      deleted: deleted.length,
+      prevKvs: request.prevKv ? deleted.map(toWire) : [],
+    };
   }
 
   async txn(request: rpc.TxnRequest): Promise<rpc.TxnResponse> {
@@ -206,10 +210,10 @@ export class FakeMember implements MemberService {
   }
 
   async leaseKeepAlive(id: bigint): Promise<number> {
-    this.keepAlivesUnderWay++;
-    this.mostKeepAlives = Math.max(this.mostKeepAlives, this.keepAlivesUnderWay);
+    this.keepAlivesInFlight++;
+    this.maxKeepAlives = Math.max(this.maxKeepAlives, this.keepAlivesInFlight);
     await this.gate;
-    this.keepAlivesUnderWay--;
+    this.keepAlivesInFlight--;
     this.#maybeFail('leaseKeepAlive');
     return this.#leases.get(id)?.ttl ?? 0;
   }

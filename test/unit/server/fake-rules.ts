@@ -17,7 +17,7 @@ export class FakeRules implements AuthRules, Authenticator {
   revision = 0;
   readonly #prefixes = new Map<string, readonly string[]>();
   readonly #listeners = new Set<() => void>();
-  /** Awaited before the caller is known; by default he is known at once. */
+  /** If set, `identify` waits for it; otherwise it is synchronous. */
   delay: Promise<void> | undefined;
 
   get isEnabled(): boolean {

@@ -1,23 +1,23 @@
 import type { StoreEvent, WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
 
-/** What a watcher sees of its member. */
-export interface Watched {
+/** The part of a member that a watcher reads. */
+export interface WatchedMember {
   readonly revision: number;
   readonly compacted: number;
   readonly history: readonly { readonly revision: number; readonly events: readonly StoreEvent[] }[];
   readonly watchers: Set<FakeWatcher>;
 }
 
-/** A watcher as the store's: a position, never a queue. */
+/** Like the store's watchers, it keeps a position in the history instead of a queue. */
 export class FakeWatcher implements Watcher {
   position: number;
   stopped = false;
   resumed = 0;
-  readonly #member: Watched;
+  readonly #member: WatchedMember;
   readonly #spec: WatchSpec;
   readonly #sink: WatchSink;
 
-  constructor(member: Watched, spec: WatchSpec, sink: WatchSink) {
+  constructor(member: WatchedMember, spec: WatchSpec, sink: WatchSink) {
     this.#member = member;
     this.#spec = spec;
     this.#sink = sink;
@@ -43,7 +43,7 @@ export class FakeWatcher implements Watcher {
   }
 
   catchUp(): void {
-    // A little later, as a store that reads history does.
+    // Asynchronous, like a store that reads its history.
     setImmediate(() => {
       if (this.#member.watchers.has(this)) this.#advance(undefined);
     });
@@ -59,14 +59,14 @@ export class FakeWatcher implements Watcher {
       if (this.stopped) return;
       if (revision < this.position) continue;
       this.position = revision + 1;
-      const wanted = events.filter((event) => this.#wants(event));
-      if (wanted.length === 0) continue;
-      const batch: WatchBatch = { revision, events: wanted, committedAtMs };
+      const matching = events.filter((event) => this.#matches(event));
+      if (matching.length === 0) continue;
+      const batch: WatchBatch = { revision, events: matching, committedAtMs };
       if (!this.#sink.deliver(batch)) this.stopped = true;
     }
   }
 
-  #wants({ type, kv: { key } }: StoreEvent): boolean {
+  #matches({ type, kv: { key } }: StoreEvent): boolean {
     if (type === 'put' ? this.#spec.noPut : this.#spec.noDelete) return false;
     const { key: start, end } = this.#spec;
     return end === '' ? key === start : key >= start && (end === '\0' || key < end);

@@ -9,8 +9,8 @@ const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const CONNECTIONS = repeats(6_000);
 /** Names in requests to the JSON gateway. */
 const JSON_FIELDS = ['"key"', '"lease"', '"success"', '"request_put"', '"createRequest"', '"ID"', '"', 'x'];
-/** Open at a time. */
-const WIDTH = 40;
+/** The number of connections that are open at a time. */
+const CONCURRENCY = 40;
 
 /** An HTTP/2 frame (RFC 9113, section 4.1); `length` may lie. */
 function frame(
@@ -34,7 +34,7 @@ function headers(pairs: readonly (readonly [string, string])[]): Buffer {
   return Buffer.concat(pairs.flatMap(([name, value]) => [Buffer.from([0x10]), text(name), text(value)]));
 }
 
-class Breaker {
+class Fuzzer {
   readonly #prng: Prng;
 
   constructor(seed: number) {
@@ -53,8 +53,8 @@ class Breaker {
     return this.pick(kinds)();
   }
 
-  bytes(most: number): Buffer {
-    return Buffer.from(Array.from({ length: this.#prng.below(most) }, () => this.#prng.below(256)));
+  bytes(maxLength: number): Buffer {
+    return Buffer.from(Array.from({ length: this.#prng.below(maxLength) }, () => this.#prng.below(256)));
   }
 
   pick<T>(items: readonly T[]): T {
@@ -232,7 +232,7 @@ class Breaker {
     return sent;
   }
 
-  /** A gRPC message that is cut off, too long, compressed badly, nested deeply, or no protobuf. */
+  /** A gRPC message that is truncated, too long, badly compressed, deeply nested, or not protobuf. */
   message(): Buffer {
     const body = this.pick<() => Buffer>([
       () => this.bytes(80),
@@ -259,8 +259,12 @@ function nested(depth: number): Buffer {
   return Buffer.from(TxnRequest.encode(txn).finish());
 }
 
-/** Sends a connection's bytes and leaves soon, in one of the ways that peers leave. */
-function visit(port: number, pieces: readonly Buffer[], leave: 'end' | 'reset' | 'destroy'): Promise<void> {
+/** Sends the bytes of one connection, and soon closes it with a FIN, a reset or by destroying the socket. */
+function sendAndClose(
+  port: number,
+  chunks: readonly Buffer[],
+  closeMode: 'end' | 'reset' | 'destroy',
+): Promise<void> {
   return new Promise((resolve) => {
     const socket = net.connect(port, '127.0.0.1');
     const timer = setTimeout(() => socket.destroy(), 500);
@@ -271,25 +275,25 @@ function visit(port: number, pieces: readonly Buffer[], leave: 'end' | 'reset' |
     });
     socket.on('data', () => {});
     socket.on('connect', () => {
-      for (const piece of pieces) socket.write(piece);
+      for (const chunk of chunks) socket.write(chunk);
       setTimeout(() => {
-        if (leave === 'end') socket.end();
-        else if (leave === 'reset') socket.resetAndDestroy();
+        if (closeMode === 'end') socket.end();
+        else if (closeMode === 'reset') socket.resetAndDestroy();
         else socket.destroy();
       }, 5);
     });
   });
 }
 
-describe('broken input', () => {
+describe('malformed input', () => {
   const uncaught: unknown[] = [];
-  const note = (error: unknown) => void uncaught.push(error);
+  const record = (error: unknown) => void uncaught.push(error);
   let harness: Harness;
   /** Watchers of the v2 API. */
   const waiting = new Set<unknown>();
   beforeAll(async () => {
-    process.on('uncaughtException', note);
-    process.on('unhandledRejection', note);
+    process.on('uncaughtException', record);
+    process.on('unhandledRejection', record);
     harness = await Harness.start({ listener: { firstBytesMs: 200, headersMs: 200, requestMs: 300 } });
     const event = {
       action: 'set',
@@ -312,21 +316,25 @@ describe('broken input', () => {
     });
   });
   afterAll(async () => {
-    process.off('uncaughtException', note);
-    process.off('unhandledRejection', note);
+    process.off('uncaughtException', record);
+    process.off('unhandledRejection', record);
     await harness.stop();
   });
 
-  it(`of ${CONNECTIONS} connections never crashes it, and leaves nothing behind`, async () => {
+  it(`on ${CONNECTIONS} connections never crashes the server, and leaks no watchers`, async () => {
     const seed = Number(process.env.TEST_SEED ?? 20261121);
-    const breaker = new Breaker(seed);
-    let left = CONNECTIONS;
-    const visitor = async () => {
-      while (left-- > 0) {
-        await visit(harness.port, breaker.connection(), breaker.pick(['end', 'reset', 'destroy'] as const));
+    const fuzzer = new Fuzzer(seed);
+    let remaining = CONNECTIONS;
+    const worker = async () => {
+      while (remaining-- > 0) {
+        await sendAndClose(
+          harness.port,
+          fuzzer.connection(),
+          fuzzer.pick(['end', 'reset', 'destroy'] as const),
+        );
       }
     };
-    await Promise.all(Array.from({ length: WIDTH }, visitor));
+    await Promise.all(Array.from({ length: CONCURRENCY }, worker));
     expect({ seed, uncaught }).toEqual({ seed, uncaught: [] });
     // Some were well-formed: the frames above do reach the services.
     expect(harness.member.revision).toBeGreaterThan(1);

@@ -60,8 +60,8 @@ export class Harness {
     });
   }
 
-  /** How a unary call failed. */
-  async refusal<Q, R>(
+  /** Makes a unary call that must fail, and returns its status. */
+  async callError<Q, R>(
     method: MethodDefinition<Q, R>,
     request: Q,
     metadata?: Metadata,

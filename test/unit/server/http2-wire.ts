@@ -43,7 +43,7 @@ export function settings(...pairs: readonly (readonly [number, number])[]): Buff
 
 export const ACK = frame(SETTINGS, 1);
 
-/** Takes whole frames apart. */
+/** Splits bytes into complete frames. */
 export function frames(bytes: Buffer): Frame[] {
   const found: Frame[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -60,7 +60,7 @@ export function frames(bytes: Buffer): Frame[] {
   return found;
 }
 
-/** The header blocks of these requests, in one connection's order, by an encoder that is not ours: Node's. */
+/** Encodes the header blocks of consecutive requests on one connection with an independent encoder, that of Node.js. */
 export async function encoded(...requests: readonly OutgoingHttpHeaders[]): Promise<Buffer[]> {
   const written: Buffer[] = [];
   const wire = new Duplex({

@@ -11,7 +11,7 @@ import { Prng } from '../../../src/lib/prng.js';
 import { HttpCaller } from '../../../src/server/http/caller.js';
 import type { HttpRequest } from '../../../src/server/http/router.js';
 import { JsonReader } from '../../../src/server/json-gateway/json-reader.js';
-import { encodeJson } from '../../../src/server/json-gateway/json-to-protobuf.js';
+import { jsonToProtobuf } from '../../../src/server/json-gateway/json-to-protobuf.js';
 import { certificateRejection } from '../../../src/server/listener/certificate-policy.js';
 import { MemberAuthenticator } from '../../../src/store/auth/authenticator.js';
 import { JwtTokens } from '../../../src/store/auth/jwt-tokens.js';
@@ -21,29 +21,29 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { Cluster } from '../store/auth/harness.js';
 import { Certificates } from './certificates.js';
 
-/** Of all tests in this file. */
+/** The number of inputs for all tests in this file together. */
 const INPUTS = NIGHTLY ? 1_000_000 : 4_000;
 const TIMEOUT_MS = 300_000;
-const INPUTS_PER_TURN = 1_000;
+const INPUTS_PER_SLICE = 1_000;
 const MAX_GROWTH_BYTES = 8 * 2 ** 20;
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
 
-/** Each input must be refused with this message, and leave nothing behind. */
-async function refuses<Input>(
+/** Each input must be rejected with this message, and must leak no memory. */
+async function expectRejected<Input>(
   share: number,
   message: RegExp,
-  make: (breaker: Breaker) => Input,
+  generate: (fuzzer: Fuzzer) => Input,
   handle: (input: Input) => unknown,
 ): Promise<void> {
-  const breaker = new Breaker(SEED);
+  const fuzzer = new Fuzzer(SEED);
   const count = INPUTS * share;
   let heapBytes = 0;
   for (let number = 0; number < count; number++) {
-    if (number % INPUTS_PER_TURN === 0) await new Promise(setImmediate);
+    if (number % INPUTS_PER_SLICE === 0) await new Promise(setImmediate);
     if (number === count / 10) heapBytes = usedBytes();
-    const input = make(breaker);
+    const input = generate(fuzzer);
     let outcome: unknown;
     try {
       outcome = await handle(input);
@@ -61,7 +61,7 @@ function usedBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-class Breaker extends Prng {
+class Fuzzer extends Prng {
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)] as T;
   }
@@ -70,7 +70,7 @@ class Breaker extends Prng {
     return text.slice(0, 1 + this.below(text.length - 1));
   }
 
-  /** With another character in one place. */
+  /** Replaces one character. */
   damage(text: string): string {
     const at = this.below(text.length);
     return `${text.slice(0, at)}${this.character()}${text.slice(at + 1)}`;
@@ -84,7 +84,7 @@ class Breaker extends Prng {
     return String.fromCharCode(this.chance(0.9) ? 0x20 + this.below(0x5f) : this.below(0x100));
   }
 
-  /** Damaged, cut off or replaced until it isn't `valid`. */
+  /** Damages, truncates or replaces the text until it is invalid. */
   broken(text: string, isValid: (broken: string) => boolean): string {
     for (;;) {
       const broken = this.pick([() => this.damage(text), () => this.cut(text), () => this.noise()])();
@@ -126,24 +126,24 @@ test(
     const isAccepted = (text: string): boolean =>
       /^\s*(null|$)/.test(text) ||
       [...text.matchAll(/\}/g)].some(({ index }) => isJson(text.slice(0, index + 1)));
-    const make = (breaker: Breaker) => {
-      const [type, body] = breaker.pick(BODIES);
+    const generate = (fuzzer: Fuzzer) => {
+      const [type, body] = fuzzer.pick(BODIES);
       const text = JSON.stringify(body);
       const values = [...text.matchAll(/"[^"]*"(?=[,}\]])|true/g)];
-      const { 0: value, index } = breaker.pick(values);
+      const { 0: value, index } = fuzzer.pick(values);
       const wrong = value === 'true' ? ['"true"', '1', '{}', '[]'] : ['true', '{}', '[]', '1.5', '-'];
-      const deep = breaker.pick(['[', '{"compare":[', '{"a":']);
-      return breaker.pick([
-        () => ({ type, json: breaker.broken(text, isAccepted) }),
+      const deep = fuzzer.pick(['[', '{"compare":[', '{"a":']);
+      return fuzzer.pick([
+        () => ({ type, json: fuzzer.broken(text, isAccepted) }),
         () => ({
           type,
-          json: `${text.slice(0, index)}${breaker.pick(wrong)}${text.slice(index + value.length)}`,
+          json: `${text.slice(0, index)}${fuzzer.pick(wrong)}${text.slice(index + value.length)}`,
         }),
-        () => ({ type, json: deep.repeat(1 + breaker.below(breaker.chance(0.01) ? 5_000 : 10)) }),
+        () => ({ type, json: deep.repeat(1 + fuzzer.below(fuzzer.chance(0.01) ? 5_000 : 10)) }),
       ])();
     };
-    await refuses(0.5, /^/, make, ({ type, json }) =>
-      encodeJson(`etcdserverpb.${type}`, new JsonReader(json).next() ?? null),
+    await expectRejected(0.5, /^/, generate, ({ type, json }) =>
+      jsonToProtobuf(`etcdserverpb.${type}`, new JsonReader(json).next() ?? null),
     );
   },
   TIMEOUT_MS,
@@ -173,9 +173,9 @@ test(
   async () => {
     const { identify, logIn } = authenticator();
     const token = await logIn();
-    const make = (breaker: Breaker) =>
-      breaker.pick(['', 'Bearer ']) + breaker.broken(token, (broken) => broken === token);
-    await refuses(0.2, INVALID_TOKEN, make, (broken) => identify({ token: broken }));
+    const generate = (fuzzer: Fuzzer) =>
+      fuzzer.pick(['', 'Bearer ']) + fuzzer.broken(token, (broken) => broken === token);
+    await expectRejected(0.2, INVALID_TOKEN, generate, (broken) => identify({ token: broken }));
     expect(await identify({ token })).toMatchObject({ user: 'u' });
   },
   TIMEOUT_MS,
@@ -201,10 +201,10 @@ test(
       broken.length === token.length &&
       broken.slice(0, -1) === token.slice(0, -1) &&
       signature(broken).equals(signature(token));
-    await refuses(
+    await expectRejected(
       0.05,
       INVALID_TOKEN,
-      (breaker) => breaker.broken(token, isSame),
+      (fuzzer) => fuzzer.broken(token, isSame),
       (broken) => identify({ token: broken }),
     );
     expect(await identify({ token })).toMatchObject({ user: 'u' });
@@ -226,10 +226,10 @@ test(
     const header = `Basic ${Buffer.from('u:secret').toString('base64')}`;
     const isSame = (broken: string) =>
       /^basic +[\w+/=-]+$/i.test(broken) && Buffer.from(broken.slice(6), 'base64').toString() === 'u:secret';
-    await refuses(
+    await expectRejected(
       0.2,
       /^etcdserver: authentication failed/,
-      (breaker) => breaker.broken(header, isSame),
+      (fuzzer) => fuzzer.broken(header, isSame),
       login,
     );
     expect(await login(header)).toMatchObject({ user: 'u' });
@@ -246,16 +246,16 @@ test(
     const caKey = createPublicKey(await readFile(authority.certFile));
     const { raw } = new X509Certificate(await readFile(certFile));
     await files.remove();
-    const make = (breaker: Breaker): Buffer => {
+    const generate = (fuzzer: Fuzzer): Buffer => {
       const damaged = Buffer.from(
-        raw.subarray(0, breaker.chance(0.2) ? 1 + breaker.below(raw.length - 1) : undefined),
+        raw.subarray(0, fuzzer.chance(0.2) ? 1 + fuzzer.below(raw.length - 1) : undefined),
       );
-      const at = breaker.below(damaged.length);
-      damaged.writeUInt8(damaged.readUInt8(at) ^ (1 + breaker.below(255)), at);
+      const at = fuzzer.below(damaged.length);
+      damaged.writeUInt8(damaged.readUInt8(at) ^ (1 + fuzzer.below(255)), at);
       return damaged;
     };
     const restriction = { revoked: new Set<string>(), allowed: { commonNames: ['db'], hosts: ['db'] } };
-    await refuses(0.05, /contains no certificate|only CN db or db is allowed/, make, (damaged) => {
+    await expectRejected(0.05, /contains no certificate|only CN db or db is allowed/, generate, (damaged) => {
       const pem = `-----BEGIN CERTIFICATE-----\n${damaged.toString('base64')}\n-----END CERTIFICATE-----\n`;
       const certificate = certificateIn({ name: 'client', pem: Buffer.from(pem) });
       expect(certificate.verify(caKey)).toBe(false);

@@ -75,49 +75,49 @@ async function listen(id: bigint, tls?: ListenerTls, dialTls: PeerTls | undefine
 const DESCRIBE: PeerRequest = { hello: undefined, to: 0n, kind: { $case: 'describe', value: { about: 0n } } };
 
 describe('the peer port', () => {
-  it('serves requests that offer another protocol, and refuses direct connections without a ticket', async () => {
+  it('serves requests that offer another protocol, and rejects direct connections without a ticket', async () => {
     const { url } = await listen(1n);
-    const ask = (path: string, upgrade: string): Promise<http.IncomingMessage> =>
+    const offerUpgrade = (path: string, upgrade: string): Promise<http.IncomingMessage> =>
       new Promise((resolve, reject) => {
         const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade, 'confetd-ticket': 'guessed' };
         http.get(`${url}${path}`, { headers }, resolve).on('error', reject).on('upgrade', resolve);
       });
-    const answer = await ask('/version', 'h2c');
-    expect(answer.statusCode).toBe(200);
-    expect(await json(answer)).toMatchObject({ etcdserver: versions.server });
-    const refused = await ask('/', 'confetd-messages');
-    expect(refused.statusCode).toBe(404);
-    refused.resume();
-    await once(refused.socket, 'close');
+    const response = await offerUpgrade('/version', 'h2c');
+    expect(response.statusCode).toBe(200);
+    expect(await json(response)).toMatchObject({ etcdserver: versions.server });
+    const rejected = await offerUpgrade('/', 'confetd-messages');
+    expect(rejected.statusCode).toBe(404);
+    rejected.resume();
+    await once(rejected.socket, 'close');
   });
 
-  it('answers before there is a member, and then as the member', async () => {
-    const one = await listen(1n);
-    const asking = await listen(2n);
-    expect((await fetch(`${one.url}/version`)).status).toBe(200);
-    expect((await fetch(`${one.url}/members`)).status).toBe(503);
-    await expect(asking.network.call(one.url, DESCRIBE, 2_000)).rejects.toMatchObject({
+  it('responds before there is a member, and then as the member', async () => {
+    const first = await listen(1n);
+    const caller = await listen(2n);
+    expect((await fetch(`${first.url}/version`)).status).toBe(200);
+    expect((await fetch(`${first.url}/members`)).status).toBe(503);
+    await expect(caller.network.call(first.url, DESCRIBE, 2_000)).rejects.toMatchObject({
       code: 'unavailable',
-      message: `${one.url}: the member is starting`,
+      message: `${first.url}: the member is starting`,
     });
-    one.api.attach(new FakeMember());
-    one.connect();
-    expect((await fetch(`${one.url}/members`)).status).toBe(200);
-    await expect(asking.network.call(one.url, DESCRIBE, 2_000)).resolves.toMatchObject({
+    first.api.attach(new FakeMember());
+    first.connect();
+    expect((await fetch(`${first.url}/members`)).status).toBe(200);
+    await expect(caller.network.call(first.url, DESCRIBE, 2_000)).resolves.toMatchObject({
       refusal: Refusal.ADMITTED,
     });
   });
 
-  it('carries messages, and lets go of them when it closes', async () => {
-    const one = await listen(1n);
-    const two = await listen(2n);
-    const transport = one.connect();
-    two.connect();
-    transport.setPeers([{ id: 2n, peerUrls: [two.url] }]);
+  it('delivers messages, and disconnects its peers when it closes', async () => {
+    const first = await listen(1n);
+    const second = await listen(2n);
+    const transport = first.connect();
+    second.connect();
+    transport.setPeers([{ id: 2n, peerUrls: [second.url] }]);
     await eventually(() => transport.activeSince(2n) !== undefined);
     transport.send([append(1n, 2n, 1, 10)]);
-    await two.host.until(() => two.host.received.length === 1);
-    await two.api.close();
+    await second.host.until(() => second.host.received.length === 1);
+    await second.api.close();
     await eventually(() => transport.activeSince(2n) === undefined);
   });
 });
@@ -142,25 +142,25 @@ describe('TLS', () => {
     return tls;
   }
 
-  it('carries messages, calls and HTTP/1 between members that vouch for each other', async () => {
+  it('carries messages, calls and HTTP/1 between members with mutual TLS', async () => {
     const tls = await load(good, authority, true);
-    const one = await listen(1n, tls);
-    const two = await listen(2n, tls);
-    const transport = one.connect();
-    two.connect();
-    transport.setPeers([{ id: 2n, peerUrls: [two.url] }]);
+    const first = await listen(1n, tls);
+    const second = await listen(2n, tls);
+    const transport = first.connect();
+    second.connect();
+    transport.setPeers([{ id: 2n, peerUrls: [second.url] }]);
     transport.send([append(1n, 2n, 1, 10)]);
-    await two.host.until(() => two.host.received.length === 1);
+    await second.host.until(() => second.host.received.length === 1);
     transport.send([append(1n, 2n, 2, 3_000_000)]);
-    await two.host.until(() => two.host.received.length === 2);
-    await expect(one.network.call(two.url, DESCRIBE, 2_000)).resolves.toMatchObject({
+    await second.host.until(() => second.host.received.length === 2);
+    await expect(first.network.call(second.url, DESCRIBE, 2_000)).resolves.toMatchObject({
       refusal: Refusal.ADMITTED,
     });
     const body = await new Promise<string>((resolve, reject) => {
       const { ca, cert, key } = tls;
       https
         .get(
-          `${two.url}/version`,
+          `${second.url}/version`,
           { ...(ca === undefined ? {} : { ca }), cert, key, agent: false },
           (response) => {
             response.setEncoding('utf8').on('data', resolve);
@@ -175,10 +175,10 @@ describe('TLS', () => {
     [
       'a server of another CA',
       'the caller',
-      async (made) => {
-        const other = await made.authority('other-a');
+      async (certificates) => {
+        const other = await certificates.authority('other-a');
         return [
-          await load(await made.issue('server-a', other, 'IP:127.0.0.1'), undefined),
+          await load(await certificates.issue('server-a', other, 'IP:127.0.0.1'), undefined),
           await load(good, authority),
         ];
       },
@@ -188,8 +188,8 @@ describe('TLS', () => {
     [
       'a server whose certificate has expired',
       'the caller',
-      async (made) => [
-        await load(await made.issue('server-b', authority, 'IP:127.0.0.1', true), undefined),
+      async (certificates) => [
+        await load(await certificates.issue('server-b', authority, 'IP:127.0.0.1', true), undefined),
         await load(good, authority),
       ],
       /the member's certificate has expired/,
@@ -198,8 +198,8 @@ describe('TLS', () => {
     [
       'a server with a certificate for another name',
       'the caller',
-      async (made) => [
-        await load(await made.issue('server-c', authority, 'IP:10.0.0.1'), undefined),
+      async (certificates) => [
+        await load(await certificates.issue('server-c', authority, 'IP:10.0.0.1'), undefined),
         await load(good, authority),
       ],
       /doesn't match the host of its URL/,
@@ -218,9 +218,9 @@ describe('TLS', () => {
     [
       'a caller of another CA',
       'the server',
-      async (made) => {
-        const other = await made.authority('other-d');
-        const pair = await load(await made.issue('caller-d', other, 'IP:127.0.0.1'), undefined);
+      async (certificates) => {
+        const other = await certificates.authority('other-d');
+        const pair = await load(await certificates.issue('caller-d', other, 'IP:127.0.0.1'), undefined);
         const { ca } = await load(good, authority);
         return [await load(good, authority, true), ca === undefined ? pair : { ...pair, ca }];
       },
@@ -230,14 +230,17 @@ describe('TLS', () => {
     [
       'a caller whose certificate has expired',
       'the server',
-      async (made) => {
-        const pair = await load(await made.issue('caller-e', authority, 'IP:127.0.0.1', true), authority);
+      async (certificates) => {
+        const pair = await load(
+          await certificates.issue('caller-e', authority, 'IP:127.0.0.1', true),
+          authority,
+        );
         return [await load(good, authority, true), pair];
       },
       /closed the connection|connection was closed|rejected our certificate/,
       /the client's certificate has expired/,
     ],
-  ])('keeps out %s, and %s says why in one sentence', async (_who, _where, make, calling, serving) => {
+  ])('rejects %s, and %s logs why', async (_who, _where, make, calling, serving) => {
     const [serverTls, clientTls] = await make(files);
     const server = await listen(2n, serverTls);
     server.connect();
@@ -255,7 +258,7 @@ describe('TLS', () => {
     expect(server.host.received).toEqual([]);
   });
 
-  it('and no TLS do not take each other for garbage', async () => {
+  it('explains a mismatch between http:// and https:// on both sides', async () => {
     const secure = await listen(1n, await load(good, authority));
     const plain = await listen(2n, undefined, await load(good, authority));
     await expect(
@@ -314,7 +317,7 @@ describe('TLS', () => {
       /^--peer-key-file .*authority\.key is not the key of --peer-cert-file .*good\.crt$/,
     ],
     [
-      'a certificate that is none',
+      'a file without a certificate',
       async () => {
         await writeFile(files.path('garbage.crt'), 'garbage');
         return { certFile: files.path('garbage.crt'), keyFile: good.keyFile };
@@ -322,18 +325,18 @@ describe('TLS', () => {
       /^--peer-cert-file .*garbage\.crt contains no certificate/,
     ],
     [
-      'a key that is none',
+      'a file without a key',
       async () => ({ certFile: good.certFile, keyFile: good.certFile }),
       /^--peer-key-file .*good\.crt contains no private key/,
     ],
-  ])('is refused with %s, naming flag and file', async (_what, make, sentence) => {
+  ])('is rejected with %s, naming flag and file', async (_what, make, message) => {
     await expect(loadTls(await make(), 'peer-', { clock, log: new Lines() })).rejects.toMatchObject({
       code: 'usage',
-      message: expect.stringMatching(sentence) as string,
+      message: expect.stringMatching(message) as string,
     });
   });
 
-  it('warns of a certificate that has expired, and of none without flags', async () => {
+  it('warns about an expired certificate, and is disabled without flags', async () => {
     const log = new Lines();
     await load(await files.issue('old', authority, 'IP:127.0.0.1', true), authority, false, log);
     expect(log.warnings).toEqual([

@@ -1,15 +1,15 @@
 import net from 'node:net';
 
-/** What a peer got until the server closed the connection, or `waitMs` passed. */
+/** The data that a client received until the server closed the connection, or `waitMs` passed. */
 export interface Exchange {
   readonly received: string;
   readonly closed: boolean;
 }
 
-/** Sends pieces as they are, one at a time, and listens. */
+/** Writes raw chunks one at a time, and collects the response. */
 export function exchange(
   port: number,
-  pieces: readonly (Buffer | string)[],
+  chunks: readonly (Buffer | string)[],
   waitMs: number,
 ): Promise<Exchange> {
   return new Promise((resolve) => {
@@ -27,11 +27,11 @@ export function exchange(
     socket.on('error', () => finish(true));
     socket.on('close', () => finish(true));
     socket.setNoDelay(true);
-    const rest = [...pieces];
+    const remaining = [...chunks];
     const next = () => {
-      const piece = rest.shift();
-      if (piece === undefined || socket.destroyed) return;
-      socket.write(piece, () => setImmediate(next));
+      const chunk = remaining.shift();
+      if (chunk === undefined || socket.destroyed) return;
+      socket.write(chunk, () => setImmediate(next));
     };
     socket.on('connect', next);
   });

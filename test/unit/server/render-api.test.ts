@@ -6,10 +6,10 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import { RenderApi } from '../../../src/server/render-api.js';
 
-test('a daemon without a member answers for its renderer, and for nothing else', async () => {
+test('a daemon without a member serves its renderer, and nothing else', async () => {
   const clock = new NodeClock();
   let sourceError = '';
-  const orders: string[] = [];
+  const commands: string[] = [];
   const api = new RenderApi({
     logsIn: false,
     render: {
@@ -34,14 +34,14 @@ test('a daemon without a member answers for its renderer, and for nothing else',
         }),
       why: () => Promise.reject(new Error('not used')),
       wait: () => Promise.resolve({ files: [], latencyMs: 1, timedOut: false, errors: [], warnings: [] }),
-      pause: async (dest, forMs) => void orders.push(`pause ${dest} ${forMs}`),
-      resume: async (dest) => void orders.push(`resume ${dest}`),
+      pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),
+      resume: async (dest) => void commands.push(`resume ${dest}`),
       accept: async (dest) => {
-        orders.push(`accept ${dest}`);
+        commands.push(`accept ${dest}`);
         return [dest];
       },
       retry: async (dest) => {
-        orders.push(`retry ${dest}`);
+        commands.push(`retry ${dest}`);
         return [dest];
       },
       preview: () => Promise.reject(new Error('not used')),
@@ -62,7 +62,7 @@ test('a daemon without a member answers for its renderer, and for nothing else',
     expect(await client.call(RenderService.retry, { dest: '/c' }, 'write')).toEqual({
       dests: ['/c'],
     });
-    expect(orders).toEqual(['pause /a 5', 'resume ', 'accept /b', 'retry /c']);
+    expect(commands).toEqual(['pause /a 5', 'resume ', 'accept /b', 'retry /c']);
     const negative = client.call(RenderService.pause, { dest: '', forMs: -1 }, 'write');
     await expect(negative).rejects.toMatchObject({ code: 'invalid_argument' });
     await expect(client.put({ key: Buffer.from('a') })).rejects.toMatchObject({ code: 'unimplemented' });

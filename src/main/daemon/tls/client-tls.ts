@@ -4,7 +4,7 @@ import {
   parseListenUrl,
   renewableTls,
   selfSignedCertificate,
-  type TlsPorts,
+  type TlsDeps,
 } from '../../../server/index.js';
 import type { PeerTls } from '../../../store/transport/index.js';
 import type { DaemonFlags } from '../../flags/flags.js';
@@ -17,7 +17,7 @@ import { tlsProtocol } from '../../flags/tls-protocol.js';
 export async function clientTls(
   flags: DaemonFlags,
   directory: string,
-  ports: TlsPorts,
+  ports: TlsDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
   if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isSecure)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
@@ -66,7 +66,7 @@ function hostsOf(flags: DaemonFlags): readonly string[] {
 export async function memberTls(
   flags: DaemonFlags,
   peerTls: (() => Promise<PeerTls>) | undefined,
-  ports: TlsPorts,
+  ports: TlsDeps,
 ): Promise<(() => Promise<PeerTls>) | undefined> {
   const caFile = flags['trusted-ca-file'];
   const own = ownCertificate(flags);

@@ -5,7 +5,7 @@ import {
   parseListenUrl,
   renewableTls,
   selfSignedCertificate,
-  type TlsPorts,
+  type TlsDeps,
 } from '../../../server/index.js';
 import type { PeerTls } from '../../../store/transport/index.js';
 import { requiresPeerCertificate } from '../../flags/client-tls-flags.js';
@@ -24,7 +24,7 @@ export interface MemberTls {
 export async function peerTls(
   flags: DaemonFlags,
   directory: string,
-  ports: TlsPorts,
+  ports: TlsDeps,
 ): Promise<MemberTls | undefined> {
   const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
   const own = selfSigned
@@ -68,7 +68,7 @@ export async function peerTls(
 }
 
 /** --peer-client-cert-file, if it is set. */
-async function presentedToPeers(flags: DaemonFlags, ports: TlsPorts) {
+async function presentedToPeers(flags: DaemonFlags, ports: TlsDeps) {
   const certFile = flags['peer-client-cert-file'];
   if (certFile === '') return undefined;
   const names = { cert: 'peer-client-cert-file', key: 'peer-client-key-file', ca: 'peer-trusted-ca-file' };

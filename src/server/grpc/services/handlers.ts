@@ -13,10 +13,13 @@ import { RenderService } from '../../../proto/generated/render.js';
 import type { MethodTable } from '../../methods/table.js';
 import type { GrpcService, StreamContext } from '../call.js';
 import { serverStream } from '../server-stream.js';
-import { keepAlive } from './lease-keep-alive.js';
+import { keepAliveHandler } from './lease-keep-alive.js';
 import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/stream.js';
 
-/** A client that receives nothing of a snapshot for this long is disconnected, because it blocks a slot. */
+/**
+ * A client that receives nothing of a snapshot for this long is disconnected, because only a few snapshots may be open
+ * at a time.
+ */
 const SNAPSHOT_STALL_MS = 60_000;
 
 /** The groups of the method table that are gRPC services. */
@@ -48,7 +51,7 @@ export function grpcServices(
     },
     Lease: {
       definition: LeaseService,
-      handlers: { ...Lease, leaseKeepAlive: keepAlive(Lease.leaseKeepAlive, context) },
+      handlers: { ...Lease, leaseKeepAlive: keepAliveHandler(Lease.leaseKeepAlive, context) },
     },
     Cluster: { definition: ClusterService, handlers: Cluster },
     Maintenance: {

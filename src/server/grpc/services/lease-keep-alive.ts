@@ -3,26 +3,29 @@ import type { Streams } from '../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../call.js';
 import { toGrpcStatus } from '../status.js';
 
-type Admitted = ReturnType<Streams['leaseKeepAlive']>;
+type Authorized = ReturnType<Streams['leaseKeepAlive']>;
 
 /** Lease.LeaseKeepAlive: responds in the order of the requests, with a limited number of concurrent renewals. */
-export function keepAlive(
+export function keepAliveHandler(
   method: Streams['leaseKeepAlive'],
   context: StreamContext,
 ): OpenStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
   return (call) => new KeepAliveStream(context, call, method);
 }
 
-async function renew(request: LeaseKeepAliveRequest, admitted: Admitted): Promise<LeaseKeepAliveResponse> {
-  const ask = await admitted.admit(request);
-  return await ask(request);
+async function renew(
+  request: LeaseKeepAliveRequest,
+  authorized: Authorized,
+): Promise<LeaseKeepAliveResponse> {
+  const handler = await authorized.authorize(request);
+  return await handler(request);
 }
 
 class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   readonly #context: StreamContext;
   readonly #call: StreamCall<LeaseKeepAliveResponse>;
-  readonly #admitted: Admitted | undefined;
-  /** Chain of active renewals; each settles after the previous one. */
+  readonly #authorized: Authorized | undefined;
+  /** Settles after the last renewal in flight. Renewals run concurrently; this chain only orders their responses. */
   #tail: Promise<void> = Promise.resolve();
   #inFlight = 0;
   #ended = false;
@@ -35,16 +38,16 @@ class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
     this.#context = context;
     this.#call = call;
     try {
-      this.#admitted = method(call.caller, { end: (reason) => this.#fail(reason) });
+      this.#authorized = method(call.caller, { end: (reason) => this.#fail(reason) });
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  request(request: LeaseKeepAliveRequest): void {
-    if (this.#ended || this.#admitted === undefined) return;
+  onMessage(request: LeaseKeepAliveRequest): void {
+    if (this.#ended || this.#authorized === undefined) return;
     if (++this.#inFlight >= this.#context.limits.maxKeepAlivesInFlight) this.#call.pause();
-    const renewed = renew(request, this.#admitted);
+    const renewed = renew(request, this.#authorized);
     // Awaited in order below; until then a rejection must not count as unhandled.
     renewed.catch(() => {});
     this.#tail = this.#tail
@@ -60,7 +63,7 @@ class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
       );
   }
 
-  requestsEnded(): void {
+  onHalfClose(): void {
     // Requests received before the half-close still get a response.
     void this.#tail.then(() => {
       if (this.#ended) return;
@@ -69,14 +72,14 @@ class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
     });
   }
 
-  left(): Promise<void> | undefined {
+  onCancel(): Promise<void> | undefined {
     this.#close();
     return this.#inFlight > 0 ? this.#tail : undefined;
   }
 
   #close(): void {
     this.#ended = true;
-    this.#admitted?.close();
+    this.#authorized?.close();
   }
 
   #fail(error: unknown): void {

@@ -7,7 +7,7 @@ import { REFLECTED_FILES } from '../../../proto/generated/reflected-files.js';
 import type { GrpcService, OpenStream } from '../call.js';
 import { Status } from '../status.js';
 
-type Answer = NonNullable<ServerReflectionResponse['messageResponse']>;
+type MessageResponse = NonNullable<ServerReflectionResponse['messageResponse']>;
 
 const { serverReflectionInfo } = ServerReflectionService;
 /** The previous version, which many tools still use, has the same messages. */
@@ -21,12 +21,12 @@ export function reflection(services: readonly GrpcService[]): GrpcService {
     .filter((name, index, all) => all.indexOf(name) === index)
     .sort();
   const open: OpenStream<ServerReflectionRequest, ServerReflectionResponse> = (call) => ({
-    request: (request) => {
-      const messageResponse = answer(request, names);
+    onMessage: (request) => {
+      const messageResponse = respond(request, names);
       call.send({ validHost: request.host, originalRequest: request, messageResponse });
     },
-    requestsEnded: () => call.end(),
-    left: () => undefined,
+    onHalfClose: () => call.end(),
+    onCancel: () => undefined,
   });
   return {
     definition: Object.fromEntries(PATHS.map((path) => [path, { ...serverReflectionInfo, path }])),
@@ -34,33 +34,33 @@ export function reflection(services: readonly GrpcService[]): GrpcService {
   };
 }
 
-function answer({ messageRequest }: ServerReflectionRequest, services: readonly string[]): Answer {
+function respond({ messageRequest }: ServerReflectionRequest, services: readonly string[]): MessageResponse {
   switch (messageRequest?.$case) {
     case 'listServices':
       return { $case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } };
     case 'fileByFilename':
-      return fileAnswer(Object.keys(REFLECTED_FILES).find((name) => name === messageRequest.value));
+      return fileResponse(Object.keys(REFLECTED_FILES).find((name) => name === messageRequest.value));
     case 'fileContainingSymbol':
-      return fileAnswer(fileOf(messageRequest.value));
+      return fileResponse(findFile(messageRequest.value));
     case 'fileContainingExtension':
     case 'allExtensionNumbersOfType':
-      return failure(Status.NOT_FOUND, 'none of the messages has extensions');
+      return errorResponse(Status.NOT_FOUND, 'none of the messages has extensions');
     case undefined:
-      return failure(Status.INVALID_ARGUMENT, 'the request is empty');
+      return errorResponse(Status.INVALID_ARGUMENT, 'the request is empty');
   }
 }
 
 /** The file that defines a type, service or method. */
-function fileOf(symbol: string): string | undefined {
+function findFile(symbol: string): string | undefined {
   // Both versions of reflection are described by the newer one.
-  const known = symbol.replace('.v1alpha.', '.v1.');
-  return Object.keys(REFLECTED_FILES).find((name) => REFLECTED_FILES[name]?.symbols.includes(known));
+  const current = symbol.replace('.v1alpha.', '.v1.');
+  return Object.keys(REFLECTED_FILES).find((name) => REFLECTED_FILES[name]?.symbols.includes(current));
 }
 
-function fileAnswer(name: string | undefined): Answer {
-  if (name === undefined) return failure(Status.NOT_FOUND, 'no such file or symbol');
+function fileResponse(name: string | undefined): MessageResponse {
+  if (name === undefined) return errorResponse(Status.NOT_FOUND, 'no such file or symbol');
   const files = new Set([name]);
-  // Grows while it is read.
+  // Iterating over a Set also visits the entries that are added meanwhile, so this finds transitive imports.
   for (const file of files) for (const imported of REFLECTED_FILES[file]?.imports ?? []) files.add(imported);
   const fileDescriptorProto = [...files].map((file) =>
     Buffer.from(REFLECTED_FILES[file]?.file ?? '', 'base64'),
@@ -68,6 +68,6 @@ function fileAnswer(name: string | undefined): Answer {
   return { $case: 'fileDescriptorResponse', value: { fileDescriptorProto } };
 }
 
-function failure(errorCode: Status, errorMessage: string): Answer {
+function errorResponse(errorCode: Status, errorMessage: string): MessageResponse {
   return { $case: 'errorResponse', value: { errorCode, errorMessage } };
 }

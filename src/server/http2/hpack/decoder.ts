@@ -1,46 +1,46 @@
 import { ConnectionError } from '../errors.js';
 import { decodeHuffman } from './huffman.js';
-import { HeaderTable, sizeOf } from './table.js';
+import { fieldSize, HeaderTable } from './table.js';
 
-/** The size of the dynamic table that a peer may use without asking. */
+/** The default of SETTINGS_HEADER_TABLE_SIZE. */
 export const TABLE_BYTES = 4_096;
 
-/** Limits of the cache of blocks: number, and length of one. */
-const KNOWN_BLOCKS = 64;
-const KNOWN_BYTES = 512;
+const MAX_CACHED_BLOCKS = 64;
+const MAX_CACHED_BLOCK_BYTES = 512;
 
 /** A number has at most 28 bits, so that it can't overflow. */
 const MAX_SHIFT = 28;
 
 export interface HeaderLimits {
   readonly tableBytes: number;
-  /** Size of a decoded list. Of a longer one, only the beginning is kept. */
+  /** The limit for a decoded header list. A longer list is truncated. */
   readonly listBytes: number;
 }
 
 /**
- * Decodes the header blocks that one peer sends (RFC 7541). `make` turns each list of names and values, in turn, into
- * what the caller needs. Most blocks of a connection are equal and don't change the table; for those, it is called once.
+ * Decodes the header blocks that one peer sends (RFC 7541). `build` converts each list of alternating names and values
+ * to what the caller needs. Most blocks of a connection are identical and don't change the table, so their results are
+ * cached.
  */
 export class HeaderDecoder<Headers> {
   readonly #limits: HeaderLimits;
-  readonly #make: (fields: readonly string[], isComplete: boolean) => Headers;
+  readonly #build: (fields: readonly string[], isComplete: boolean) => Headers;
   readonly #table: HeaderTable;
-  /** By the bytes of their block. Valid until the table changes. */
-  readonly #known = new Map<string, Headers>();
+  /** Decoded headers by the bytes of their block. Valid until the table changes. */
+  readonly #cache = new Map<string, Headers>();
   #block: Buffer = Buffer.alloc(0);
   #at = 0;
 
-  constructor(limits: HeaderLimits, make: (fields: readonly string[], isComplete: boolean) => Headers) {
+  constructor(limits: HeaderLimits, build: (fields: readonly string[], isComplete: boolean) => Headers) {
     this.#limits = limits;
-    this.#make = make;
+    this.#build = build;
     this.#table = new HeaderTable(limits.tableBytes);
   }
 
   decode(block: Buffer): Headers {
-    const key = block.length <= KNOWN_BYTES ? block.toString('latin1') : '';
-    const known = this.#known.get(key);
-    if (known !== undefined) return known;
+    const key = block.length <= MAX_CACHED_BLOCK_BYTES ? block.toString('latin1') : '';
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
     this.#block = block;
     this.#at = 0;
     const fields: string[] = [];
@@ -55,25 +55,25 @@ export class HeaderDecoder<Headers> {
       } else {
         if (first >= 0x20 && first < 0x40)
           throw ConnectionError.compression('a dynamic table size update within a header block');
-        const isAdded = first >= 0x40;
-        const index = this.#integer(isAdded ? 6 : 4);
+        const isIndexed = first >= 0x40;
+        const index = this.#integer(isIndexed ? 6 : 4);
         name = index === 0 ? this.#string() : this.#entry(index).name;
         value = this.#string();
-        if (isAdded) {
+        if (isIndexed) {
           this.#table.add(name, value);
           isSameTable = false;
         }
       }
-      bytes += sizeOf(name, value);
+      bytes += fieldSize(name, value);
       if (bytes <= this.#limits.listBytes) fields.push(name, value);
     }
-    const headers = this.#make(fields, bytes <= this.#limits.listBytes);
-    if (!isSameTable) this.#known.clear();
-    else if (key !== '' && this.#known.size < KNOWN_BLOCKS) this.#known.set(key, headers);
+    const headers = this.#build(fields, bytes <= this.#limits.listBytes);
+    if (!isSameTable) this.#cache.clear();
+    else if (key !== '' && this.#cache.size < MAX_CACHED_BLOCKS) this.#cache.set(key, headers);
     return headers;
   }
 
-  /** Applies the changes of the table's size at the beginning of a block; returns whether there are none. */
+  /** Applies the dynamic table size updates at the start of a block. Returns true if there are none. */
   #resize(): boolean {
     let isSame = true;
     while (((this.#block[this.#at] ?? 0) & 0xe0) === 0x20) {
@@ -92,7 +92,7 @@ export class HeaderDecoder<Headers> {
     return entry;
   }
 
-  /** A number whose first byte contains `bits` bits of it (RFC 7541, section 5.1). */
+  /** Reads an integer with a prefix of `bits` bits (RFC 7541, section 5.1). */
   #integer(bits: number): number {
     const mask = (1 << bits) - 1;
     let value = this.#byte() & mask;

@@ -9,7 +9,7 @@ export class HeaderEncoder {
     this.#table = new HeaderTable(tableBytes);
   }
 
-  /** Encodes names and values, in turn. Each of their characters is one byte. */
+  /** Encodes alternating names and values. Each of their characters is one byte. */
   encode(fields: readonly string[]): Buffer {
     const parts: Buffer[] = [];
     for (let at = 0; at < fields.length; at += 2)
@@ -18,8 +18,8 @@ export class HeaderEncoder {
   }
 
   #field(name: string, value: string): readonly Buffer[] {
-    const known = this.#table.indexOf(name, value);
-    if (known !== 0) return [integer(0x80, 7, known)];
+    const exact = this.#table.indexOf(name, value);
+    if (exact !== 0) return [integer(0x80, 7, exact)];
     const index = this.#table.indexOfName(name);
     const head = this.#table.add(name, value) ? integer(0x40, 6, index) : integer(0, 4, index);
     return index === 0 ? [head, string(name), string(value)] : [head, string(value)];
@@ -29,14 +29,16 @@ export class HeaderEncoder {
 /** Signals that the dynamic table isn't used from now on. */
 export const NO_TABLE = integer(0x20, 5, 0);
 
-/** A number in `bits` bits of the first byte, whose other bits are `flags`, and as many more bytes as it needs. */
+/**
+ * Encodes an integer with a prefix of `bits` bits; `flags` fills the rest of the first byte (RFC 7541, section 5.1).
+ */
 function integer(flags: number, bits: number, value: number): Buffer {
   const mask = (1 << bits) - 1;
   if (value < mask) return Buffer.from([flags | value]);
   const bytes = [flags | mask];
-  let rest = value - mask;
-  for (; rest >= 0x80; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
-  return Buffer.from([...bytes, rest]);
+  let remainder = value - mask;
+  for (; remainder >= 0x80; remainder >>>= 7) bytes.push((remainder & 0x7f) | 0x80);
+  return Buffer.from([...bytes, remainder]);
 }
 
 function string(text: string): Buffer {

@@ -22,17 +22,17 @@ const EOS = 256;
 const CODES = new Uint32Array(LENGTHS.length);
 const SYMBOLS = new Uint16Array(LENGTHS.length);
 const LIMITS = new Uint32Array(MAX_LENGTH + 1);
-/** Adding it to a code of this length gives its place in `SYMBOLS`. */
+/** For each length, the number to add to a code to get its index in `SYMBOLS`. */
 const OFFSETS = new Int32Array(MAX_LENGTH + 1);
 {
   let code = 0;
-  let place = 0;
+  let index = 0;
   for (let length = 1; length <= MAX_LENGTH; length++) {
     code *= 2;
-    OFFSETS[length] = place - code;
+    OFFSETS[length] = index - code;
     for (let symbol = 0; symbol < LENGTHS.length; symbol++) {
       if (LENGTHS[symbol] !== length) continue;
-      SYMBOLS[place++] = symbol;
+      SYMBOLS[index++] = symbol;
       CODES[symbol] = code++;
     }
     LIMITS[length] = code;
@@ -57,7 +57,7 @@ export function decodeHuffman(bytes: Uint8Array, at: number, end: number): strin
       length = 0;
     }
   }
-  // The last byte is filled up with the beginning of EOS, whose bits are all set.
+  // The last byte is padded with a prefix of EOS, whose bits are all set.
   if (length > 7 || code !== (1 << length) - 1)
     throw ConnectionError.compression('a string has invalid padding');
   return text;

@@ -23,14 +23,14 @@ const STATIC: readonly Field[] = [
 /** Added to the length of a field to get its size in the table (RFC 7541, section 4.1). */
 const OVERHEAD_BYTES = 32;
 
-export function sizeOf(name: string, value: string): number {
+export function fieldSize(name: string, value: string): number {
   return name.length + value.length + OVERHEAD_BYTES;
 }
 
-/** HPACK's table: the static entries, followed by those that one side of the connection has added, the newest first. */
+/** HPACK's index address space: the static table, followed by the dynamic table with its newest entry first. */
 export class HeaderTable {
-  /** The newest is the last. */
-  readonly #added: Field[] = [];
+  /** The dynamic table, oldest entry first. */
+  readonly #dynamic: Field[] = [];
   #bytes = 0;
   #maxBytes: number;
 
@@ -41,7 +41,7 @@ export class HeaderTable {
   at(index: number): Field | undefined {
     return index <= STATIC.length
       ? STATIC[index - 1]
-      : this.#added[this.#added.length + STATIC.length - index];
+      : this.#dynamic[this.#dynamic.length + STATIC.length - index];
   }
 
   /** The index of the field; 0 if there is none. */
@@ -53,33 +53,33 @@ export class HeaderTable {
     return this.#find((field) => field.name === name);
   }
 
-  /** Removes older entries to make room. Returns false if the field is larger than the whole table. */
+  /** Adds a field, evicting old entries as needed. Returns false if the field is larger than the whole table. */
   add(name: string, value: string): boolean {
-    const bytes = sizeOf(name, value);
-    this.#shrink(this.#maxBytes - bytes);
+    const bytes = fieldSize(name, value);
+    this.#evictTo(this.#maxBytes - bytes);
     if (bytes > this.#maxBytes) return false;
-    this.#added.push({ name, value });
+    this.#dynamic.push({ name, value });
     this.#bytes += bytes;
     return true;
   }
 
   resize(maxBytes: number): void {
     this.#maxBytes = maxBytes;
-    this.#shrink(maxBytes);
+    this.#evictTo(maxBytes);
   }
 
-  #shrink(maxBytes: number): void {
+  #evictTo(maxBytes: number): void {
     while (this.#bytes > maxBytes) {
-      const oldest = this.#added.shift();
+      const oldest = this.#dynamic.shift();
       if (oldest === undefined) return;
-      this.#bytes -= sizeOf(oldest.name, oldest.value);
+      this.#bytes -= fieldSize(oldest.name, oldest.value);
     }
   }
 
   #find(matches: (field: Field) => boolean): number {
-    const known = STATIC.findIndex(matches);
-    if (known !== -1) return known + 1;
-    const added = this.#added.findLastIndex(matches);
-    return added === -1 ? 0 : STATIC.length + this.#added.length - added;
+    const staticIndex = STATIC.findIndex(matches);
+    if (staticIndex !== -1) return staticIndex + 1;
+    const dynamicIndex = this.#dynamic.findLastIndex(matches);
+    return dynamicIndex === -1 ? 0 : STATIC.length + this.#dynamic.length - dynamicIndex;
   }
 }

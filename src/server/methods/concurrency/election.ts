@@ -4,88 +4,93 @@ import type { Caller } from '../../../store/auth/index.js';
 import { toRpcKeyValue } from '../../../store/index.js';
 import type { MemberGate, ServiceMethods } from '../method.js';
 import type { ResponseHeaders } from '../response-headers.js';
-import { changes, placesOf, Queue, type QueueParts } from './wait-queue.js';
+import { WaitQueue, type WaitQueueDeps, waiterRange, watchBatches } from './wait-queue.js';
 
-interface ElectionParts extends QueueParts {
+interface ElectionDeps extends WaitQueueDeps {
   readonly headers: ResponseHeaders;
 }
 
 /** etcd's service for elections: the candidate that is first in the queue of a name leads. */
 export function electionMethods(
-  parts: ElectionParts,
+  deps: ElectionDeps,
   gate: MemberGate,
 ): ServiceMethods<typeof ElectionService> {
   return {
-    campaign: gate.waiting({
+    campaign: gate.blocking({
       permission: 'user',
       run: async ({ name, lease, value }, caller, signal) => {
-        const queue = new Queue(parts, name, caller);
-        const place = await queue.enter(lease, value);
-        const { key, revision: rev, previous } = place;
+        const queue = new WaitQueue(deps, name, caller);
+        const waiter = await queue.enqueue(lease, value);
+        const { key, revision: rev, previous } = waiter;
         try {
-          // A client that returns to its candidacy may announce another value.
+          // A client that campaigns again with the same lease may proclaim another value.
           const changed = previous !== undefined && !previous.equals(value);
-          if (changed && (await queue.change(place, value)) === undefined) throw notLeader();
-          if ((await queue.untilFirst(place, signal)) === undefined) throw notLeader();
-          return { header: place.header, leader: { name, key, rev, lease: place.lease } };
+          if (changed && (await queue.setValue(waiter, value)) === undefined) throw notLeader();
+          if ((await queue.waitUntilFirst(waiter, signal)) === undefined) throw notLeader();
+          return { header: waiter.header, leader: { name, key, rev, lease: waiter.lease } };
         } catch (error) {
-          await queue.giveUp(place);
+          await queue.abandon(waiter);
           throw error;
         }
       },
     }),
-    proclaim: gate.waiting({
+    proclaim: gate.blocking({
       permission: 'user',
       run: async ({ leader, value }, caller) => {
-        const { name, key, rev } = given(leader);
-        const header = await new Queue(parts, name, caller).change({ key, revision: rev }, value);
+        const { name, key, rev } = requireLeaderKey(leader);
+        const header = await new WaitQueue(deps, name, caller).setValue({ key, revision: rev }, value);
         if (header === undefined) throw notLeader();
         return { header };
       },
     }),
-    leader: gate.waiting({
+    leader: gate.blocking({
       permission: 'user',
       run: async ({ name }, caller) => {
-        const { header, kv } = await new Queue(parts, name, caller).first();
+        const { header, kv } = await new WaitQueue(deps, name, caller).first();
         if (kv === undefined) throw new ConfetdError('unknown', 'election: no leader');
         return { header, kv };
       },
     }),
     observe: gate.stream({
-      permission: ({ name }) => [{ ...placesOf(name), access: 'read' }],
-      run: ({ name }, caller, signal) => leaders(parts, name, caller, signal),
+      permission: ({ name }) => [{ ...waiterRange(name), access: 'read' }],
+      run: ({ name }, caller, signal) => observeLeaders(deps, name, caller, signal),
     }),
-    resign: gate.waiting({
+    resign: gate.blocking({
       permission: 'user',
       run: async ({ leader }, caller) => {
-        const { name, key, rev } = given(leader);
-        const { header } = await new Queue(parts, name, caller).leave({ key, revision: rev });
+        const { name, key, rev } = requireLeaderKey(leader);
+        const { header } = await new WaitQueue(deps, name, caller).remove({ key, revision: rev });
         return { header };
       },
     }),
   };
 }
 
-/** The current leader, each new value that it announces, and every later leader. Short terms may be missed. */
-async function* leaders(
-  parts: ElectionParts,
+/** Yields the current leader, each value that it proclaims, and every later leader. Short terms may be missed. */
+async function* observeLeaders(
+  deps: ElectionDeps,
   name: Buffer,
   caller: Caller,
   signal: AbortSignal,
 ): AsyncGenerator<LeaderResponse, void> {
-  const { member, headers } = parts;
-  const queue = new Queue(parts, name, caller);
+  const { member, headers } = deps;
+  const queue = new WaitQueue(deps, name, caller);
   for (;;) {
     const { header, kv } = await queue.first();
     signal.throwIfAborted();
     const filters = { startRevision: (header?.revision ?? 0) + 1, noPut: false, noDelete: false };
     if (kv === undefined) {
-      for await (const _ of changes(member, { ...placesOf(name), ...filters, noDelete: true }, signal)) break;
+      for await (const _ of watchBatches(
+        member,
+        { ...waiterRange(name), ...filters, noDelete: true },
+        signal,
+      ))
+        break;
       continue;
     }
     yield { header, kv };
     const term = { key: toByteString(kv.key), end: '', ...filters };
-    for await (const { revision, events } of changes(member, term, signal)) {
+    for await (const { revision, events } of watchBatches(member, term, signal)) {
       const [event] = events;
       if (event === undefined || event.type === 'delete') break;
       yield { header: headers.at(revision), kv: toRpcKeyValue(event.kv) };
@@ -93,7 +98,7 @@ async function* leaders(
   }
 }
 
-function given(leader: LeaderKey | undefined): LeaderKey {
+function requireLeaderKey(leader: LeaderKey | undefined): LeaderKey {
   if (leader !== undefined) return leader;
   throw new ConfetdError('unknown', '"leader" field must be provided');
 }

@@ -19,23 +19,23 @@ import type { MemberService } from '../../../store/index.js';
 import type { KeyRange, WatchBatch, WatchSpec } from '../../../store/mvcc/index.js';
 import type { ServiceMethods } from '../method.js';
 
-/** The TTL of the lease that is granted to a client without one; seconds. */
-const LEASE_TTL = 60;
+/** The TTL of the lease that is granted to a client without one. */
+const LEASE_TTL_S = 60;
 
-/** What the services for locks and elections are built on. Their calls are made, and checked, as calls of the client. */
-export interface QueueParts {
+/** The methods that locks and elections are built on. They are called, and authorized, on behalf of the client. */
+export interface WaitQueueDeps {
   readonly KV: ServiceMethods<typeof KVService>;
   readonly Lease: ServiceMethods<typeof LeaseService>;
   readonly member: Pick<MemberService, 'watch'>;
   /**
-   * The newest place in each queue of those that wait on this member. The next client waits for it without reading the
-   * queue, which would delay everything else when a thousand clients come at once.
+   * For each queue, the newest waiter that is blocked on this member. The next client waits for that one without
+   * reading the queue, which would delay all other requests when a thousand clients arrive at once.
    */
-  readonly newest: Map<ByteString, Place>;
+  readonly newestWaiters: Map<ByteString, Waiter>;
 }
 
 /** The key of a client that waits in a queue or is at its head. It exists as long as its lease. */
-export interface Place {
+export interface Waiter {
   readonly key: Buffer;
   /** The revision in which the key was created. */
   readonly revision: number;
@@ -49,22 +49,22 @@ export interface Place {
  * The queue for a lock or an election: the keys below its name, of which the oldest is first. Clients that use etcd's
  * concurrency package write the same keys, so they and the clients of this service exclude each other.
  */
-export class Queue {
-  readonly #parts: QueueParts;
+export class WaitQueue {
+  readonly #deps: WaitQueueDeps;
   readonly #caller: Caller;
   readonly #prefix: Buffer;
   readonly #end: Buffer;
 
-  constructor(parts: QueueParts, name: Buffer, caller: Caller) {
-    this.#parts = parts;
+  constructor(deps: WaitQueueDeps, name: Buffer, caller: Caller) {
+    this.#deps = deps;
     this.#caller = caller;
-    const { key, end } = placesOf(name);
+    const { key, end } = waiterRange(name);
     this.#prefix = toBytes(key);
     this.#end = toBytes(end);
   }
 
-  /** Takes the last place, or returns the one that the lease has already. A lease of 0 means a new one. */
-  async enter(lease: bigint, value: Buffer): Promise<Place> {
+  /** Appends a waiter, or returns the one that the lease already has. For lease 0, grants a new lease. */
+  async enqueue(lease: bigint, value: Buffer): Promise<Waiter> {
     const id = lease === 0n ? await this.#grant() : lease;
     const key = Buffer.concat([this.#prefix, Buffer.from(id.toString(16))]);
     const { succeeded, responses, header } = await this.#txn({
@@ -72,50 +72,52 @@ export class Queue {
       success: [putOp({ key, value, lease: id })],
       failure: [rangeOp({ key })],
     });
-    const [found] = responses;
-    const existing = found?.response?.$case === 'responseRange' ? found.response.value.kvs[0] : undefined;
+    const [op] = responses;
+    const existing = op?.response?.$case === 'responseRange' ? op.response.value.kvs[0] : undefined;
     const revision = succeeded ? header?.revision : existing?.createRevision;
     return { key, revision: revision ?? 0, lease: id, previous: existing?.value, header };
   }
 
   /**
-   * Resolves when every older place is gone, with the header of a response in which the place still exists; undefined
-   * if there is none.
+   * Resolves when all older waiters are gone, with the header of a response in which this waiter still exists; with
+   * undefined if its key has been deleted.
    */
-  async untilFirst(place: Place, signal: AbortSignal): Promise<ResponseHeader | undefined> {
-    const { newest, member } = this.#parts;
+  async waitUntilFirst(waiter: Waiter, signal: AbortSignal): Promise<ResponseHeader | undefined> {
+    const { newestWaiters, member } = this.#deps;
     const name = toByteString(this.#prefix);
-    const last = newest.get(name);
-    const isNewest = last === undefined || last.revision < place.revision;
-    if (isNewest) newest.set(name, place);
+    const last = newestWaiters.get(name);
+    const isNewest = last === undefined || last.revision < waiter.revision;
+    if (isNewest) newestWaiters.set(name, waiter);
     try {
-      let before =
-        isNewest && last !== undefined ? endOf(last, last.revision) : await this.#endOfPrevious(place);
-      if (before === undefined) return place.header;
-      while (before !== undefined) {
-        for await (const _ of changes(member, before, signal)) break;
-        before = await this.#endOfPrevious(place);
+      let predecessor =
+        isNewest && last !== undefined
+          ? deletionWatch(last, last.revision)
+          : await this.#predecessorDeletion(waiter);
+      if (predecessor === undefined) return waiter.header;
+      while (predecessor !== undefined) {
+        for await (const _ of watchBatches(member, predecessor, signal)) break;
+        predecessor = await this.#predecessorDeletion(waiter);
       }
-      const { header, kvs } = await this.#range(RangeRequest.fromPartial({ key: place.key }));
-      return kvs[0]?.createRevision === place.revision ? header : undefined;
+      const { header, kvs } = await this.#range(RangeRequest.fromPartial({ key: waiter.key }));
+      return kvs[0]?.createRevision === waiter.revision ? header : undefined;
     } finally {
-      if (newest.get(name) === place) newest.delete(name);
+      if (newestWaiters.get(name) === waiter) newestWaiters.delete(name);
     }
   }
 
-  /** Deletes the place, unless it is gone or the lease has got another one. */
-  leave({ key, revision }: Pick<Place, 'key' | 'revision'>): Promise<TxnResponse> {
+  /** Deletes the waiter's key, unless it has been deleted or created again. */
+  remove({ key, revision }: Pick<Waiter, 'key' | 'revision'>): Promise<TxnResponse> {
     return this.#txn({ compare: [createdAt(key, revision)], success: [deleteOp({ key })], failure: [] });
   }
 
-  /** Like {@link leave}, for a client that won't hear of it. If this fails, the place ends with its lease. */
-  async giveUp(place: Place): Promise<void> {
-    await this.leave(place).catch(() => {});
+  /** Like {@link remove}, but ignores failures: the key is then deleted when its lease expires. */
+  async abandon(waiter: Waiter): Promise<void> {
+    await this.remove(waiter).catch(() => {});
   }
 
-  /** Changes the value of a place. Returns undefined if the place is gone. */
-  async change(
-    { key, revision }: Pick<Place, 'key' | 'revision'>,
+  /** Changes a waiter's value. Returns undefined if the waiter is gone. */
+  async setValue(
+    { key, revision }: Pick<Waiter, 'key' | 'revision'>,
     value: Buffer,
   ): Promise<ResponseHeader | undefined> {
     const op = putOp({ key, value, ignoreLease: true });
@@ -124,39 +126,42 @@ export class Queue {
     return succeeded ? header : undefined;
   }
 
-  /** The oldest place. */
+  /** Reads the oldest waiter: the holder of the lock, or the leader. */
   async first(): Promise<{ readonly header: ResponseHeader | undefined; readonly kv: KeyValue | undefined }> {
-    const { header, kvs } = await this.#range(this.#edge(RangeRequest_SortOrder.Ascend, 0));
+    const { header, kvs } = await this.#range(this.#boundaryRequest(RangeRequest_SortOrder.Ascend, 0));
     return { header, kv: kvs[0] };
   }
 
   /**
-   * A watch for the deletion of the place before this one; undefined if this is the first one. Each client waits for
-   * another key, so a deletion wakes only one of them.
+   * Returns a watch for the deletion of the previous waiter, or undefined if there is none. Each client watches a
+   * different key, so a deletion wakes only one of them.
    */
-  async #endOfPrevious({ revision }: Place): Promise<WatchSpec | undefined> {
-    // This member has applied the place, so it has applied all older ones.
-    const request = { ...this.#edge(RangeRequest_SortOrder.Descend, revision - 1), serializable: true };
+  async #predecessorDeletion({ revision }: Waiter): Promise<WatchSpec | undefined> {
+    // A serializable read is enough: this member has applied this waiter's key, and therefore all older ones.
+    const request = {
+      ...this.#boundaryRequest(RangeRequest_SortOrder.Descend, revision - 1),
+      serializable: true,
+    };
     const { header, kvs } = await this.#range(request);
     const [previous] = kvs;
-    return previous === undefined ? undefined : endOf(previous, header?.revision ?? 0);
+    return previous === undefined ? undefined : deletionWatch(previous, header?.revision ?? 0);
   }
 
   async #grant(): Promise<bigint> {
-    const request = LeaseGrantRequest.fromPartial({ TTL: LEASE_TTL });
-    return (await passedOn(() => this.#parts.Lease.leaseGrant(request, this.#caller))).ID;
+    const request = LeaseGrantRequest.fromPartial({ TTL: LEASE_TTL_S });
+    return (await withUnknownCode(() => this.#deps.Lease.leaseGrant(request, this.#caller))).ID;
   }
 
   #range(request: RangeRequest): Promise<RangeResponse> {
-    return passedOn(() => this.#parts.KV.range(request, this.#caller));
+    return withUnknownCode(() => this.#deps.KV.range(request, this.#caller));
   }
 
   #txn(request: TxnRequest): Promise<TxnResponse> {
-    return passedOn(() => this.#parts.KV.txn(request, this.#caller));
+    return withUnknownCode(() => this.#deps.KV.txn(request, this.#caller));
   }
 
-  /** The oldest or newest place of those created up to a revision; 0 for no limit. */
-  #edge(sortOrder: RangeRequest_SortOrder, maxCreateRevision: number): RangeRequest {
+  /** A request for the oldest or newest waiter created up to a revision; 0 means no limit. */
+  #boundaryRequest(sortOrder: RangeRequest_SortOrder, maxCreateRevision: number): RangeRequest {
     return RangeRequest.fromPartial({
       key: this.#prefix,
       rangeEnd: this.#end,
@@ -168,18 +173,18 @@ export class Queue {
   }
 }
 
-/** The keys of the places in the queue of a name. */
-export function placesOf(name: Buffer): KeyRange {
+/** The range that contains the keys of all waiters for a name. */
+export function waiterRange(name: Buffer): KeyRange {
   const key = toByteString(name);
   // '0' is the character after '/'.
   return { key: `${key}/`, end: `${key}0` };
 }
 
 /**
- * In etcd, these services are clients of the server, and the errors that they pass on have lost their codes. Here
- * `unavailable` keeps its code, because it tells clients to try again.
+ * Changes the code of the call's errors to `unknown`: in etcd, these services are clients of the server, and the errors
+ * that they forward lose their codes. `unavailable` is kept, because it makes clients retry.
  */
-export async function passedOn<T>(call: () => Thenable<T>): Promise<T> {
+export async function withUnknownCode<T>(call: () => Thenable<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {
@@ -189,28 +194,28 @@ export async function passedOn<T>(call: () => Thenable<T>): Promise<T> {
 }
 
 /** A watch for the deletion of a key that existed at this revision. */
-function endOf({ key }: { readonly key: Buffer }, revision: number): WatchSpec {
+function deletionWatch({ key }: { readonly key: Buffer }, revision: number): WatchSpec {
   return { key: toByteString(key), end: '', startRevision: revision + 1, noPut: true, noDelete: false };
 }
 
 /**
- * The revisions that a watch finds. Each one is read when the caller asks for it, so a slow caller needs no queue. Ends
- * if the next one was compacted, and throws the signal's reason when it is aborted.
+ * Yields the revisions that match a watch. Each one is read on demand, so a slow consumer needs no buffer. Returns if
+ * the next revision was compacted, and throws the signal's reason when it is aborted.
  */
-export async function* changes(
+export async function* watchBatches(
   member: Pick<MemberService, 'watch'>,
   spec: WatchSpec,
   signal: AbortSignal,
 ): AsyncGenerator<WatchBatch, void> {
   signal.throwIfAborted();
-  let found: WatchBatch | undefined;
+  let pending: WatchBatch | undefined;
   let compacted = false;
   let wake = (): void => {};
-  const awake = (): void => wake();
-  signal.addEventListener('abort', awake);
+  const onAbort = (): void => wake();
+  signal.addEventListener('abort', onAbort);
   const watcher = member.watch(spec, {
     deliver: (batch) => {
-      found = batch;
+      pending = batch;
       wake();
       return false;
     },
@@ -221,20 +226,20 @@ export async function* changes(
   });
   try {
     for (;;) {
-      if (found === undefined && !compacted) {
+      if (pending === undefined && !compacted) {
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
       }
       signal.throwIfAborted();
-      if (found === undefined) return;
-      const batch: WatchBatch = found;
-      found = undefined;
+      if (pending === undefined) return;
+      const batch: WatchBatch = pending;
+      pending = undefined;
       yield batch;
       watcher.resume();
     }
   } finally {
-    signal.removeEventListener('abort', awake);
+    signal.removeEventListener('abort', onAbort);
     watcher.cancel();
   }
 }

@@ -27,7 +27,7 @@ function as(user: string): Metadata {
   return metadata;
 }
 
-const NOBODY = { code: 3, details: 'etcdserver: user name is empty' };
+const NO_USER = { code: 3, details: 'etcdserver: user name is empty' };
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 const BAD_TOKEN = { code: 16, details: 'etcdserver: invalid auth token' };
 
@@ -37,8 +37,8 @@ describe('with authentication', () => {
     harness.member.rules.set('web', ['/web/']);
   });
 
-  test('callers need a token, and rights for the keys', async () => {
-    expect(await rpc.outcome(KVService.put, put('/web/a'))).toEqual(NOBODY);
+  test('callers need a token, and permission for the keys', async () => {
+    expect(await rpc.outcome(KVService.put, put('/web/a'))).toEqual(NO_USER);
     expect(await rpc.outcome(KVService.put, put('/web/a'), as('someone'))).toEqual(BAD_TOKEN);
     expect(await rpc.outcome(KVService.put, put('/db'), as('web'))).toEqual(DENIED);
     expect(await rpc.outcome(KVService.put, put('/web/a'), as('web'))).toHaveProperty('response');
@@ -46,28 +46,28 @@ describe('with authentication', () => {
     expect(await rpc.outcome(KVService.range, range('/db'), as('root'))).toHaveProperty('response');
   });
 
-  test('the metadata authorization is a token, too', async () => {
+  test('a token is also accepted in the authorization metadata', async () => {
     const metadata = new Metadata();
     metadata.set('authorization', 'web');
     expect(await rpc.outcome(KVService.range, range('/web/a'), metadata)).toHaveProperty('response');
   });
 
-  test('a request that is wrong in itself is refused before its caller is', async () => {
-    const refusal = { code: 3, details: 'etcdserver: key is not provided' };
-    expect(await rpc.outcome(KVService.put, put(''), as('someone'))).toEqual(refusal);
+  test('validation runs before authentication', async () => {
+    const invalid = { code: 3, details: 'etcdserver: key is not provided' };
+    expect(await rpc.outcome(KVService.put, put(''), as('someone'))).toEqual(invalid);
   });
 
-  test('what concerns the whole cluster is for root', async () => {
+  test('cluster-wide operations require root', async () => {
     expect(await rpc.outcome(KVService.compact, { revision: 1, physical: false }, as('web'))).toEqual(DENIED);
     expect(await rpc.outcome(MaintenanceService.defragment, {}, as('web'))).toEqual(DENIED);
     expect(await rpc.outcome(MaintenanceService.defragment, {}, as('root'))).toHaveProperty('response');
-    expect(await rpc.outcome(ClusterService.memberList, { linearizable: true })).toEqual(NOBODY);
+    expect(await rpc.outcome(ClusterService.memberList, { linearizable: true })).toEqual(NO_USER);
     expect(await rpc.outcome(ClusterService.memberList, { linearizable: true }, as('web'))).toHaveProperty(
       'response',
     );
   });
 
-  test('a lease belongs to those who may write its keys', async () => {
+  test('access to a lease requires permission for its keys', async () => {
     await harness.member.leaseGrant({ ID: 5n, TTL: 60 });
     await harness.member.put(put('/db', '1', { lease: 5n }));
     expect(await rpc.outcome(KVService.put, put('/web/a', '', { lease: 5n }), as('web'))).toEqual(DENIED);
@@ -79,27 +79,27 @@ describe('with authentication', () => {
     expect(await rpc.outcome(LeaseService.leaseLeases, {}, as('root'))).toHaveProperty('response');
   });
 
-  test('a permission counts as soon as the cluster has agreed on it, even if this member lags behind', async () => {
-    let agreed = (): void => {};
+  test('a permission applies as soon as it is committed, even if this member lags behind', async () => {
+    let commit = (): void => {};
     harness.member.gate = new Promise((resolve) => {
-      agreed = resolve;
+      commit = resolve;
     });
     const outcome = rpc.outcome(KVService.put, put('/new/a'), as('web'));
-    // This read of anyone's health arrives after the request, so the request has been refused for the first time.
+    // This read arrives after the put, so when it returns, the put has failed its first permission check.
     await rpc.outcome(KVService.range, range('/web/a', { serializable: true }), as('web'));
     harness.member.rules.set('web', ['/web/', '/new/']);
-    agreed();
+    commit();
     expect(await outcome).toHaveProperty('response');
   });
 
-  test('a serializable read is refused without asking the cluster', async () => {
+  test('a serializable read is denied without a read index', async () => {
     harness.member.gate = new Promise(() => {});
     const request = range('/db', { serializable: true });
     expect(await rpc.outcome(KVService.range, request, as('web'))).toEqual(DENIED);
   });
 });
 
-describe('on a member that has not heard yet that authentication is on', () => {
+describe('on a member that has not applied yet that authentication is enabled', () => {
   const ID = 5n;
   const REQUESTS = {
     memberAdd: () =>
@@ -114,11 +114,11 @@ describe('on a member that has not heard yet that authentication is on', () => {
 
   test.each(Object.entries(REQUESTS))('%s needs a user', async (_method, request) => {
     harness.member.linearizable = async () => harness.member.rules.set('root', []);
-    expect(await request()).toEqual(NOBODY);
+    expect(await request()).toEqual(NO_USER);
   });
 });
 
-test('the keys of a lease are judged by permissions that are as new as the list', async () => {
+test('the keys of a lease are checked against permissions that are as new as the list', async () => {
   const { member } = harness;
   member.rules.set('web', ['/web/']);
   await member.leaseGrant({ ID: 5n, TTL: 60 });
@@ -163,7 +163,7 @@ describe('watches', () => {
     await expect(watching.that(() => undefined)).rejects.toMatchObject(BAD_TOKEN);
   });
 
-  test('are created in order, even if it takes time to know who asks', async () => {
+  test('are created in order, even if authentication is asynchronous', async () => {
     harness.member.rules.set('web', ['/web/']);
     harness.member.rules.delay = Promise.resolve();
     const watching = rpc.watching(as('web'));

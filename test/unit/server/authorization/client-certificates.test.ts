@@ -37,10 +37,10 @@ async function start(users: readonly string[] = ['web']): Promise<number> {
   return (await harness.api.listen('https://127.0.0.1:0', '')).port;
 }
 
-const ranged = (port: number, metadata?: Metadata) =>
-  outcome(port, KVService.range, range('/web/a'), metadata);
+const rangeStatus = (port: number, metadata?: Metadata) =>
+  callStatus(port, KVService.range, range('/web/a'), metadata);
 
-async function outcome<Request, Response>(
+async function callStatus<Request, Response>(
   port: number,
   { path, requestSerialize, responseDeserialize }: MethodDefinition<Request, Response>,
   request: Request,
@@ -61,7 +61,7 @@ async function outcome<Request, Response>(
 }
 
 test('the common name of a certificate is the name of a user', async () => {
-  expect(await ranged(await start())).toBe('ok');
+  expect(await rangeStatus(await start())).toBe('ok');
 });
 
 test('a certificate whose subject is malformed names no user', async () => {
@@ -69,21 +69,21 @@ test('a certificate whose subject is malformed names no user', async () => {
   const port = await start();
   await writeFile(web.certFile, MISNAMED.cert);
   await writeFile(web.keyFile, MISNAMED.key);
-  expect(await ranged(port)).toBe('etcdserver: user name is empty');
+  expect(await rangeStatus(port)).toBe('etcdserver: user name is empty');
 });
 
 test('without users, the certificate is the author of a change', async () => {
   const port = await start([]);
-  expect(await outcome(port, KVService.put, put('a'))).toBe('ok');
+  expect(await callStatus(port, KVService.put, put('a'))).toBe('ok');
   expect(harness?.member.author).toEqual({ ...ANONYMOUS, certificate: 'web' });
   await harness?.call(KVService.put, put('a'));
   expect(harness?.member.author).toBe(ANONYMOUS);
 });
 
-test('a token counts more than a certificate', async () => {
+test('a token takes precedence over a certificate', async () => {
   const metadata = new Metadata();
   metadata.set('token', 'nonsense');
-  expect(await ranged(await start(), metadata)).toBe('etcdserver: invalid auth token');
+  expect(await rangeStatus(await start(), metadata)).toBe('etcdserver: invalid auth token');
 });
 
 test('a token that is sent twice counts once', async () => {
@@ -91,13 +91,13 @@ test('a token that is sent twice counts once', async () => {
   // As python-etcd3 does over TLS.
   metadata.add('token', 'web');
   metadata.add('token', 'web');
-  expect(await ranged(await start(), metadata)).toBe('ok');
+  expect(await rangeStatus(await start(), metadata)).toBe('ok');
 });
 
 test('the certificate of a proxy does not name the user of its clients', async () => {
   const metadata = new Metadata();
   metadata.set('via', '2.0 proxy');
-  expect(await ranged(await start(), metadata)).toBe('etcdserver: user name is empty');
+  expect(await rangeStatus(await start(), metadata)).toBe('etcdserver: user name is empty');
 });
 
 async function post(port: number, path: string, body: string): Promise<number | undefined> {

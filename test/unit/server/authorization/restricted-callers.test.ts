@@ -8,22 +8,22 @@ import { MemberGate } from '../../../../src/server/methods/method.js';
 import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { FakeMember } from '../fake-member.js';
 import { Harness } from '../harness.js';
-import { ProxyRig } from '../proxy/harness.js';
+import { ProxyHarness } from '../proxy/harness.js';
 
-test('a request that is waiting when authentication is disabled is refused for a restricted caller', async () => {
+test('a request that is waiting when authentication is disabled is rejected for a restricted caller', async () => {
   const member = new FakeMember();
   const gate = new MemberGate(member, new NodeClock(), 20);
   const run = async () => 'done';
   const methods = [
     gate.method({ permission: 'root', run }),
     gate.method({ permission: 'root', linearizableAuth: true, run }),
-    gate.waiting({ permission: 'root', run }),
+    gate.blocking({ permission: 'root', run }),
   ];
-  for (const ask of methods) {
+  for (const invoke of methods) {
     member.rules.set('root', []);
     const [restricted, other] = [
-      ask({}, { ...ANONYMOUS_CALLER, restriction: 'not in the group' }),
-      ask({}, ANONYMOUS_CALLER),
+      invoke({}, { ...ANONYMOUS_CALLER, restriction: 'not in the group' }),
+      invoke({}, ANONYMOUS_CALLER),
     ];
     member.rules.disable();
     await expect(restricted).rejects.toThrow('not in the group');
@@ -31,7 +31,7 @@ test('a request that is waiting when authentication is disabled is refused for a
   }
 });
 
-test('a member refuses the restricted clients of a proxy that has not noticed yet that authentication is disabled', async () => {
+test('a member rejects the restricted clients of a proxy that has not noticed yet that authentication is disabled', async () => {
   const adminGroup = new AdminGroup('admins', {
     clock: new NodeClock(),
     ownUid: 0,
@@ -40,7 +40,7 @@ test('a member refuses the restricted clients of a proxy that has not noticed ye
     findGroup: async () => undefined,
   });
   const member = await Harness.start();
-  const proxy = await ProxyRig.start([member.url], { adminGroup });
+  const proxy = await ProxyHarness.start([member.url], { adminGroup });
   onTestFinished(async () => {
     await proxy.stop();
     await member.stop();
@@ -56,7 +56,7 @@ test('a member refuses the restricted clients of a proxy that has not noticed ye
   };
   await expect(overGrpc()).rejects.toThrow('user name is empty');
   expect(await overHttp()).toContain('user name is empty');
-  // The proxy's clock stands still, so it doesn't ask again for these connections.
+  // The proxy's clock is stopped, so it doesn't poll again for these connections.
   member.member.rules.disable();
   await expect(overGrpc()).rejects.toThrow('so the proxy serves only root');
   expect(await overHttp()).toContain('so the proxy serves only root');

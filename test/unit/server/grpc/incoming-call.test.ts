@@ -10,14 +10,14 @@ import { HeaderEncoder } from '../../../../src/server/http2/hpack/encoder.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { Wire } from '../http2/fake-socket.js';
+import { FakeSocket } from '../http2/fake-socket.js';
 
-const same = (bytes: Buffer) => bytes;
+const identity = (bytes: Buffer) => bytes;
 const CODEC = {
-  requestSerialize: same,
-  requestDeserialize: same,
-  responseSerialize: same,
-  responseDeserialize: same,
+  requestSerialize: identity,
+  requestDeserialize: identity,
+  responseSerialize: identity,
+  responseDeserialize: identity,
 };
 const DEFINITION = {
   echo: { ...CODEC, path: '/test.Echo/Echo', requestStream: true, responseStream: true },
@@ -31,68 +31,68 @@ const headers = (path: string, ...more: string[]) =>
 
 describe('a gRPC call', () => {
   let clock: ManualClock;
-  let wire: Wire;
+  let socket: FakeSocket;
   const serve = (handlers: GrpcService['handlers']): void => {
-    const ports = { clock, log: silentLog, maxReceiveBytes: 1_000 };
+    const deps = { clock, log: silentLog, maxReceiveBytes: 1_000 };
     const limits = { ...DEFAULT_HTTP2_LIMITS, maxConcurrentStreams: 1 };
-    const server = grpcServer([{ definition: DEFINITION, handlers }], ports);
-    new Http2Server({ serve: server, limits, clock, log: silentLog }).take(wire);
-    wire.client.raw(PREFACE);
-    wire.client.settings([[SETTING.initialWindowSize, 0]]);
+    const server = grpcServer([{ definition: DEFINITION, handlers }], deps);
+    new Http2Server({ serve: server, limits, clock, log: silentLog }).accept(socket);
+    socket.client.raw(PREFACE);
+    socket.client.settings([[SETTING.initialWindowSize, 0]]);
   };
   const trailers = () => {
     const decoder = new HeaderDecoder({ tableBytes: 0, listBytes: 1_000 }, (fields) => fields);
-    return decoder.decode(wire.received(FRAME.headers).at(-1)?.payload ?? Buffer.alloc(0));
+    return decoder.decode(socket.received(FRAME.headers).at(-1)?.payload ?? Buffer.alloc(0));
   };
   beforeEach(() => {
     clock = new ManualClock();
-    wire = new Wire();
+    socket = new FakeSocket();
   });
 
-  it('fails if its handler throws when the client has room again', async () => {
-    let hasLeft = false;
+  it('fails if its handler throws in onReady', async () => {
+    let isCancelled = false;
     const echo: OpenStream<Buffer, Buffer> = (call) => ({
-      request: (request) => call.send(request),
-      requestsEnded: () => call.end(),
-      sent: () => {
+      onMessage: (request) => call.send(request),
+      onHalfClose: () => call.end(),
+      onReady: () => {
         throw new Error('a bug');
       },
-      left: () => {
-        hasLeft = true;
+      onCancel: () => {
+        isCancelled = true;
         return undefined;
       },
     });
     serve({ echo });
-    wire.client.headers(1, headers(DEFINITION.echo.path), false);
-    wire.client.frame(FRAME.data, 0, 1, framed(Buffer.from('hello')));
-    await wire.turn();
-    expect(wire.data).toBe(0);
-    wire.client.windowUpdate(1, 100);
-    await wire.turn();
-    expect(wire.data).toBe(10);
-    expect(hasLeft).toBe(true);
+    socket.client.headers(1, headers(DEFINITION.echo.path), false);
+    socket.client.frame(FRAME.data, 0, 1, framed(Buffer.from('hello')));
+    await socket.flush();
+    expect(socket.data).toBe(0);
+    socket.client.windowUpdate(1, 100);
+    await socket.flush();
+    expect(socket.data).toBe(10);
+    expect(isCancelled).toBe(true);
     expect(trailers()).toContain('13');
   });
 
-  it('still counts as one of its connection while a put continues after the deadline', async () => {
+  it('keeps its stream slot while a put continues after the deadline', async () => {
     let finish: (response: Buffer) => void = () => {};
     const put: UnaryHandler<Buffer, Buffer> = () => new Promise((resolve) => (finish = resolve));
     serve({ put });
     const call = async (id: number) => {
-      wire.client.headers(id, headers(DEFINITION.put.path, 'grpc-timeout', '1S'), false);
-      wire.client.frame(FRAME.data, FLAG.endStream, id, framed(Buffer.from('hello')));
-      await wire.turn();
+      socket.client.headers(id, headers(DEFINITION.put.path, 'grpc-timeout', '1S'), false);
+      socket.client.frame(FRAME.data, FLAG.endStream, id, framed(Buffer.from('hello')));
+      await socket.flush();
     };
-    const refused = () => wire.received(FRAME.reset).map(({ stream, payload }) => [stream, payload[3]]);
+    const resets = () => socket.received(FRAME.reset).map(({ stream, payload }) => [stream, payload[3]]);
     await call(1);
     clock.advance(1_000);
-    await wire.turn();
+    await socket.flush();
     expect(trailers()).toContain('context deadline exceeded');
     await call(3);
-    expect(refused()).toEqual([[3, CODE.refusedStream]]);
+    expect(resets()).toEqual([[3, CODE.refusedStream]]);
     finish(Buffer.alloc(0));
-    await wire.turn();
+    await socket.flush();
     await call(5);
-    expect(refused()).toHaveLength(1);
+    expect(resets()).toHaveLength(1);
   });
 });

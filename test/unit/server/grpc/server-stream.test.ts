@@ -8,16 +8,16 @@ import type { Messages, StreamMethod } from '../../../../src/server/methods/meth
 import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
-test('a message is not sent if the permission for it was revoked while it was made', async () => {
-  let refusal: ConfetdError | undefined;
+test('a message is not sent if its permission was revoked while it was produced', async () => {
+  let denial: ConfetdError | undefined;
   const open = () => ({
-    admit: () =>
+    authorize: () =>
       async function* () {
         yield 'public';
-        refusal = etcdError('permissionDenied');
+        denial = etcdError('permissionDenied');
         yield 'secret';
       },
-    refusal: () => refusal,
+    denial: () => denial,
     close: () => {},
   });
   const method: StreamMethod<object, Messages<object, string>> = Object.assign(open, {
@@ -29,26 +29,26 @@ test('a message is not sent if the permission for it was revoked while it was ma
       ...{
         caller: ANONYMOUS_CALLER,
         unsentBytes: 0,
-        mustWait: () => false,
+        isBackpressured: () => false,
         pause: () => {},
         resume: () => {},
       },
       send: (message: string) => void sent.push(message),
       end,
     };
-    serverStream(method, { clock: new VirtualClock(), log: silentLog })(call).request({});
+    serverStream(method, { clock: new VirtualClock(), log: silentLog })(call).onMessage({});
   });
   expect(status).toMatchObject({ code: Status.PERMISSION_DENIED });
   expect(sent).toEqual(['public']);
 });
 
-test('a client that leaves before it has received a message leaves no timer behind', async () => {
+test('a client that cancels before it has received a message leaks no timer', async () => {
   const open = () => ({
-    admit: () =>
+    authorize: () =>
       async function* () {
         yield 'part';
       },
-    refusal: () => undefined,
+    denial: () => undefined,
     close: () => {},
   });
   const clock = new VirtualClock();
@@ -60,12 +60,18 @@ test('a client that leaves before it has received a message leaves no timer behi
     { clock, log: silentLog },
     60_000,
   )({
-    ...{ caller: ANONYMOUS_CALLER, unsentBytes: 4, mustWait: () => false, pause: () => {}, resume: () => {} },
+    ...{
+      caller: ANONYMOUS_CALLER,
+      unsentBytes: 4,
+      isBackpressured: () => false,
+      pause: () => {},
+      resume: () => {},
+    },
     send: () => {},
     end: () => {},
   });
-  handler.request({});
+  handler.onMessage({});
   await vi.waitUntil(() => schedule.mock.calls.length > 0);
-  await handler.left();
+  await handler.onCancel();
   expect(cancel).toHaveBeenCalled();
 });

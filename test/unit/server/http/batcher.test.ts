@@ -2,24 +2,24 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import { Batcher, type Flushable } from '../../../../src/server/http/batcher.js';
 
-test('many receivers are served over several turns, each once, and others that come meanwhile', async () => {
+test('flushes each item once over several iterations of the event loop, including items that are added meanwhile', async () => {
   let nowMs = 0;
-  let turns = 0;
+  let iterations = 0;
   const clock = {
     monotonicMs: () => nowMs,
     yield: async () => {
-      turns++;
+      iterations++;
     },
   } as Clock;
-  const waiting = new Batcher(clock);
-  const served: number[] = [];
-  const receivers = Array.from(
+  const batcher = new Batcher(clock);
+  const flushed: number[] = [];
+  const items = Array.from(
     { length: 10 },
     (_, number): Flushable => ({
       flush: () => {
         nowMs++;
-        served.push(number);
-        if (number === 3) waiting.add(late);
+        flushed.push(number);
+        if (number === 3) batcher.add(late);
       },
     }),
   );
@@ -28,11 +28,11 @@ test('many receivers are served over several turns, each once, and others that c
     finish = resolve;
   });
   const late: Flushable = { flush: () => finish() };
-  for (const receiver of receivers) waiting.add(receiver);
-  waiting.add(receivers[0] as Flushable);
-  expect(served).toEqual([]);
+  for (const item of items) batcher.add(item);
+  batcher.add(items[0] as Flushable);
+  expect(flushed).toEqual([]);
   await finished;
-  expect(served).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
-  // Two milliseconds in each.
-  expect(turns).toBe(6);
+  expect(flushed).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  // Each batch takes two milliseconds.
+  expect(iterations).toBe(6);
 });

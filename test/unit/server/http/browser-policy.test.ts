@@ -7,12 +7,12 @@ import { expect, test } from 'vitest';
 import { enforceBrowserPolicy, listedHosts, ownHosts } from '../../../../src/server/http/browser-policy.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
-import { ProxyRig } from '../proxy/harness.js';
+import { ProxyHarness } from '../proxy/harness.js';
 
 const browsers = { hosts: listedHosts(['good.example', '127.0.0.1', '::1']) };
 
 /** The status and the text of the response to a request with this header `Host`. */
-async function ask(url: string, host: string): Promise<[number | undefined, string]> {
+async function requestWithHost(url: string, host: string): Promise<[number | undefined, string]> {
   const { get } = url.startsWith('https:') ? https : http;
   const request = get(url, { headers: { host }, rejectUnauthorized: false, agent: false });
   const [response] = (await once(request, 'response')) as [http.IncomingMessage];
@@ -21,29 +21,31 @@ async function ask(url: string, host: string): Promise<[number | undefined, stri
   return [response.statusCode, body];
 }
 
-const answer: RequestListener = (_request, response) => response.end('served');
+const handler: RequestListener = (_request, response) => response.end('served');
 
-async function servedTo(server: http.Server, scheme: string, hosts: readonly string[]) {
+async function statusByHost(server: http.Server, scheme: string, hosts: readonly string[]) {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const statuses = await Promise.all(hosts.map(async (host) => [host, (await ask(url, host))[0]]));
+  const statuses = await Promise.all(
+    hosts.map(async (host) => [host, (await requestWithHost(url, host))[0]]),
+  );
   server.close();
   return Object.fromEntries(statuses);
 }
 
 test('without TLS, requests are only served for the given host names, as in etcd', async () => {
-  const server = http.createServer(enforceBrowserPolicy(answer, browsers));
+  const server = http.createServer(enforceBrowserPolicy(handler, browsers));
   const hosts = ['good.example', 'good.example:99', '127.0.0.1:2379', '[::1]:2379', '[::1]'];
   const others = ['evil.example', 'evil.example:2379', 'localhost', 'sub.good.example', '127.0.0.2'];
-  expect(await servedTo(server, 'http', [...hosts, ...others])).toEqual({
+  expect(await statusByHost(server, 'http', [...hosts, ...others])).toEqual({
     ...Object.fromEntries(hosts.map((host) => [host, 200])),
     ...Object.fromEntries(others.map((host) => [host, 421])),
   });
 });
 
 test('by default, only hosts that no web site can own are served', async () => {
-  const server = http.createServer(enforceBrowserPolicy(answer, { hosts: ownHosts(['Web1.example.com']) }));
+  const server = http.createServer(enforceBrowserPolicy(handler, { hosts: ownHosts(['Web1.example.com']) }));
   const hosts = [
     '10.0.0.1:2379',
     '[fe80::1]:1',
@@ -59,32 +61,32 @@ test('by default, only hosts that no web site can own are served', async () => {
     'web1.example.com.evil.example',
     'a:1@b.c',
   ];
-  expect(await servedTo(server, 'http', [...hosts, ...others])).toEqual({
+  expect(await statusByHost(server, 'http', [...hosts, ...others])).toEqual({
     ...Object.fromEntries(hosts.map((host) => [host, 200])),
     ...Object.fromEntries(others.map((host) => [host, 421])),
   });
 });
 
-test('over TLS, or if all names are accepted, it makes no difference', async () => {
+test('any host is served over TLS, or if * is listed', async () => {
   const certificates = await Certificates.create();
   const { certFile, keyFile } = await certificates.authority('ca');
   const tls = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
-  const server = https.createServer(tls, enforceBrowserPolicy(answer, browsers));
-  expect(await servedTo(server, 'https', ['evil.example'])).toEqual({ 'evil.example': 200 });
+  const server = https.createServer(tls, enforceBrowserPolicy(handler, browsers));
+  expect(await statusByHost(server, 'https', ['evil.example'])).toEqual({ 'evil.example': 200 });
   await certificates.remove();
   for (const hosts of [['*'], ['a', '*']]) expect(listedHosts(hosts)('evil.example')).toBe(true);
 });
 
-test('members and proxies say which flag accepts a name', async () => {
+test('members and proxies name the flag that allows a host', async () => {
   const member = await Harness.start({ browsers });
-  const proxy = await ProxyRig.start([member.url], { browsers });
+  const proxy = await ProxyHarness.start([member.url], { browsers });
   for (const { url } of [member, proxy]) {
     for (const path of ['/version', '/v2/keys/a', '/v3/kv/range', '/ui', '/none']) {
-      const [status, text] = await ask(url + path, 'evil.example:1');
+      const [status, text] = await requestWithHost(url + path, 'evil.example:1');
       expect([status, text]).toEqual([421, expect.stringMatching(/"evil\.example" .* --host-whitelist\n$/)]);
     }
   }
-  expect((await ask(`${member.url}/version`, 'good.example'))[0]).toBe(200);
+  expect((await requestWithHost(`${member.url}/version`, 'good.example'))[0]).toBe(200);
   await proxy.stop();
   await member.stop();
 });

@@ -22,7 +22,7 @@ describe('HTTP paths', () => {
   });
   afterEach(() => harness.stop());
 
-  it('is healthy with a leader, without alarms, when a quorum answers', async () => {
+  it('is healthy with a leader, without alarms, when a quorum responds', async () => {
     expect(await get('/health')).toEqual({ status: 200, body: '{"health":"true"}' });
     expect(await get('/readyz')).toEqual({ status: 200, body: 'ok\n' });
     expect(await get('/livez')).toEqual({ status: 200, body: 'ok\n' });
@@ -33,8 +33,8 @@ describe('HTTP paths', () => {
     expect(await get('/readyz/other')).toMatchObject({ status: 404 });
   });
 
-  const late = 'no quorum responded within 1000 ms';
-  const harms: Record<string, readonly [string, string, (member: FakeMember) => void]> = {
+  const timeoutMessage = 'no quorum responded within 1000 ms';
+  const failures: Record<string, readonly [string, string, (member: FakeMember) => void]> = {
     'no leader': [
       'RAFT NO LEADER',
       'etcdserver: no leader',
@@ -48,31 +48,31 @@ describe('HTTP paths', () => {
       (member) => void member.failures.set('linearizable', new Error('timed out')),
     ],
     'no quorum': [
-      `RANGE ERROR:${late}`,
-      late,
+      `RANGE ERROR:${timeoutMessage}`,
+      timeoutMessage,
       (member) => {
         member.gate = new Promise(() => {});
       },
     ],
   };
-  it.each(Object.entries(harms))(
-    'isn’t ready and says why, but alive: %s',
-    async (_, [reason, why, harm]) => {
-      harm(harness.member);
+  it.each(Object.entries(failures))(
+    'is live, but not ready, and reports the reason: %s',
+    async (_, [reason, detail, inject]) => {
+      inject(harness.member);
       expect(await get('/health')).toEqual({
         status: 503,
         body: JSON.stringify({ health: 'false', reason }),
       });
       expect((await get('/health?serializable=true')).status).toBe(200);
-      harm(harness.member);
+      inject(harness.member);
       expect(await get('/readyz/linearizable_read')).toEqual({
         status: 503,
-        body: `[-]linearizable_read failed: ${why}\n`,
+        body: `[-]linearizable_read failed: ${detail}\n`,
       });
-      harm(harness.member);
+      inject(harness.member);
       const { status, body } = await get('/readyz');
       expect(status).toBe(503);
-      expect(body).toContain(`[+]serializable_read ok\n[-]linearizable_read failed: ${why}\n`);
+      expect(body).toContain(`[+]serializable_read ok\n[-]linearizable_read failed: ${detail}\n`);
       expect((await get('/readyz?exclude=linearizable_read')).status).toBe(200);
       expect((await get('/livez')).status).toBe(200);
     },
@@ -96,12 +96,12 @@ describe('HTTP paths', () => {
     });
   });
 
-  it("refuses other paths and methods in etcd's words", async () => {
+  it('rejects other paths and methods with etcd’s responses', async () => {
     expect(await get('/v2/nothing?x=1')).toEqual({ status: 404, body: '404 page not found\n' });
     expect((await get('/metrics')).status).toBe(404);
-    const refused = await fetch(`${harness.url}/version`, { method: 'POST', body: 'x' });
-    expect([refused.status, refused.headers.get('allow')]).toEqual([405, 'GET']);
-    expect(await refused.text()).toBe('Method Not Allowed\n');
+    const rejected = await fetch(`${harness.url}/version`, { method: 'POST', body: 'x' });
+    expect([rejected.status, rejected.headers.get('allow')]).toEqual([405, 'GET']);
+    expect(await rejected.text()).toBe('Method Not Allowed\n');
     expect(await get('/version', { method: 'HEAD' })).toEqual({ status: 200, body: '' });
   });
 });
@@ -119,8 +119,8 @@ describe('/metrics', () => {
     meters.walFsync(0.003);
     meters.backendCommit(0.003);
     await harness.call(KVService.put, PutRequest.fromPartial({ key: Buffer.from('k') }));
-    await harness.refusal(KVService.put, PutRequest.fromPartial({}));
-    await harness.refusal(KVService.put, PutRequest.fromPartial({}));
+    await harness.callError(KVService.put, PutRequest.fromPartial({}));
+    await harness.callError(KVService.put, PutRequest.fromPartial({}));
     const { status, body } = await get('/metrics');
     await harness.stop();
     registry.clear();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
-import { readinessText } from '../../../../src/server/http/render-readiness.js';
+import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
@@ -11,8 +11,11 @@ function serving(status: () => Promise<RenderStatusResponse>) {
   const clock = new VirtualClock();
   const method = renderReadiness({ status }, clock);
   const get = async (url: string): Promise<[number, string]> => {
-    const answer = readinessText(await clock.until(method(undefined)), new URL(url, 'http://h').searchParams);
-    return [answer.status, String(answer.body)];
+    const reply = formatRenderReadiness(
+      await clock.until(method(undefined)),
+      new URL(url, 'http://h').searchParams,
+    );
+    return [reply.status, String(reply.body)];
   };
   return { get, clock };
 }
@@ -22,14 +25,14 @@ function withFiles(resources: readonly ResourceStatus[], more: Partial<RenderSta
   return serving(() => Promise.resolve(RenderStatusResponse.fromPartial(status)));
 }
 
-test('ok when every file is in sync; with ?verbose each of them', async () => {
+test('200 if every file is up to date; ?verbose lists them', async () => {
   const { get } = withFiles([file('/a', 'in_sync'), file('/b', 'in_sync')]);
   expect(await get('/readyz/render')).toEqual([200, 'ok\n']);
   expect(await get('/readyz/render?verbose')).toEqual([200, '/a\tin_sync\n/b\tin_sync\nok\n']);
   expect(await get('/readyz/render?verbose=0')).toEqual([200, 'ok\n']);
 });
 
-test('503 while the source of the keys is lost: nobody knows whether the files are still right', async () => {
+test('503 while the source of the keys is lost, because the files may be stale', async () => {
   const lost = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
   const { get } = withFiles([file('/a', 'in_sync')], lost);
   expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl render status\n']);
@@ -54,7 +57,7 @@ test('503 while conf.d or a template has errors, a line each; with ?dest only fo
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
 });
 
-test('503 with a line for each file that is not in sync: path and state, never the error', async () => {
+test('503 with a line for each file that is not up to date: path and state, never the error', async () => {
   const { get } = withFiles([
     file('/a', 'in_sync'),
     file('/b', 'failed', {
@@ -71,14 +74,14 @@ test('503 with a line for each file that is not in sync: path and state, never t
   expect((await get('/readyz/render?verbose'))[1]).toContain('/a\tin_sync\n/b\tfailed');
 });
 
-test('?dest asks for one file, whatever the others are; 404 where there is none', async () => {
+test('?dest checks only one file; 404 if no resource has that destination', async () => {
   const { get } = withFiles([file('/a b', 'in_sync'), file('/c', 'failed', { lastError: 'bad' })]);
   expect(await get('/readyz/render?dest=%2Fa+b')).toEqual([200, 'ok\n']);
   expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/none')).toEqual([404, 'no resource has dest /none\n']);
 });
 
-test('503 before it is known which files there are, and where the renderer is busy or gone', async () => {
+test('503 before the files are known, and if the renderer is busy or has stopped', async () => {
   const starting = withFiles([file('/a', 'in_sync')], {
     filesKnown: false,
     sourceError: 'connection refused',
@@ -90,14 +93,14 @@ test('503 before it is known which files there are, and where the renderer is bu
   expect(await starting.get('/readyz/render?dest=/a')).toEqual([200, 'ok\n']);
   expect((await starting.get('/readyz/render?dest=/b'))[0]).toBe(503);
   const busy = serving(() => new Promise(() => {}));
-  const began = busy.clock.monotonicMs();
+  const startMs = busy.clock.monotonicMs();
   expect(await busy.get('/readyz/render')).toEqual([503, 'the renderer does not respond\n']);
-  expect(busy.clock.monotonicMs() - began).toBe(1_000);
+  expect(busy.clock.monotonicMs() - startMs).toBe(1_000);
   const gone = serving(() => Promise.reject(new Error('the renderer is not running: EACCES')));
   expect(await gone.get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
 });
 
-test('of thousands of files it lists a thousand', async () => {
+test('lists at most a thousand files', async () => {
   const { get } = withFiles(Array.from({ length: 3_000 }, (_, at) => file(`/f${at}`, 'held')));
   const [code, body] = await get('/readyz/render');
   const lines = body.trimEnd().split('\n');

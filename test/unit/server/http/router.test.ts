@@ -44,15 +44,15 @@ describe('the HTTP router', () => {
     server.close();
   });
 
-  /** The complete response to one request, sent as it is. */
-  const ask = async (request: string): Promise<string> => {
+  /** Sends a raw request, and returns the complete response. */
+  const sendRaw = async (request: string): Promise<string> => {
     const socket = connect(port, '127.0.0.1');
     socket.write(request.replace('\r\n', '\r\nHost: a\r\nConnection: close\r\n'));
     let received = '';
     for await (const chunk of socket.setEncoding('latin1')) received += chunk;
     return received;
   };
-  const get = (path: string) => ask(`GET ${path} HTTP/1.1\r\n\r\n`);
+  const get = (path: string) => sendRaw(`GET ${path} HTTP/1.1\r\n\r\n`);
 
   it('serves a directory and everything below, with the path decoded', async () => {
     expect(await get('/tree')).toMatch(/GET\|\/tree\|\|$/);
@@ -70,36 +70,36 @@ describe('the HTTP router', () => {
     ['/tree/%2Fa%20b%E4%B8%AD"', '/tree/a%20b%E4%B8%AD%22'],
     ['/../../x/.', '/x'],
   ])('redirects %s to its clean path', async (path, location) => {
-    const answer = await get(path);
-    expect(answer).toMatch(/^HTTP\/1.1 301 /);
-    expect(answer).toContain(`\r\nLocation: ${location}\r\n`);
-    expect(answer).toContain(`<a href="${location.replace('&', '&#38;')}">Moved Permanently</a>.\n\n`);
+    const response = await get(path);
+    expect(response).toMatch(/^HTTP\/1.1 301 /);
+    expect(response).toContain(`\r\nLocation: ${location}\r\n`);
+    expect(response).toContain(`<a href="${location.replace('&', '&#38;')}">Moved Permanently</a>.\n\n`);
   });
 
-  it('refuses an invalid escape', async () => {
+  it('rejects an invalid escape', async () => {
     expect(await get('/tree/%zz')).toMatch(/^HTTP\/1.1 400 /);
     expect(await get('/tree/%4')).toMatch(/^HTTP\/1.1 400 /);
   });
 
   it('lets scripts of other web sites read every response', async () => {
     expect(await get('/none')).toContain('\r\nAccess-Control-Allow-Origin: *\r\n');
-    const preflight = await ask('OPTIONS /tree/x HTTP/1.1\r\n\r\n');
+    const preflight = await sendRaw('OPTIONS /tree/x HTTP/1.1\r\n\r\n');
     expect(preflight).toMatch(/^HTTP\/1.1 200 /);
     expect(preflight).toContain('\r\nAccess-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n');
   });
 
   it('limits the bodies that a route reads', async () => {
     const put = (length: number) =>
-      ask(`PUT /tree/x HTTP/1.1\r\nContent-Length: ${length}\r\n\r\n${'b'.repeat(length)}`);
+      sendRaw(`PUT /tree/x HTTP/1.1\r\nContent-Length: ${length}\r\n\r\n${'b'.repeat(length)}`);
     expect(await put(10)).toMatch(/PUT\|\/tree\/x\|\|b{10}$/);
     // The route decides how to respond; this one doesn't.
     expect(await put(11)).toMatch(/^HTTP\/1.1 500 /);
     const chunked = 'PUT /tree/x HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n';
-    expect(await ask(`${chunked}6\r\nbbbbbb\r\n4\r\nbbbb\r\n0\r\n\r\n`)).toMatch(/\|b{10}$/);
-    expect(await ask(`${chunked}6\r\nbbbbbb\r\n5\r\nbbbbb\r\n`)).toMatch(/^HTTP\/1.1 500 /);
+    expect(await sendRaw(`${chunked}6\r\nbbbbbb\r\n4\r\nbbbb\r\n0\r\n\r\n`)).toMatch(/\|b{10}$/);
+    expect(await sendRaw(`${chunked}6\r\nbbbbbb\r\n5\r\nbbbbb\r\n`)).toMatch(/^HTTP\/1.1 500 /);
   });
 
-  it('tells a route that the client has left before the end of the body', async () => {
+  it('rejects the read of a body if the client disconnects before its end', async () => {
     const begun = once(reads, 'begun');
     const socket = connect(port, '127.0.0.1');
     socket.write('PUT /half HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab');
@@ -109,7 +109,7 @@ describe('the HTTP router', () => {
   });
 
   it('limits the bodies that nothing reads', async () => {
-    const withBody = (headers: string) => ask(`GET /leaf HTTP/1.1\r\n${headers}\r\n\r\n`);
+    const withBody = (headers: string) => sendRaw(`GET /leaf HTTP/1.1\r\n${headers}\r\n\r\n`);
     expect(await withBody('Content-Length: 4\r\n\r\nabcd')).toMatch(/leaf$/);
     expect(await withBody('Content-Length: 5\r\n\r\nabcde')).toMatch(/^HTTP\/1.1 413 /);
   });
@@ -132,7 +132,7 @@ describe('the HTTP router', () => {
   it('lets the scripts of other web sites change something only if they are named', async () => {
     const named = createServer(enforceBrowserPolicy(router, { origins: ['http://a'] }));
     const unnamed = createServer(enforceBrowserPolicy(router));
-    for (const each of [named, unnamed]) await once(each.listen(0, '127.0.0.1'), 'listening');
+    for (const listener of [named, unnamed]) await once(listener.listen(0, '127.0.0.1'), 'listening');
     const { port } = unnamed.address() as AddressInfo;
     const other = (named.address() as AddressInfo).port;
     const post = async (to: number, headers: Record<string, string>) =>
@@ -146,6 +146,6 @@ describe('the HTTP router', () => {
     expect(await post(port, { Origin: `http://127.0.0.1:${port}` })).toBe(200);
     expect(await post(port, { Origin: 'https://proxied', 'Sec-Fetch-Site': 'same-origin' })).toBe(200);
     expect(await post(other, { Origin: 'http://a' })).toBe(200);
-    for (const each of [named, unnamed]) each.close().closeAllConnections();
+    for (const listener of [named, unnamed]) listener.close().closeAllConnections();
   });
 });

@@ -6,8 +6,8 @@ import { type Frame, frames } from '../http2-wire.js';
 export const REQUEST = new HeaderEncoder().encode([':method', 'POST', ':scheme', 'http', ':path', '/']);
 export const BLOCK = new HeaderEncoder().encode([':status', '200']);
 
-/** A client's side of a connection, without a socket. */
-export class Wire extends Duplex {
+/** An in-memory socket, with a frame writer for the client's side. */
+export class FakeSocket extends Duplex {
   readonly writes: Buffer[] = [];
   readonly client = new FrameWriter();
   /** Called when the server may write again. */
@@ -23,9 +23,9 @@ export class Wire extends Duplex {
   }
 
   /** Sends what the client has written, and waits until the server has responded. */
-  async turn(): Promise<void> {
+  async flush(): Promise<void> {
     if (this.client.length > 0) this.push(this.client.take());
-    for (let turns = 0; turns < 4; turns++) await new Promise(setImmediate);
+    for (let iteration = 0; iteration < 4; iteration++) await new Promise(setImmediate);
   }
 
   unblock(): void {

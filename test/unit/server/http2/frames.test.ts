@@ -9,12 +9,12 @@ import {
 } from '../../../../src/server/http2/frames.js';
 import { type Frame, frame, frames } from '../http2-wire.js';
 
-function read(pieces: readonly Buffer[]): Frame[] {
+function read(chunks: readonly Buffer[]): Frame[] {
   const found: Frame[] = [];
   const reader = new FrameReader(MAX_FRAME_BYTES, (type, flags, stream, payload) =>
     found.push({ type, flags, stream, payload: Buffer.from(payload) }),
   );
-  for (const piece of pieces) reader.read(piece);
+  for (const chunk of chunks) reader.read(chunk);
   return found;
 }
 
@@ -25,18 +25,18 @@ test('frames are found however their bytes are split', () => {
   fc.assert(
     fc.property(fc.array(anyFrame), fc.array(fc.integer({ min: 1, max: 30 })), (sent, lengths) => {
       const bytes = Buffer.concat(sent);
-      const pieces: Buffer[] = [];
+      const chunks: Buffer[] = [];
       let at = 0;
       for (const length of lengths) {
-        pieces.push(bytes.subarray(at, at + length));
+        chunks.push(bytes.subarray(at, at + length));
         at += length;
       }
-      expect(read([...pieces, bytes.subarray(at)])).toEqual(frames(bytes));
+      expect(read([...chunks, bytes.subarray(at)])).toEqual(frames(bytes));
     }),
   );
 });
 
-test('a frame above the limit is refused by its header', () => {
+test('a frame above the size limit is rejected as soon as its header has arrived', () => {
   const tooLong = frame(FRAME.data, 0, 1, Buffer.alloc(MAX_FRAME_BYTES + 1)).subarray(0, 9);
   expect(() => read([tooLong])).toThrow(expect.objectContaining({ code: 6 }));
   expect(() => read([tooLong.subarray(0, 4), tooLong.subarray(4)])).toThrow(
@@ -44,7 +44,7 @@ test('a frame above the limit is refused by its header', () => {
   );
 });
 
-test('headers that are longer than a frame continue in others', () => {
+test('headers that are longer than a frame are split into CONTINUATION frames', () => {
   const writer = new FrameWriter();
   const block = Buffer.alloc(2 * MAX_FRAME_BYTES + 1, 7);
   writer.headers(3, block, true);

@@ -100,7 +100,7 @@ describe('header blocks', () => {
     );
   });
 
-  it('are recognized only as long as the table is the same', () => {
+  it('are cached only until the dynamic table changes', () => {
     const [encoder, sut] = [new HeaderEncoder(4_096), decoder()];
     const first = encoder.encode(['a', '1']);
     const known = Buffer.from([0xbe]);
@@ -110,7 +110,7 @@ describe('header blocks', () => {
     expect(sut.decode(known).fields).toEqual(['a', '2']);
   });
 
-  it('that are too long keep the table in order', () => {
+  it('that are too long still update the dynamic table', () => {
     const [encoder, sut] = [new HeaderEncoder(4_096), decoder(4_096, 100)];
     const long = encoder.encode(['a', '1', 'b', 'x'.repeat(100), 'c', '2']);
     expect(sut.decode(long)).toEqual({ fields: ['a', '1'], isComplete: false });
@@ -121,13 +121,13 @@ describe('header blocks', () => {
     ['an index that has no entry', 'be'],
     ['index 0', '80'],
     ['a number that is too long', 'ff ff ff ff ff ff 01'],
-    ['a string that is cut off', '00 05 61'],
+    ['a string that is truncated', '00 05 61'],
     ['a table above the limit', '3f e2 1f'],
     ['a change of the table after a header', '82 20'],
     ['padding of a whole byte', '00 82 1f ff 01 61'],
     ['padding with a bit that is not set', '00 81 18 01 61'],
     ['the end-of-string code', '00 84 ff ff ff ff 01 61'],
-  ])('with %s are refused', (_what, block) => {
+  ])('with %s are rejected', (_what, block) => {
     expect(() => decoder().decode(hex(block))).toThrow(expect.objectContaining({ code: 9 }));
   });
 

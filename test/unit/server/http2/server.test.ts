@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { FRAME, MAX_WINDOW, PREFACE } from '../../../../src/server/http2/frames.js';
-import { DEFAULT_HTTP2_LIMITS, MAX_BUSY_BYTES } from '../../../../src/server/http2/limits.js';
+import { DEFAULT_HTTP2_LIMITS, MAX_UNSENT_BYTES } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { BLOCK, REQUEST, Wire } from './fake-socket.js';
+import { BLOCK, FakeSocket, REQUEST } from './fake-socket.js';
 
-const MAX_HELD_BYTES = 1_000_000;
+const MAX_BUFFERED_BYTES = 1_000_000;
 
 describe('an HTTP/2 server', () => {
   let clock: ManualClock;
@@ -15,18 +15,18 @@ describe('an HTTP/2 server', () => {
   let streams: Http2Stream[];
   let aborted: Http2Stream[];
 
-  const connect = async (): Promise<Wire> => {
-    const wire = new Wire();
-    server.take(wire);
-    wire.client.raw(PREFACE);
-    wire.client.settings([]);
-    await wire.turn();
-    return wire;
+  const connect = async (): Promise<FakeSocket> => {
+    const socket = new FakeSocket();
+    server.accept(socket);
+    socket.client.raw(PREFACE);
+    socket.client.settings([]);
+    await socket.flush();
+    return socket;
   };
   /** Opens a stream and returns it. */
-  const open = async (wire: Wire, id: number): Promise<Http2Stream> => {
-    wire.client.headers(id, REQUEST, false);
-    await wire.turn();
+  const open = async (socket: FakeSocket, id: number): Promise<Http2Stream> => {
+    socket.client.headers(id, REQUEST, false);
+    await socket.flush();
     return streams.at(-1) as Http2Stream;
   };
 
@@ -35,101 +35,101 @@ describe('an HTTP/2 server', () => {
     [streams, aborted] = [[], []];
     const serve = (stream: Http2Stream) => {
       streams.push(stream);
-      stream.receiveWith({ data: () => {}, sent: () => {}, aborted: () => void aborted.push(stream) });
+      stream.setReceiver({ onData: () => {}, onReady: () => {}, onAbort: () => void aborted.push(stream) });
     };
-    const limits = { ...DEFAULT_HTTP2_LIMITS, maxHeldBytes: MAX_HELD_BYTES };
+    const limits = { ...DEFAULT_HTTP2_LIMITS, maxBufferedBytes: MAX_BUFFERED_BYTES };
     server = new Http2Server({ serve, limits, clock, log: silentLog });
   });
 
-  it('limits what it holds for all clients, and leaves each of them a share', async () => {
+  it('limits the memory for all clients together, and leaves each of them a share', async () => {
     const [greedy, modest] = [await connect(), await connect()];
     for (let id = 1; id < 100; id += 2) {
       const stream = await open(greedy, id);
       stream.respond(BLOCK);
       stream.write(Buffer.alloc(100_000));
     }
-    const held = () => streams.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
-    expect(held()).toBeLessThan(MAX_HELD_BYTES + 100_000);
+    const buffered = () => streams.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
+    expect(buffered()).toBeLessThan(MAX_BUFFERED_BYTES + 100_000);
     expect(greedy.received(FRAME.reset).map(({ payload }) => payload.readUInt32BE(0))).toContain(11);
     expect(aborted).toHaveLength(greedy.received(FRAME.reset).length);
 
     const stream = await open(modest, 1);
-    stream.hold(MAX_HELD_BYTES / 3);
-    await modest.turn();
-    expect(stream.isOver).toBe(false);
-    stream.hold(MAX_HELD_BYTES / 3);
-    await modest.turn();
-    expect([stream.isOver, aborted.at(-1)]).toEqual([true, stream]);
+    stream.trackMemory(MAX_BUFFERED_BYTES / 3);
+    await modest.flush();
+    expect(stream.isClosed).toBe(false);
+    stream.trackMemory(MAX_BUFFERED_BYTES / 3);
+    await modest.flush();
+    expect([stream.isClosed, aborted.at(-1)]).toEqual([true, stream]);
 
     greedy.destroy();
-    await modest.turn();
-    (await open(modest, 3)).hold(MAX_HELD_BYTES);
-    expect(streams.at(-1)?.isOver).toBe(false);
+    await modest.flush();
+    (await open(modest, 3)).trackMemory(MAX_BUFFERED_BYTES);
+    expect(streams.at(-1)?.isClosed).toBe(false);
   });
 
-  it('lets requests wait for responses that are not read, but not for other requests', async () => {
+  it('applies backpressure because of unsent responses, but not because of partial requests', async () => {
     server = new Http2Server({
       serve: (stream) => void streams.push(stream),
       limits: DEFAULT_HTTP2_LIMITS,
       clock,
       log: silentLog,
     });
-    const wire = await connect();
-    const [first, second] = [await open(wire, 1), await open(wire, 3)];
-    first.keep(MAX_BUSY_BYTES + 1);
-    expect(second.mustWait()).toBe(false);
+    const socket = await connect();
+    const [first, second] = [await open(socket, 1), await open(socket, 3)];
+    first.setRetainedBytes(MAX_UNSENT_BYTES + 1);
+    expect(second.isBackpressured()).toBe(false);
     first.respond(BLOCK);
-    first.write(Buffer.alloc(MAX_BUSY_BYTES + 100_000));
-    expect(second.mustWait()).toBe(true);
+    first.write(Buffer.alloc(MAX_UNSENT_BYTES + 100_000));
+    expect(second.isBackpressured()).toBe(true);
     first.abort();
-    expect(second.mustWait()).toBe(false);
+    expect(second.isBackpressured()).toBe(false);
   });
 
-  it('serves requests that a client sends before it knows that the server stops', async () => {
-    const wire = await connect();
-    const first = await open(wire, 1);
+  it('serves requests that were in flight when the first GOAWAY was sent', async () => {
+    const socket = await connect();
+    const first = await open(socket, 1);
     const drained = server.drain();
-    await wire.turn();
-    const goAways = () => wire.received(FRAME.goAway).map(({ payload }) => payload.readUInt32BE(0));
+    await socket.flush();
+    const goAways = () => socket.received(FRAME.goAway).map(({ payload }) => payload.readUInt32BE(0));
     expect(goAways()).toEqual([MAX_WINDOW]);
-    const second = await open(wire, 3);
-    const [ping] = wire.received(FRAME.ping);
-    wire.client.frame(FRAME.ping, 1, 0, ping?.payload);
-    await wire.turn();
+    const second = await open(socket, 3);
+    const [ping] = socket.received(FRAME.ping);
+    socket.client.frame(FRAME.ping, 1, 0, ping?.payload);
+    await socket.flush();
     expect(goAways()).toEqual([MAX_WINDOW, 3]);
-    expect(await open(wire, 5)).toBe(second);
+    expect(await open(socket, 5)).toBe(second);
     for (const stream of [first, second]) {
       stream.respond(BLOCK, true);
-      await wire.turn();
+      await socket.flush();
     }
-    expect(wire.writableFinished).toBe(true);
-    wire.push(null);
-    await wire.turn();
+    expect(socket.writableFinished).toBe(true);
+    socket.push(null);
+    await socket.flush();
     await drained;
   });
 
-  it('stops without an answer to its ping', async () => {
-    const wire = await connect();
+  it('drains even if its ping is not acknowledged', async () => {
+    const socket = await connect();
     const drained = server.drain();
-    await wire.turn();
+    await socket.flush();
     clock.advance(1_000);
-    await wire.turn();
-    expect(wire.writableFinished).toBe(true);
+    await socket.flush();
+    expect(socket.writableFinished).toBe(true);
     clock.advance(1_000);
     await drained;
   });
 
-  it('gives up a connection whose client has closed its side and reads nothing', async () => {
-    const wire = await connect();
-    const stream = await open(wire, 1);
-    wire.isBlocked = true;
+  it('destroys a connection whose client has half-closed it and reads nothing', async () => {
+    const socket = await connect();
+    const stream = await open(socket, 1);
+    socket.isBlocked = true;
     stream.respond(BLOCK);
-    await wire.turn();
-    wire.push(null);
-    await wire.turn();
+    await socket.flush();
+    socket.push(null);
+    await socket.flush();
     expect(aborted).toEqual([stream]);
     clock.advance(1_000);
-    await wire.turn();
-    expect(wire.destroyed).toBe(true);
+    await socket.flush();
+    expect(socket.destroyed).toBe(true);
   });
 });

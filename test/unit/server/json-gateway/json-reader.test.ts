@@ -45,6 +45,6 @@ test.each([
   [`["${'x'.repeat(10_000)}\n"]`, 'invalid string or numeric literal'],
   ['['.repeat(100_000), 'exceeded max depth'],
   [`[${'0,'.repeat(100)}0]`, 'the request has more than 100 JSON values'],
-])('refuses %j', (text, message) => {
+])('rejects %j', (text, message) => {
   expect(() => new JsonReader(text, text.startsWith('[0') ? 100 : undefined).next()).toThrow(message);
 });

@@ -41,7 +41,7 @@ describe('the JSON gateway', () => {
     harness.member.put(PutRequest.fromPartial({ key: Buffer.from('a'), value: Buffer.from(value) }));
   const WATCH = `{"create_request":{"key":"${base64('a')}"}}`;
 
-  it('refuses what is too large, with a message', async () => {
+  it('rejects requests that are too large, with a message', async () => {
     const message = (value: string) => post('/kv/put', `{"key":"YQ==","value":"${value}"}`);
     expect(await message('YWFh'.repeat(34_000))).toEqual([
       400,
@@ -97,14 +97,14 @@ describe('the JSON gateway', () => {
     );
   });
 
-  it('forgets a watcher when its client leaves', async () => {
+  it('cancels a watcher when its client disconnects', async () => {
     const response = await open('/watch', WATCH);
     expect(harness.member.watchers.size).toBe(1);
     response.destroy();
     await until(() => harness.member.watchers.size === 0);
   });
 
-  it('tells watchers about a shutdown', async () => {
+  it('notifies watchers of a shutdown', async () => {
     const response = await open('/watch', WATCH);
     const lines: unknown[] = [];
     const read = (async () => {
@@ -123,7 +123,7 @@ describe('the JSON gateway', () => {
     response.pause();
     const [watcher] = harness.member.watchers;
     let count = 0;
-    // The sockets take some megabytes.
+    // The sockets buffer a few megabytes.
     while (watcher?.stopped !== true) {
       await put(`${count++}`.padEnd(20_000));
       await new Promise((resolve) => setImmediate(resolve));

@@ -11,14 +11,14 @@ import {
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { JsonReader } from '../../../../src/server/json-gateway/json-reader.js';
-import { encodeJson } from '../../../../src/server/json-gateway/json-to-protobuf.js';
-import { jsonPieces } from '../../../../src/server/json-gateway/protobuf-to-json.js';
+import { jsonToProtobuf } from '../../../../src/server/json-gateway/json-to-protobuf.js';
+import { protobufToJson } from '../../../../src/server/json-gateway/protobuf-to-json.js';
 
 const encode = (type: string, json: string) =>
-  encodeJson(`etcdserverpb.${type}`, new JsonReader(json).next() ?? null);
-const text = (type: string, encoded: Uint8Array) => [...jsonPieces(type, encoded)].join('');
+  jsonToProtobuf(`etcdserverpb.${type}`, new JsonReader(json).next() ?? null);
+const text = (type: string, encoded: Uint8Array) => [...protobufToJson(type, encoded)].join('');
 
-test('names in both spellings, numbers and strings, both alphabets of base64, unknown fields', () => {
+test('accepts both spellings of names, numbers as strings, both alphabets of base64, and unknown fields', () => {
   const expected = PutRequest.fromPartial({ key: Buffer.from([0xfb, 0xff]), lease: 7587878787878787878n });
   for (const json of [
     '{"key":"+/8=","lease":7587878787878787878}',
@@ -39,7 +39,7 @@ test('names in both spellings, numbers and strings, both alphabets of base64, un
   ).toMatchObject({ requestUnion: { $case: 'createRequest', value: { filters: [1, 0] } } });
 });
 
-test('a default value in a oneof says which field is set', () => {
+test('a default value in a oneof selects the field', () => {
   const txn = encode(
     'TxnRequest',
     '{"compare":[{"target":"CREATE","create_revision":"0","result":"NOT_EQUAL"}]}',
@@ -50,7 +50,7 @@ test('a default value in a oneof says which field is set', () => {
 });
 
 const RANGE = '{"key":"YQ==",';
-/** What etcd 3.4.23 says, except for the last ones, which crash its request or are carried out at random. */
+/** The messages of etcd 3.4.23, except for the last two, for which it has none. */
 test.each([
   ['PutRequest', '{"key":"not base64!"}', 'illegal base64 data at input byte 3'],
   ['PutRequest', '{"key":"YQ==YQ=="}', 'illegal base64 data at input byte 2'],
@@ -86,7 +86,7 @@ test.each([
     '{"success":[{"request_put":{},"request_range":{}}]}',
     'oneof etcdserverpb.RequestOp.request is already set',
   ],
-])('refuses a %s %s', (type, json, message) => {
+])('rejects a %s %s', (type, json, message) => {
   expect(() => encode(type, json)).toThrow(message);
 });
 
@@ -115,15 +115,15 @@ test('responses have the names of the .proto file, 64-bit numbers as strings, an
   });
 });
 
-test('a long response comes in pieces', () => {
+test('a long response is generated in chunks', () => {
   const kvs = Array.from({ length: 20_000 }, (_, number) => ({ key: Buffer.from(`/${number}`) }));
-  const pieces = [
-    ...jsonPieces(
+  const chunks = [
+    ...protobufToJson(
       'etcdserverpb.RangeResponse',
       RangeResponse.encode(RangeResponse.fromPartial({ kvs })).finish(),
     ),
   ];
-  expect(pieces.length).toBeGreaterThan(3);
-  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(40_000);
-  expect(JSON.parse(pieces.join('')).kvs).toEqual(kvs.map(({ key }) => ({ key: key.toString('base64') })));
+  expect(chunks.length).toBeGreaterThan(3);
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(40_000);
+  expect(JSON.parse(chunks.join('')).kvs).toEqual(kvs.map(({ key }) => ({ key: key.toString('base64') })));
 });

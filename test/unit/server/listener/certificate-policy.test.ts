@@ -18,29 +18,29 @@ const certificate = new X509Certificate(
   }),
 );
 
-/** Whether a certificate is accepted if only these names are. */
-function refusal(commonNames: readonly string[], hosts: readonly string[], of = certificate) {
-  return certificateRejection(of, { allowed: { commonNames, hosts } }, "the client's");
+/** Returns why a certificate is rejected if only these names are allowed. */
+function rejection(commonNames: readonly string[], hosts: readonly string[], checked = certificate) {
+  return certificateRejection(checked, { allowed: { commonNames, hosts } }, "the client's");
 }
 
 test('a certificate needs one of the allowed names', () => {
-  expect(refusal([], [])).toBeUndefined();
-  expect(refusal(['db', 'web'], [])).toBeUndefined();
-  expect(refusal([], ['db.example', 'web.example'])).toBeUndefined();
-  expect(refusal([], ['10.0.0.1'])).toBeUndefined();
-  expect(refusal(['db'], [])).toBe(
+  expect(rejection([], [])).toBeUndefined();
+  expect(rejection(['db', 'web'], [])).toBeUndefined();
+  expect(rejection([], ['db.example', 'web.example'])).toBeUndefined();
+  expect(rejection([], ['10.0.0.1'])).toBeUndefined();
+  expect(rejection(['db'], [])).toBe(
     "the client's certificate is for CN=web, DNS:web.example, IP Address:10.0.0.1, but only CN db is allowed",
   );
   const misnamed = new X509Certificate(MISNAMED.cert);
-  expect(refusal(['db'], ['web'], misnamed)).toBeUndefined();
-  expect(refusal(['db'], [], misnamed)).toBe(
+  expect(rejection(['db'], ['web'], misnamed)).toBeUndefined();
+  expect(rejection(['db'], [], misnamed)).toBe(
     "the client's certificate is for CN=abcdef, DNS:web, but only CN db is allowed",
   );
   // As in Go, the common name is not a host name.
-  expect(refusal([], ['web'])).toMatch(/but only web is allowed$/);
+  expect(rejection([], ['web'])).toMatch(/but only web is allowed$/);
 });
 
-test('a revoked certificate is refused, and so is none where some are revoked', () => {
+test('a revoked certificate is rejected, and so is a missing one if there is a revocation list', () => {
   const revoked = (...serials: string[]) => ({ revoked: new Set(serials) });
   expect(certificateRejection(certificate, revoked('b'), 'a')).toBeUndefined();
   expect(certificateRejection(certificate, revoked('a'), "the client's")).toBe(

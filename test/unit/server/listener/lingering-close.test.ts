@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Harness } from '../harness.js';
 
-test('a client that is still sending receives the refusal of its request', async () => {
+test('a client that is still sending receives the rejection of its request', async () => {
   const harness = await Harness.start({ limits: { maxRequestBytes: 100_000 } });
   for (let round = 0; round < 10; round++) {
     const socket = connect(harness.port, '127.0.0.1');

@@ -21,13 +21,13 @@ describe('listen URLs', () => {
     'http://h:1/path',
     'http://u@h:1',
     '',
-  ])('refuses %j, saying what is expected', (url) => {
-    const refuse = () => parseListenUrl(url);
-    expect(refuse).toThrow(ConfetdError);
-    expect(refuse).toThrow(/expected http:\/\/ADDRESS:PORT/);
+  ])('rejects %j, saying what is expected', (url) => {
+    const parse = () => parseListenUrl(url);
+    expect(parse).toThrow(ConfetdError);
+    expect(parse).toThrow(/expected http:\/\/ADDRESS:PORT/);
   });
 
-  it('knows which addresses only this machine can reach', () => {
+  it('recognizes loopback addresses', () => {
     for (const address of ['127.0.0.1', '127.1.2.3', '::1', '::ffff:127.0.0.1'])
       expect(isLoopback(address), address).toBe(true);
     for (const address of ['0.0.0.0', '::', '10.0.0.1', '192.168.1.2', 'fe80::1', '::ffff:10.0.0.1'])

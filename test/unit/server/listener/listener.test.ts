@@ -39,15 +39,15 @@ describe('the client port', () => {
     expect(response.headers.get('keep-alive')).toBe('timeout=600');
   });
 
-  it('knows HTTP/2 when its preface arrives byte by byte', async () => {
+  it('detects HTTP/2 when its preface arrives byte by byte', async () => {
     const bytes = [...Buffer.from(PREFACE)].map((byte) => Buffer.from([byte]));
     const { received, closed } = await exchange(harness.port, [...bytes, SETTINGS], 1_000);
-    // Settings of the server's own, and the acknowledgement of ours.
+    // The server sends its own settings, and then acknowledges ours.
     expect(Buffer.from(received, 'latin1').subarray(-9)).toEqual(Buffer.from([0, 0, 0, 4, 1, 0, 0, 0, 0]));
     expect(closed).toBe(false);
   });
 
-  it('knows HTTP/1 when its first line arrives byte by byte', async () => {
+  it('detects HTTP/1 when its first line arrives byte by byte', async () => {
     const bytes = [...Buffer.from('PUT /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n')].map((b) =>
       Buffer.from([b]),
     );
@@ -58,8 +58,8 @@ describe('the client port', () => {
   it.each<[string, (Buffer | string)[]]>([
     ['nothing', []],
     ['half a preface', [PREFACE.slice(0, 12)]],
-  ])('cuts off a peer that sends %s', async (_name, pieces) => {
-    const { received, closed } = await exchange(harness.port, pieces, 2_000);
+  ])('disconnects a client that sends %s', async (_name, chunks) => {
+    const { received, closed } = await exchange(harness.port, chunks, 2_000);
     expect({ received, closed }).toEqual({ received: '', closed: true });
   });
 
@@ -78,23 +78,23 @@ describe('the client port', () => {
       ['POST /health HTTP/1.1\r\nHost: a\r\nContent-Length: 999999\r\n\r\n'],
       /^HTTP\/1\.1 413 /,
     ],
-  ])('answers %s with a refusal, and closes', async (_name, pieces, answer) => {
-    const { received, closed } = await exchange(harness.port, pieces, 3_000);
-    expect(received).toMatch(answer);
+  ])('responds to %s with an error, and closes the connection', async (_name, chunks, expected) => {
+    const { received, closed } = await exchange(harness.port, chunks, 3_000);
+    expect(received).toMatch(expected);
     expect(closed).toBe(true);
   });
 
   it('stops reading a body without a length once it is too long', async () => {
     const chunk = `2710\r\n${'x'.repeat(10_000)}\r\n`;
-    const pieces = [
+    const chunks = [
       'GET /health HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n',
       ...Array(200).fill(chunk),
     ];
-    const { closed } = await exchange(harness.port, pieces, 5_000);
+    const { closed } = await exchange(harness.port, chunks, 5_000);
     expect(closed).toBe(true);
   });
 
-  it('cuts off a body that never comes', async () => {
+  it('disconnects a client whose body never arrives', async () => {
     const { closed } = await exchange(
       harness.port,
       ['GET /health HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n'],
@@ -103,7 +103,7 @@ describe('the client port', () => {
     expect(closed).toBe(true);
   });
 
-  it('names host, port and the line to type where the port is taken', async () => {
+  it('reports host, port and a suggested command line if the port is in use', async () => {
     const url = `http://127.0.0.1:${harness.port}`;
     await expect(
       harness.api.listen(url, 'confetd --listen-client-urls http://127.0.0.1:12379'),
@@ -113,7 +113,7 @@ describe('the client port', () => {
     });
   });
 
-  it('refuses addresses that this machine has not, and TLS', async () => {
+  it('rejects an address that this host lacks, and TLS without a certificate', async () => {
     await expect(harness.api.listen('http://192.0.2.1:0', '')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(harness.api.listen('https://127.0.0.1:0', '')).rejects.toMatchObject({ code: 'usage' });
   });
@@ -125,14 +125,14 @@ describe('pipelined requests', () => {
   const served: string[] = [];
   let listener: Listener;
   let port: number;
-  let answerFirst = (): void => undefined;
+  let respondToFirst = (): void => undefined;
   let closed = (): void => undefined;
 
   beforeEach(async () => {
     open.clear();
     served.length = 0;
     listener = new Listener({
-      grpc: { take: () => undefined, drain: async () => undefined },
+      grpc: { accept: () => undefined, drain: async () => undefined },
       http: ({ url = '' }, response) => {
         open.add(url);
         served.push(url);
@@ -140,7 +140,7 @@ describe('pipelined requests', () => {
           open.delete(url);
           closed();
         });
-        if (url === '/first') answerFirst = () => response.end('1');
+        if (url === '/first') respondToFirst = () => response.end('1');
         else if (url !== '/wait') response.end(url);
       },
       clock: new NodeClock(),
@@ -152,7 +152,7 @@ describe('pipelined requests', () => {
 
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
 
-  it('end with their connection, also those that were not answered', async () => {
+  it('end with their connection, even if they got no response', async () => {
     const socket = connect(port, '127.0.0.1');
     const allClosed = new Promise<void>((resolve) => (closed = resolve));
     const incomplete = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\na';
@@ -169,7 +169,7 @@ describe('pipelined requests', () => {
     socket.write(`${get('/first')}${body}GET /c HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`);
     while (served.length === 0) await new NodeClock().yield();
     expect(served).toEqual(['/first']);
-    answerFirst();
+    respondToFirst();
     const received = await text(socket);
     expect(received.match(/(?<=\r\n\r\n)(1|\/b|\/c)/g)).toEqual(['1', '/b', '/c']);
     expect(served).toEqual(['/first', '/b', '/c']);
@@ -190,7 +190,7 @@ describe('pipelined requests', () => {
     socket.write(get('/first') + get('/wait'));
     while (served.length === 0) await new NodeClock().yield();
     const stopped = listener.close();
-    answerFirst();
+    respondToFirst();
     expect(await text(socket)).toMatch(/\r\n\r\n1$/);
     await stopped;
     expect(served).toEqual(['/first']);
@@ -202,7 +202,7 @@ const hasIPv6 = networkInterfaces().lo?.some(({ address }) => address === '::1')
 describe.skipIf(!hasIPv6)('a listener on localhost', () => {
   function newListener(): Listener {
     const listener = new Listener({
-      grpc: { take: (socket) => socket.destroy(), drain: () => Promise.resolve() },
+      grpc: { accept: (socket) => socket.destroy(), drain: () => Promise.resolve() },
       http: (_request, response) => response.end('ours'),
       clock: new NodeClock(),
       log: silentLog,
@@ -229,7 +229,7 @@ describe.skipIf(!hasIPv6)('a listener on localhost', () => {
 });
 
 describe('closing the client port', () => {
-  it('lets a call under way end, and takes no new connection', async () => {
+  it('lets a call in flight finish, and accepts no new connection', async () => {
     // A stop that waited for the grace time would not end within the test's time.
     const harness = await Harness.start({ listener: { graceMs: 600_000 } });
     let open = () => {};
@@ -249,27 +249,27 @@ describe('closing the client port', () => {
 
   it('doesn’t wait for connections on which nothing was sent', async () => {
     const harness = await Harness.start({ listener: { graceMs: 600_000, firstBytesMs: 600_000 } });
-    const silent = exchange(harness.port, [], 60_000);
+    const idle = exchange(harness.port, [], 60_000);
     // Connections are accepted in order.
     await harness.call(KVService.put, aPut);
     await harness.stop();
-    expect((await silent).closed).toBe(true);
+    expect((await idle).closed).toBe(true);
   });
 
-  it('cuts what does not end within the grace time', async () => {
+  it('closes connections that do not end within the grace time', async () => {
     const harness = await Harness.start({ listener: { graceMs: 100 } });
     harness.member.range = () => new Promise(() => {});
-    const refused = harness.refusal(KVService.range, { ...aPut } as never);
-    const silent = exchange(harness.port, [], 5_000);
-    const kept = new http.Agent({ keepAlive: true });
+    const failed = harness.callError(KVService.range, { ...aPut } as never);
+    const idle = exchange(harness.port, [], 5_000);
+    const agent = new http.Agent({ keepAlive: true });
     await new Promise<void>((resolve) => {
-      http.get(`${harness.url}/version`, { agent: kept }, (response) => response.resume().on('end', resolve));
+      http.get(`${harness.url}/version`, { agent }, (response) => response.resume().on('end', resolve));
     });
     await harness.call(LeaseService.leaseLeases, {});
     await harness.api.close();
-    expect([Status.UNAVAILABLE, Status.INTERNAL]).toContain((await refused).code);
-    expect((await silent).closed).toBe(true);
-    kept.destroy();
+    expect([Status.UNAVAILABLE, Status.INTERNAL]).toContain((await failed).code);
+    expect((await idle).closed).toBe(true);
+    agent.destroy();
     await harness.stop();
   });
 });

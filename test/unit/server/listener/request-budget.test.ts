@@ -13,7 +13,7 @@ test('evicts the oldest requests, as many as needed, and never the one that grow
   const evicted: string[] = [];
   const request = (name: string) => ({ evict: () => void evicted.push(name) });
   const [a, b, c, d] = [request('a'), request('b'), request('c'), request('d')];
-  for (const each of [a, b, c, d]) budget.set(each, 25);
+  for (const pending of [a, b, c, d]) budget.set(pending, 25);
   budget.set(a, 50);
   expect(evicted).toEqual(['b']);
   budget.set(c, 0);

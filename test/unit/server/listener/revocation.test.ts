@@ -17,12 +17,12 @@ test('the serial numbers are read from PEM and DER', async () => {
   );
 });
 
-test('the event loop gets a turn while a long list is decoded', async () => {
+test('yields to the event loop while a long list is decoded', async () => {
   const long = Buffer.from(REVOKES_4.replace('\n', '\n'.repeat(2 ** 20)));
-  let turns = 0;
-  const yielding = { yield: async () => void turns++ };
+  let yields = 0;
+  const yielding = { yield: async () => void yields++ };
   expect(await parseRevocationList(long, yielding)).toEqual(new Set(['4']));
-  expect(turns).toBeGreaterThanOrEqual(16);
+  expect(yields).toBeGreaterThanOrEqual(16);
 });
 
 test.each([
@@ -31,13 +31,13 @@ test.each([
   ['a certificate', Buffer.from(REVOKES_4.replaceAll('X509 CRL', 'CERTIFICATE'))],
   ['a truncated list', DER.subarray(0, 60)],
   ['a second list without an end', Buffer.from(REVOKES_NONE + REVOKES_4.slice(0, 200))],
-])('%s is refused', async (_what, bytes) => {
+])('%s is rejected', async (_what, bytes) => {
   await expect(parseRevocationList(bytes, clock)).rejects.toThrow(
     /not a certificate revocation list|truncated/,
   );
 });
 
-test('damaged lists are read or refused, but never crash or hang', async () => {
+test('damaged lists are read or rejected, but never crash or hang', async () => {
   await fc.assert(
     fc.asyncProperty(fc.nat(DER.length - 1), fc.nat(255), async (at, value) => {
       const damaged = Buffer.from(DER);

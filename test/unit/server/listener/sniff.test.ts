@@ -2,22 +2,22 @@ import { once } from 'node:events';
 import net, { type AddressInfo, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Protocol, protocolOf, sniff } from '../../../../src/server/listener/sniff.js';
+import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.js';
 import { ManualClock } from '../../render/engine/rig.js';
 import { PREFACE, settings } from '../http2-wire.js';
 
 const head = (text: string) => Buffer.from(text, 'latin1');
 
 describe('the first bytes of a connection', () => {
-  it('tell HTTP/2 by its whole preface, in however few bytes at a time', () => {
+  it('identify HTTP/2 only by its complete preface', () => {
     for (let length = 0; length < PREFACE.length; length++) {
-      expect(protocolOf(PREFACE.subarray(0, length))).toBeUndefined();
+      expect(detectProtocol(PREFACE.subarray(0, length))).toBeUndefined();
     }
-    expect(protocolOf(PREFACE)).toBe('http2');
-    expect(protocolOf(Buffer.concat([PREFACE, head('\0\0\0')]))).toBe('http2');
+    expect(detectProtocol(PREFACE)).toBe('http2');
+    expect(detectProtocol(Buffer.concat([PREFACE, head('\0\0\0')]))).toBe('http2');
   });
 
-  it('leave everything else to HTTP/1', () => {
+  it('identify everything else as HTTP/1', () => {
     for (const text of [
       'GET /',
       'PUT /',
@@ -28,12 +28,12 @@ describe('the first bytes of a connection', () => {
       'PRI * HTTP/1.1\r\n',
       '\x16\x03\x01',
     ]) {
-      expect(protocolOf(head(text))).toBe('http1');
+      expect(detectProtocol(head(text))).toBe('http1');
     }
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 24, maxLength: 64 }), (bytes) => {
         const begins = PREFACE.compare(bytes, 0, 24) === 0;
-        return protocolOf(Buffer.from(bytes)) === (begins ? 'http2' : 'http1');
+        return detectProtocol(Buffer.from(bytes)) === (begins ? 'http2' : 'http1');
       }),
     );
   });
@@ -46,18 +46,18 @@ describe('a new connection', () => {
   let server: net.Server;
   let client: Socket;
   let accepted: Socket;
-  let handed: Promise<Protocol>;
-  let isHanded = false;
+  let detected: Promise<Protocol>;
+  let isDetected = false;
   beforeEach(async () => {
-    isHanded = false;
+    isDetected = false;
     server = net.createServer();
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     client = net.connect((server.address() as AddressInfo).port, '127.0.0.1');
     [accepted] = (await once(server, 'connection')) as [Socket];
-    handed = new Promise((resolve) => {
+    detected = new Promise((resolve) => {
       sniff(accepted, clock, TIMEOUT_MS, (protocol) => {
-        isHanded = true;
+        isDetected = true;
         resolve(protocol);
       });
     });
@@ -76,9 +76,9 @@ describe('a new connection', () => {
   it.each<[Protocol, Buffer]>([
     ['http2', Buffer.concat([PREFACE, settings([4, 1_000_000])])],
     ['http1', head('GET / HTTP/1.1\r\n')],
-  ])('is handed on as %s with all its bytes, also if they arrive one by one', async (protocol, bytes) => {
+  ])('is detected as %s and keeps all its bytes, even if they arrive one by one', async (protocol, bytes) => {
     await byteByByte(bytes);
-    expect(await handed).toBe(protocol);
+    expect(await detected).toBe(protocol);
     let received = Buffer.alloc(0);
     while (received.length < bytes.length) {
       const [chunk] = (await once(accepted, 'data')) as [Buffer];
@@ -93,7 +93,7 @@ describe('a new connection', () => {
     ['half a preface', PREFACE.subarray(0, 12)],
     ['a preface', PREFACE],
     ['half its settings', Buffer.concat([PREFACE, settings([4, 1]).subarray(0, 12)])],
-  ])('is cut off after %s when its time is up', async (_what, bytes) => {
+  ])('is closed at the timeout after sending %s', async (_what, bytes) => {
     await byteByByte(bytes);
     while (accepted.bytesRead < bytes.length) await new Promise(setImmediate);
     client.resume();
@@ -101,13 +101,13 @@ describe('a new connection', () => {
     expect(accepted.destroyed).toBe(false);
     clock.advance(1);
     await once(client, 'close');
-    expect([isHanded, clock.timers]).toEqual([false, 0]);
+    expect([isDetected, clock.timers]).toEqual([false, 0]);
   });
 
   it('that its client closes leaves no timer behind', async () => {
     await byteByByte(PREFACE.subarray(0, 5));
     client.end();
     if (!accepted.closed) await once(accepted, 'close');
-    expect([isHanded, clock.timers]).toEqual([false, 0]);
+    expect([isDetected, clock.timers]).toEqual([false, 0]);
   });
 });

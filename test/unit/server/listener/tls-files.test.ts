@@ -59,7 +59,7 @@ async function serial(certFile = pair.certFile): Promise<string> {
 }
 
 describe('renewed TLS files', () => {
-  it('are served at the next handshake, and shown by who connects', async () => {
+  it('are used in the next handshake, by servers and by clients', async () => {
     const latest = await open();
     const service = new GrpcNetwork({ clock, log }).service;
     const versions = { server: '3.4.23', cluster: '3.4.0' };
@@ -83,7 +83,7 @@ describe('renewed TLS files', () => {
     await api.close();
   });
 
-  it('that can’t be used yet leave the previous ones in use, and are complained about once', async () => {
+  it('that can’t be used yet leave the previous ones in use, with one warning', async () => {
     const latest = await open();
     const before = await latest();
     const whole = await readFile(pair.certFile);
@@ -93,7 +93,7 @@ describe('renewed TLS files', () => {
     expect(lines).toEqual([
       `--peer-cert-file ${pair.certFile} is truncated: its last certificate has no end; the previous TLS files stay in use`,
     ]);
-    // The certificate is new, its key not yet.
+    // The certificate has been replaced, but its key hasn't yet.
     const key = await readFile(pair.keyFile);
     await renew();
     const newKey = await readFile(pair.keyFile);

@@ -118,7 +118,7 @@ describe('in a cluster with users', () => {
     expect(paused).toEqual(['/etc/web', '']);
   });
 
-  test('a preview requires the right to write the keys, and shows files whose keys the user may read', async () => {
+  test('a preview requires permission to write the keys, and shows files whose keys the user may read', async () => {
     const preview = (...names: readonly string[]) => ({
       keys: names.map((name) => ({ key: Buffer.from(name), value: undefined })),
       revision: 0,
@@ -132,7 +132,7 @@ describe('in a cluster with users', () => {
     expect(() => methods.preview(preview(...Array(129).fill('/a')), as('root'))).toThrow('at most 128 keys');
   });
 
-  test('whoever may read a key sees what its earlier changes have done', async () => {
+  test('a user who may read a key may preview its earlier changes', async () => {
     const changed = (key: string) => ({ keys: [{ key: Buffer.from(key), value: undefined }], revision: 7 });
     const { files } = await methods.preview(changed('/web/a'), as('web'));
     expect(files.map(({ dest }) => dest)).toEqual(['/etc/web']);
@@ -141,8 +141,8 @@ describe('in a cluster with users', () => {
 
   test('without users, nobody sees what a template reads on the host', async () => {
     const open = new FakeMember();
-    const gate = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
-    const { preview } = renderMethods(render, gate);
+    const authorizer = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
+    const { preview } = renderMethods(render, authorizer);
     const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
     await expect(preview(request, ANONYMOUS_CALLER)).rejects.toThrow('it requires users');
     const { files } = await preview({ ...request, revision: 7 }, ANONYMOUS_CALLER);
@@ -162,7 +162,7 @@ describe('in a cluster with users', () => {
     expect([await dests('key'), await dests('below')]).toEqual([['/etc/db'], ['/etc/db']]);
     await put('/db/password');
     expect([await dests('key'), await dests('below')]).toEqual([[], ['/etc/db']]);
-    // The differences of earlier changes would still show the password.
+    // The diffs of earlier changes would still show the password.
     await member.deleteRange(DeleteRangeRequest.fromPartial({ key: Buffer.from('/db/password') }));
     expect(await dests('key')).toEqual([]);
     await put('/db');
@@ -220,7 +220,7 @@ test('the status has no registrations or errors of the source for those who may 
   );
 });
 
-test('whoever isn’t known sees no difference that may contain secrets of the host', async () => {
+test('an unauthenticated caller sees no diff that may contain secrets of the host', async () => {
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };

@@ -16,20 +16,20 @@ import { createMethodTable, type MethodTable } from '../../../../src/server/meth
 import { v2Routes } from '../../../../src/server/v2-http/routes.js';
 import { FakeMember } from '../fake-member.js';
 
-/** `KV.range`, `/health`: what was asked of the table. */
-let asked: string[];
+/** The methods of the table that were called, such as `KV.range` or `/health`. */
+let called: string[];
 let api: ClientApi;
 let port: number;
 let client: Client;
 let table: MethodTable;
 
-/** Methods that record that they were asked, and refuse. */
-function standIns<Group extends object>(group: Group, prefix = ''): Group {
+/** Replaces each method with one that records the call and throws. */
+function stubs<Group extends object>(group: Group, prefix = ''): Group {
   return Object.fromEntries(
     Object.keys(group).map((name) => [
       name,
       () => {
-        asked.push(prefix + name);
+        called.push(prefix + name);
         throw new ConfetdError('unauthenticated', prefix + name);
       },
     ]),
@@ -37,7 +37,7 @@ function standIns<Group extends object>(group: Group, prefix = ''): Group {
 }
 
 beforeEach(async () => {
-  asked = [];
+  called = [];
   const unused = () => Promise.reject(new Error('not used'));
   const options = {
     member: new FakeMember(),
@@ -60,19 +60,19 @@ beforeEach(async () => {
   table = createMethodTable(options);
   api = new ClientApi(options, {
     ...table,
-    KV: standIns(table.KV, 'KV.'),
-    Watch: standIns(table.Watch, 'Watch.'),
-    Lease: standIns(table.Lease, 'Lease.'),
-    Cluster: standIns(table.Cluster, 'Cluster.'),
-    Maintenance: standIns(table.Maintenance, 'Maintenance.'),
-    Auth: standIns(table.Auth, 'Auth.'),
-    History: standIns(table.History, 'History.'),
-    Lock: standIns(table.Lock, 'Lock.'),
-    Health: standIns(table.Health, 'Health.'),
-    Election: standIns(table.Election, 'Election.'),
-    V2: standIns(table.V2, 'V2.'),
-    Render: table.Render && standIns(table.Render, 'Render.'),
-    paths: standIns(table.paths),
+    KV: stubs(table.KV, 'KV.'),
+    Watch: stubs(table.Watch, 'Watch.'),
+    Lease: stubs(table.Lease, 'Lease.'),
+    Cluster: stubs(table.Cluster, 'Cluster.'),
+    Maintenance: stubs(table.Maintenance, 'Maintenance.'),
+    Auth: stubs(table.Auth, 'Auth.'),
+    History: stubs(table.History, 'History.'),
+    Lock: stubs(table.Lock, 'Lock.'),
+    Health: stubs(table.Health, 'Health.'),
+    Election: stubs(table.Election, 'Election.'),
+    V2: stubs(table.V2, 'V2.'),
+    Render: table.Render && stubs(table.Render, 'Render.'),
+    paths: stubs(table.paths),
   });
   port = (await api.listen('http://127.0.0.1:0', '')).port;
   client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
@@ -99,21 +99,21 @@ test('every method of every service goes through the table', async () => {
   const expected: string[] = [];
   for (const [service, definition] of services) {
     for (const [name, { path, responseDeserialize }] of Object.entries(definition)) {
-      const row = `${service.replace('Service', '')}.${name}`;
-      expected.push(row);
-      const refusal = await new Promise<ServiceError>((resolve, reject) => {
+      const entry = `${service.replace('Service', '')}.${name}`;
+      expected.push(entry);
+      const error = await new Promise<ServiceError>((resolve, reject) => {
         // An empty message is a valid request of every method, and this kind of call suits them all.
         const call = client.makeBidiStreamRequest(path, () => Buffer.alloc(0), responseDeserialize);
         call.on('error', resolve);
-        call.on('data', () => reject(new Error(`${path} answered without asking the table`)));
+        call.on('data', () => reject(new Error(`${path} responded without calling the table`)));
         call.write({});
         call.end();
       });
-      expect(refusal.details, path).toBe(row);
+      expect(error.details, path).toBe(entry);
     }
   }
   expect(expected).toContain('Maintenance.snapshot');
-  expect(asked).toEqual(expected);
+  expect(called).toEqual(expected);
 });
 
 test('every method of every service can be called with JSON', async () => {
@@ -125,28 +125,28 @@ test('every method of every service can be called with JSON', async () => {
     expect(Object.keys(PATHS[group] ?? {}).sort(), group).toEqual(methods.sort());
     for (const [name, paths] of Object.entries(PATHS[group])) {
       for (const path of PREFIXES.flatMap((prefix) => paths.map((path: string) => prefix + path))) {
-        const row = `${group}.${name}`;
-        expected.push(row);
+        const entry = `${group}.${name}`;
+        expected.push(entry);
         const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: '{}' });
         expect(response.status, path).toBe(401);
-        expect(await response.text(), path).toContain(`"message":"${row}"`);
+        expect(await response.text(), path).toContain(`"message":"${entry}"`);
       }
     }
   }
-  expect(asked).toEqual(expected);
+  expect(called).toEqual(expected);
 });
 
 test('every HTTP path goes through the table', async () => {
   const paths = Object.keys(table.paths);
   expect(paths).toContain('/readyz/render');
   for (const path of paths) expect((await fetch(`http://127.0.0.1:${port}${path}`)).status, path).toBe(500);
-  expect(asked).toEqual(paths);
+  expect(called).toEqual(paths);
 });
 
 test('every route of the v2 API goes through the table', async () => {
   for (const { path, verbs } of v2Routes(table, new NodeClock())) {
     for (const verb of verbs) {
-      asked = [];
+      called = [];
       // Some verbs are only for what is below a directory, others only for the directory.
       for (const suffix of path.endsWith('/') ? ['', '1'] : ['']) {
         const hasBody = verb === 'PUT' || verb === 'POST';
@@ -157,17 +157,19 @@ test('every route of the v2 API goes through the table', async () => {
         });
         expect(response.ok, `${verb} ${path}${suffix}`).toBe(false);
       }
-      // /v2/auth refuses every request, and so calls no method.
-      expect(asked.length > 0, `${verb} ${path}`).toBe(path !== '/v2/auth/');
+      // /v2/auth rejects every request, and so calls no method.
+      expect(called.length > 0, `${verb} ${path}`).toBe(path !== '/v2/auth/');
     }
   }
 });
 
-test('without credentials, clients can only ask about the state of the service', () => {
+test('only status methods are available without credentials', () => {
   const { KV, Watch, Lease, Cluster, Maintenance, V2, paths } = table;
   const groups = { KV, Watch, Lease, Cluster, Maintenance, V2, paths };
-  const open = Object.entries(groups).flatMap(([group, rows]) =>
-    Object.entries(rows).flatMap(([name, row]) => (row.permission === 'none' ? [`${group} ${name}`] : [])),
+  const open = Object.entries(groups).flatMap(([group, entries]) =>
+    Object.entries(entries).flatMap(([name, entry]) =>
+      entry.permission === 'none' ? [`${group} ${name}`] : [],
+    ),
   );
   expect(open).toEqual([
     ...['isRemoved', 'statistics', 'outcomes'].map((name) => `V2 ${name}`),

@@ -50,20 +50,20 @@ function runs(list: readonly Op[]): (Op & { kind: 'put' | 'delete' })[][] {
   );
 }
 
-/** The rule, said plainly: in no run is a key put twice, or put and deleted. */
+/** The specification: there is a conflict if in some run a key is put twice, or put and deleted. */
 function conflicts(list: readonly Op[]): boolean {
   return runs(list).some((run) =>
     KEYS.some((key) => {
       const puts = run.filter((op) => op.kind === 'put' && op.key === key).length;
-      const gone = run.some((op) => op.kind === 'delete' && deletes(op, key));
-      return puts > 1 || (puts === 1 && gone);
+      const isDeleted = run.some((op) => op.kind === 'delete' && deletes(op, key));
+      return puts > 1 || (puts === 1 && isDeleted);
     }),
   );
 }
 
 describe('conflicting writes of a transaction', () => {
   it('are those of some run of its branches', () => {
-    let refused = 0;
+    let rejected = 0;
     fc.assert(
       fc.property(
         ops.filter((list) => runs(list).length <= 500),
@@ -73,17 +73,17 @@ describe('conflicting writes of a transaction', () => {
             checkWriteConflicts(list.map(wire));
           } catch {
             found = true;
-            refused++;
+            rejected++;
           }
           expect(found).toBe(conflicts(list));
         },
       ),
       { numRuns: 500 },
     );
-    expect(refused).toBeGreaterThan(50);
+    expect(rejected).toBeGreaterThan(50);
   });
 
-  it('are found among many without comparing each with each, which would take longer than the test may', () => {
+  it('are checked in less than quadratic time', () => {
     const many: Op[] = Array.from({ length: 100_000 }, (_, i) =>
       i % 2 === 0
         ? { kind: 'put', key: `key${i}` }

@@ -116,7 +116,7 @@ describe('--metrics-addr', () => {
     expect(() => parseAddress(text)).toThrow(`--metrics-addr ${text}: expected HOST:PORT or :PORT`);
   });
 
-  it('refuses a port that is taken, and a host that isn’t this one’s', async () => {
+  it('rejects a port that is taken, and a host that isn’t this one’s', async () => {
     const other = createServer();
     await new Promise<void>((resolve) => {
       other.listen(0, '127.0.0.1', resolve);

@@ -8,12 +8,12 @@ function setup() {
   const clock = new VirtualClock();
   const registry = new Registry();
   let status: () => Promise<RenderStatusResponse> = () => Promise.reject(new Error('gone'));
-  let asked = 0;
+  let requests = 0;
   registerRenderMetrics(
     registry,
     {
       status: () => {
-        asked++;
+        requests++;
         return status();
       },
       why: () => Promise.reject(new Error('not used')),
@@ -28,8 +28,8 @@ function setup() {
   );
   return {
     clock,
-    asked: () => asked,
-    answer: (next: () => Promise<RenderStatusResponse>) => {
+    requests: () => requests,
+    setStatus: (next: () => Promise<RenderStatusResponse>) => {
       status = next;
     },
     async scrape(): Promise<Record<string, number>> {
@@ -47,9 +47,9 @@ function setup() {
 
 const resource = (state: string) => ResourceStatus.fromPartial({ state });
 
-test('one question a scrape answers for the source and the resources', async () => {
-  const rig = setup();
-  const { clock } = rig;
+test('one status request per scrape yields the metrics of the source and the resources', async () => {
+  const harness = setup();
+  const { clock } = harness;
   const status = (more: Partial<RenderStatusResponse>) => () =>
     Promise.resolve(
       RenderStatusResponse.fromPartial({
@@ -61,8 +61,8 @@ test('one question a scrape answers for the source and the resources', async () 
         ...more,
       }),
     );
-  rig.answer(status({ sourceState: 'connected' }));
-  const scraped = await rig.scrape();
+  harness.setStatus(status({ sourceState: 'connected' }));
+  const scraped = await harness.scrape();
   expect(
     Object.fromEntries(Object.entries(scraped).filter(([name]) => !name.startsWith('resource_'))),
   ).toEqual({
@@ -76,16 +76,16 @@ test('one question a scrape answers for the source and the resources', async () 
     'resources{state="failed"}': 0,
     'resources{state="held"}': 1,
   });
-  expect(rig.asked()).toBe(1);
-  rig.answer(status({ sourceState: 'lost', sourceError: 'cut off from the leader' }));
-  expect(await rig.scrape()).toMatchObject({ source_connected: 0, source_lost_seconds: 30 });
-  rig.answer(status({ sourceState: 'idle' }));
-  expect(await rig.scrape()).toMatchObject({ source_connected: 1, source_lost_seconds: 0 });
+  expect(harness.requests()).toBe(1);
+  harness.setStatus(status({ sourceState: 'lost', sourceError: 'cut off from the leader' }));
+  expect(await harness.scrape()).toMatchObject({ source_connected: 0, source_lost_seconds: 30 });
+  harness.setStatus(status({ sourceState: 'idle' }));
+  expect(await harness.scrape()).toMatchObject({ source_connected: 1, source_lost_seconds: 0 });
 });
 
-test('each file has its own series, for as long as there is the file', async () => {
-  const rig = setup();
-  const one = ResourceStatus.fromPartial({
+test('each file has its own series, which disappear with the file', async () => {
+  const harness = setup();
+  const webFile = ResourceStatus.fromPartial({
     name: 'web',
     dest: '/etc/a',
     state: 'in_sync',
@@ -103,11 +103,11 @@ test('each file has its own series, for as long as there is the file', async () 
     pending: 'retry in 4s',
     service: { name: 'nginx', status: 'rejected' },
   });
-  const other = ResourceStatus.fromPartial({ name: 'db', dest: '/etc/b', state: 'held' });
-  const answer = (resources: readonly ResourceStatus[]) => () =>
+  const dbFile = ResourceStatus.fromPartial({ name: 'db', dest: '/etc/b', state: 'held' });
+  const statusWith = (resources: readonly ResourceStatus[]) => () =>
     Promise.resolve(RenderStatusResponse.fromPartial({ resources: [...resources] }));
-  rig.answer(answer([one, other]));
-  const first = await rig.scrape();
+  harness.setStatus(statusWith([webFile, dbFile]));
+  const first = await harness.scrape();
   const of = (name: string, labels: string) => first[`resource_${name}{${labels}}`];
   const web = 'resource="web",dest="/etc/a"';
   const names = ['ready', 'applied_revision', 'last_swap_timestamp_seconds', 'last_reload_ok'];
@@ -119,18 +119,20 @@ test('each file has its own series, for as long as there is the file', async () 
   expect(counters.map((name) => of(`${name}_total`, web))).toEqual([4, 3, 2, 1, 5, 6, 0.25]);
   const db = 'resource="db",dest="/etc/b"';
   expect(['ready', 'last_reload_ok', 'refused'].map((name) => of(name, db))).toEqual([0, 1, 0]);
-  rig.answer(answer([{ ...one, swaps: 7 }]));
-  const second = await rig.scrape();
+  harness.setStatus(statusWith([{ ...webFile, swaps: 7 }]));
+  const second = await harness.scrape();
   expect(second[`resource_swaps_total{${web}}`]).toBe(7);
   expect(Object.keys(second).filter((name) => name.includes('/etc/b'))).toEqual([]);
 });
 
 test('durations are histograms of all files together, as the renderer has counted them', async () => {
-  const rig = setup();
+  const harness = setup();
   const histogram = (name: string) => ({ name, bounds: [0.001, 0.5], counts: [3, 2, 1], sum: 4.5 });
   const names = ['render', 'latency', 'check', 'verify', 'reload'];
-  rig.answer(() => Promise.resolve(RenderStatusResponse.fromPartial({ histograms: names.map(histogram) })));
-  const scraped = await rig.scrape();
+  harness.setStatus(() =>
+    Promise.resolve(RenderStatusResponse.fromPartial({ histograms: names.map(histogram) })),
+  );
+  const scraped = await harness.scrape();
   for (const name of ['duration', 'latency'])
     expect(scraped).toMatchObject({
       [`${name}_seconds_bucket{le="0.001"}`]: 3,
@@ -144,29 +146,32 @@ test('durations are histograms of all files together, as the renderer has counte
       [`command_duration_seconds_bucket{le="0.5",command="${command}"}`]: 5,
       [`command_duration_seconds_count{command="${command}"}`]: 6,
     });
-  expect(rig.asked()).toBe(1);
+  expect(harness.requests()).toBe(1);
 });
 
-test('a renderer that is busy holds no scrape up for more than a second; one that is gone is not connected', async () => {
-  const rig = setup();
-  rig.answer(() =>
+test('a busy renderer delays a scrape by at most a second, and a stopped one counts as disconnected', async () => {
+  const harness = setup();
+  harness.setStatus(() =>
     Promise.resolve(RenderStatusResponse.fromPartial({ sourceState: 'connected', sourceRevision: 5 })),
   );
-  await rig.scrape();
+  await harness.scrape();
   let fail = (_error: Error): void => {};
-  rig.answer(
+  harness.setStatus(
     () =>
       new Promise((_resolve, reject) => {
         fail = reject;
       }),
   );
-  const began = rig.clock.monotonicMs();
-  expect(await rig.clock.until(rig.scrape())).toMatchObject({ source_connected: 1, source_revision: 5 });
-  expect(rig.clock.monotonicMs() - began).toBe(1_000);
-  await rig.clock.until(rig.scrape());
-  expect(rig.asked()).toBe(2);
+  const startMs = harness.clock.monotonicMs();
+  expect(await harness.clock.until(harness.scrape())).toMatchObject({
+    source_connected: 1,
+    source_revision: 5,
+  });
+  expect(harness.clock.monotonicMs() - startMs).toBe(1_000);
+  await harness.clock.until(harness.scrape());
+  expect(harness.requests()).toBe(2);
   fail(new Error('gone'));
-  await rig.clock.until(rig.clock.yield());
-  rig.answer(() => Promise.reject(new Error('gone')));
-  expect(await rig.scrape()).toMatchObject({ source_connected: 0, source_revision: 5 });
+  await harness.clock.until(harness.clock.yield());
+  harness.setStatus(() => Promise.reject(new Error('gone')));
+  expect(await harness.scrape()).toMatchObject({ source_connected: 0, source_revision: 5 });
 });

@@ -9,7 +9,7 @@ import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { DEFAULT_PEER_LIMITS } from '../../../../src/store/transport/limits.js';
 import { PeerTraffic } from '../../../../src/store/transport/peer-traffic.js';
 
-test('a refused snapshot leaves no timer behind, which would delay the exit of the process', async () => {
+test('a rejected snapshot leaves no timer behind, which would delay the exit of the process', async () => {
   const timers = new Set<Timer>();
   const clock = Object.assign(new NodeClock(), {
     schedule(): Timer {
@@ -22,16 +22,16 @@ test('a refused snapshot leaves no timer behind, which would delay the exit of t
   const call: StreamCall<SnapshotReceipt> = {
     caller: ANONYMOUS_CALLER,
     unsentBytes: 0,
-    mustWait: () => false,
+    isBackpressured: () => false,
     send: (receipt) => void receipts.push(receipt),
     end() {},
     pause() {},
     resume() {},
   };
-  const ports = { clock, log: silentLog, limits: DEFAULT_PEER_LIMITS, traffic: new PeerTraffic() };
-  const refuse = () => Promise.resolve(Refusal.STARTING);
-  const snapshot = new IncomingSnapshot(call, ports, refuse, () => Promise.resolve());
-  snapshot.request(SnapshotPart.fromPartial({}));
+  const deps = { clock, log: silentLog, limits: DEFAULT_PEER_LIMITS, traffic: new PeerTraffic() };
+  const reject = () => Promise.resolve(Refusal.STARTING);
+  const snapshot = new IncomingSnapshot(call, deps, reject, () => Promise.resolve());
+  snapshot.onMessage(SnapshotPart.fromPartial({}));
   await snapshot.ended;
   expect(receipts).toEqual([{ refusal: Refusal.STARTING }]);
   expect(timers.size).toBe(0);

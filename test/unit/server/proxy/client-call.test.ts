@@ -5,22 +5,22 @@ import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { ClientCall } from '../../../../src/server/proxy/client-call.js';
 import { ManualClock } from '../../render/engine/rig.js';
-import { REQUEST, Wire } from '../http2/fake-socket.js';
+import { FakeSocket, REQUEST } from '../http2/fake-socket.js';
 
 it('a request that no member reads counts as memory of the server', async () => {
-  const wire = new Wire();
+  const socket = new FakeSocket();
   let hasEnded = false;
   new Http2Server({
     serve: (stream) => void new ClientCall(stream, () => (hasEnded = true)),
-    limits: { ...DEFAULT_HTTP2_LIMITS, maxHeldBytes: 50_000 },
+    limits: { ...DEFAULT_HTTP2_LIMITS, maxBufferedBytes: 50_000 },
     clock: new ManualClock(),
     log: silentLog,
-  }).take(wire);
-  wire.client.raw(PREFACE);
-  wire.client.settings([]);
-  wire.client.headers(1, REQUEST, false);
-  for (let frames = 0; frames < 8; frames++) wire.client.frame(FRAME.data, 0, 1, Buffer.alloc(16_000));
-  await wire.turn();
-  expect(wire.received(FRAME.reset).map(({ payload }) => payload.readUInt32BE(0))).toEqual([11]);
+  }).accept(socket);
+  socket.client.raw(PREFACE);
+  socket.client.settings([]);
+  socket.client.headers(1, REQUEST, false);
+  for (let frames = 0; frames < 8; frames++) socket.client.frame(FRAME.data, 0, 1, Buffer.alloc(16_000));
+  await socket.flush();
+  expect(socket.received(FRAME.reset).map(({ payload }) => payload.readUInt32BE(0))).toEqual([11]);
   expect(hasEnded).toBe(true);
 });

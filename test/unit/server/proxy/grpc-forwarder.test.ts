@@ -18,11 +18,11 @@ import {
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
 import { Harness } from '../harness.js';
-import { ProxyRig, Wire } from './harness.js';
+import { ProxyHarness, TcpRelay } from './harness.js';
 
 const running: { stop(): Promise<void> }[] = [];
 afterEach(async () => {
-  for (const each of running.splice(0).reverse()) await each.stop();
+  for (const item of running.splice(0).reverse()) await item.stop();
 });
 
 async function member(): Promise<Harness> {
@@ -31,16 +31,16 @@ async function member(): Promise<Harness> {
   return started;
 }
 
-async function wire({ port }: Harness): Promise<Wire> {
-  const started = await Wire.start(port);
+async function relay({ port }: Harness): Promise<TcpRelay> {
+  const started = await TcpRelay.start(port);
   running.push(started);
   return started;
 }
 
-async function proxy(urls: readonly string[], options?: Partial<ProxyOptions>): Promise<ProxyRig> {
-  const rig = await ProxyRig.start(urls, options);
-  running.push(rig);
-  return rig;
+async function proxy(urls: readonly string[], options?: Partial<ProxyOptions>): Promise<ProxyHarness> {
+  const harness = await ProxyHarness.start(urls, options);
+  running.push(harness);
+  return harness;
 }
 
 const key = toBytes('a');
@@ -49,24 +49,24 @@ const CREATE = WatchRequest.fromPartial({
   requestUnion: { $case: 'createRequest', value: { key } },
 } as never);
 
-test('passes calls, their errors and their metadata on unchanged', async () => {
-  const { url, member: behind } = await member();
+test('forwards calls, their errors and their metadata unchanged', async () => {
+  const { url, member: upstream } = await member();
   const { client } = await proxy([url]);
   await client.put({ key, value: toBytes('1') });
   const { kvs, header } = await client.range({ key });
-  expect([kvs[0]?.value.toString(), header?.clusterId]).toEqual(['1', behind.identity.clusterId]);
+  expect([kvs[0]?.value.toString(), header?.clusterId]).toEqual(['1', upstream.identity.clusterId]);
   await expect(client.put({ key: toBytes('') })).rejects.toMatchObject({
     code: 'invalid_argument',
     message: 'etcdserver: key is not provided',
   });
-  behind.leader = 0n;
+  upstream.leader = 0n;
   await expect(client.range({ key }, { requireLeader: true, timeoutMs: 300 })).rejects.toThrow(
     'etcdserver: no leader',
   );
 });
 
-test('a watch delivers events while other calls are made, and ends in the member when its client leaves', async () => {
-  const { url, member: behind } = await member();
+test('a watch delivers events while other calls are made, and ends in the member when its client cancels', async () => {
+  const { url, member: upstream } = await member();
   const { client } = await proxy([url]);
   const events: string[] = [];
   let more = (): void => undefined;
@@ -90,48 +90,54 @@ test('a watch delivers events while other calls are made, and ends in the member
     await seen;
   }
   expect(events).toEqual(['1', '2']);
-  expect(behind.watchers.size).toBe(1);
+  expect(upstream.watchers.size).toBe(1);
   watching.close();
-  while (behind.watchers.size > 0) await new NodeClock().yield();
+  while (upstream.watchers.size > 0) await new NodeClock().yield();
 });
 
 test('a lost member ends its calls with UNAVAILABLE, and the next calls go to another one', async () => {
   const pairs = [];
-  for (const behind of [await member(), await member()]) pairs.push({ behind, wire: await wire(behind) });
-  const rig = await proxy(pairs.map((each) => each.wire.url));
-  await rig.client.put({ key, value: toBytes('1') });
-  const used = pairs.find(({ behind }) => behind.member.revision > 1);
-  const spare = pairs.find((each) => each !== used);
-  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  for (const upstream of [await member(), await member()])
+    pairs.push({ upstream, relay: await relay(upstream) });
+  const harness = await proxy(pairs.map((item) => item.relay.url));
+  await harness.client.put({ key, value: toBytes('1') });
+  const used = pairs.find(({ upstream }) => upstream.member.revision > 1);
+  const spare = pairs.find((item) => item !== used);
+  const call = harness.raw.makeBidiStreamRequest(
+    WATCH.path,
+    WATCH.requestSerialize,
+    WATCH.responseDeserialize,
+  );
   call.on('data', () => undefined);
   const ended = new Promise((resolve) => call.on('error', resolve));
   call.write(CREATE);
-  while (used?.behind.member.watchers.size === 0) await new NodeClock().yield();
-  await used?.wire.stop();
+  while (used?.upstream.member.watchers.size === 0) await new NodeClock().yield();
+  await used?.relay.stop();
   expect(await ended).toMatchObject({
     code: Status.UNAVAILABLE,
     details: expect.stringContaining('confetd: lost the member during the call'),
   });
-  await rig.client.put({ key, value: toBytes('2') });
-  expect(spare?.behind.member.revision).toBe(2);
+  await harness.client.put({ key, value: toBytes('2') });
+  expect(spare?.upstream.member.revision).toBe(2);
 });
 
-test('a member that hangs is found by a ping, and others are used instead', async () => {
-  const [behind, spare] = [await member(), await member()];
-  const hanging = await wire(behind);
+test('a member that hangs is detected by a ping, and others are used instead', async () => {
+  const [upstream, spare] = [await member(), await member()];
+  const hanging = await relay(upstream);
   const urls = [hanging.url];
-  const rig = await ProxyRig.start(() => urls);
-  running.push(rig);
-  await rig.client.put({ key, value: toBytes('1') });
+  const harness = await ProxyHarness.start(() => urls);
+  running.push(harness);
+  await harness.client.put({ key, value: toBytes('1') });
   const sent = hanging.hang();
-  const call = rig.client.range({ key }, { timeoutMs: 30_000 });
+  const call = harness.client.range({ key }, { timeoutMs: 30_000 });
   await sent;
   urls.push(spare.url);
-  rig.clock.advance(6_000);
-  rig.clock.advance(3_000);
-  while (!rig.log.lines.some((line) => line.includes('has stopped responding'))) await rig.clock.yield();
-  // With no member left, the proxy soon asks for others.
-  rig.clock.advance(1_000);
+  harness.clock.advance(6_000);
+  harness.clock.advance(3_000);
+  while (!harness.log.lines.some((line) => line.includes('has stopped responding')))
+    await harness.clock.yield();
+  // With no member left, the proxy soon refreshes the member list.
+  harness.clock.advance(1_000);
   expect(await call).toMatchObject({ kvs: [] });
 });
 
@@ -139,11 +145,11 @@ test.each([
   ['is unavailable, for example without a leader', Status.UNAVAILABLE, 0],
   ['lets the deadline of a call pass', Status.DEADLINE_EXCEEDED, 1_000],
 ])('after a member %s, the next call goes to another one', async (_, status, tookMs) => {
-  const asked: string[] = [];
+  const called: string[] = [];
   let passTime = (): void => undefined;
-  const refusing = async (name: string): Promise<string> => {
+  const failing = async (name: string): Promise<string> => {
     const server = http2.createServer().on('stream', (stream) => {
-      asked.push(name);
+      called.push(name);
       passTime();
       const headers = { 'content-type': 'application/grpc', 'grpc-status': status };
       stream.respond(headers, { endStream: true });
@@ -152,17 +158,17 @@ test.each([
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   };
-  const rig = await proxy([await refusing('a'), await refusing('b')]);
-  passTime = () => rig.clock.advance(tookMs);
+  const harness = await proxy([await failing('a'), await failing('b')]);
+  passTime = () => harness.clock.advance(tookMs);
   const { path, requestSerialize, responseDeserialize } = KVService.range;
   const range = RangeRequest.fromPartial({ key });
   for (let count = 0; count < 4; count++) {
-    const refusal = await new Promise((resolve) =>
-      rig.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
+    const error = await new Promise((resolve) =>
+      harness.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
     );
-    expect(refusal).toMatchObject({ code: status });
+    expect(error).toMatchObject({ code: status });
   }
-  expect(['abab', 'baba']).toContain(asked.join(''));
+  expect(['abab', 'baba']).toContain(called.join(''));
 });
 
 test('a member that closes each connection at once, as after rejecting a certificate, is not used', async () => {
@@ -170,32 +176,32 @@ test('a member that closes each connection at once, as after rejecting a certifi
   running.push({ stop: () => new Promise((resolve) => server.close(() => resolve())) });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const rig = await proxy([url]);
+  const harness = await proxy([url]);
   const { path, requestSerialize, responseDeserialize } = KVService.range;
   const range = RangeRequest.fromPartial({ key });
-  const ask = () =>
+  const sendRange = () =>
     new Promise((resolve) =>
-      rig.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
+      harness.raw.makeUnaryRequest(path, requestSerialize, responseDeserialize, range, resolve),
     );
-  await ask();
-  expect(rig.log.lines).toContain(
+  await sendRange();
+  expect(harness.log.lines).toContain(
     `proxy: ${url}: the peer closed the connection; not using this member for 5 s`,
   );
-  expect(await ask()).toMatchObject({ details: `confetd: this proxy can't reach any member: ${url}` });
+  expect(await sendRange()).toMatchObject({ details: `confetd: this proxy can't reach any member: ${url}` });
 });
 
 test('without a member, calls fail at once with UNAVAILABLE', async () => {
-  const rig = await proxy(['http://127.0.0.1:1']);
+  const harness = await proxy(['http://127.0.0.1:1']);
   for (let tries = 0; tries < 2; tries++) {
-    await expect(rig.client.put({ key, value: key })).rejects.toMatchObject({
+    await expect(harness.client.put({ key, value: key })).rejects.toMatchObject({
       code: 'unavailable',
       message: "confetd: this proxy can't reach any member: http://127.0.0.1:1",
     });
   }
 });
 
-test('a read-only proxy refuses changes, also those in a transaction', async () => {
-  const { url, member: behind } = await member();
+test('a read-only proxy rejects changes, also those in a transaction', async () => {
+  const { url, member: upstream } = await member();
   const { client } = await proxy([url], { readOnly: true });
   const range = { request: { $case: 'requestRange' as const, value: { key } } };
   const put = { request: { $case: 'requestPut' as const, value: { key, value: key } } };
@@ -218,18 +224,22 @@ test('a read-only proxy refuses changes, also those in a transaction', async () 
       message: expect.stringContaining('this proxy is read-only (--proxy readonly)'),
     });
   }
-  expect(behind.revision).toBe(1);
+  expect(upstream.revision).toBe(1);
 });
 
-test('a client that doesn’t read its watch holds back only its own stream', async () => {
-  const { url, member: behind } = await member();
-  const rig = await proxy([url]);
-  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+test('a client that doesn’t read its watch blocks only its own stream', async () => {
+  const { url, member: upstream } = await member();
+  const harness = await proxy([url]);
+  const call = harness.raw.makeBidiStreamRequest(
+    WATCH.path,
+    WATCH.requestSerialize,
+    WATCH.responseDeserialize,
+  );
   call.on('error', () => undefined);
   call.write(CREATE);
-  while (behind.watchers.size === 0) await new NodeClock().yield();
+  while (upstream.watchers.size === 0) await new NodeClock().yield();
   const value = Buffer.alloc(1 << 20);
-  const other = new Client({ endpoints: [rig.url], clock: new NodeClock(), random: new NodeRandom() });
+  const other = new Client({ endpoints: [harness.url], clock: new NodeClock(), random: new NodeRandom() });
   for (let count = 0; count < 32; count++) await other.put({ key, value });
   expect((await other.range({ key })).count).toBe(1);
   other.close();
@@ -237,14 +247,18 @@ test('a client that doesn’t read its watch holds back only its own stream', as
 });
 
 test('stopping the proxy ends open streams', async () => {
-  const { url, member: behind } = await member();
-  const rig = await ProxyRig.start([url]);
-  const call = rig.raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  const { url, member: upstream } = await member();
+  const harness = await ProxyHarness.start([url]);
+  const call = harness.raw.makeBidiStreamRequest(
+    WATCH.path,
+    WATCH.requestSerialize,
+    WATCH.responseDeserialize,
+  );
   const ended = new Promise((resolve) => call.on('error', resolve));
   call.on('data', () => undefined);
   call.write(CREATE);
-  while (behind.watchers.size === 0) await new NodeClock().yield();
-  const stopped = rig.stop();
+  while (upstream.watchers.size === 0) await new NodeClock().yield();
+  const stopped = harness.stop();
   expect(await ended).toMatchObject({ code: Status.UNAVAILABLE, details: 'confetd: this proxy is stopping' });
   await stopped;
 });

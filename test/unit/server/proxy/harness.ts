@@ -20,7 +20,7 @@ export class LogLines implements Log {
   debug(): void {}
 }
 
-/** Answers requests for the members of a cluster at `http://peer:2380`. */
+/** Responds to requests for the members of a cluster at `http://peer:2380`. */
 export function membersAt(clientUrls: () => readonly string[]): SendHttp {
   return async ({ url }: HttpRequest) => {
     if (url.pathname !== '/members') return { status: 404, headers: {}, text: '' };
@@ -34,12 +34,12 @@ export function membersAt(clientUrls: () => readonly string[]): SendHttp {
 }
 
 /** A proxy on a real port. */
-export class ProxyRig {
+export class ProxyHarness {
   readonly log = new LogLines();
   /** The proxy's time. */
   readonly clock = new ManualClock();
   readonly proxy: ClusterProxy;
-  /** Names the members, as the peer URLs do. */
+  /** Serves the member list, as the peer URLs do. */
   readonly members: SendHttp;
   port = 0;
   #client: Client | undefined;
@@ -72,11 +72,11 @@ export class ProxyRig {
     members: readonly string[] | (() => readonly string[]),
     options: Partial<ProxyOptions> = {},
     send?: SendHttp,
-  ): Promise<ProxyRig> {
-    const rig = new ProxyRig(typeof members === 'function' ? members : () => members, options, send);
-    const [bound] = await rig.proxy.serve(['http://127.0.0.1:0'], 'elsewhere', undefined);
-    rig.port = bound?.port ?? 0;
-    return rig;
+  ): Promise<ProxyHarness> {
+    const harness = new ProxyHarness(typeof members === 'function' ? members : () => members, options, send);
+    const [bound] = await harness.proxy.serve(['http://127.0.0.1:0'], 'elsewhere', undefined);
+    harness.port = bound?.port ?? 0;
+    return harness;
   }
 
   get url(): string {
@@ -88,7 +88,7 @@ export class ProxyRig {
     return this.#client;
   }
 
-  /** A client that shows the streams as they are. */
+  /** A plain gRPC client, without retries. */
   get raw(): GrpcClient {
     this.#raw ??= new GrpcClient(`127.0.0.1:${this.port}`, credentials.createInsecure());
     return this.#raw;
@@ -125,8 +125,8 @@ export class FakeHttpMember {
   }
 }
 
-/** A TCP connection to a member that can be cut, as when its host fails. */
-export class Wire {
+/** A TCP relay in front of a member, which can drop its connections or hang, as when the member's host fails. */
+export class TcpRelay {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
 
@@ -135,10 +135,10 @@ export class Wire {
   private constructor(to: number) {
     this.#server = createServer((socket) => {
       const upstream = connect(to, '127.0.0.1');
-      for (const each of [socket, upstream]) {
-        this.#sockets.add(each);
-        each.on('error', () => undefined);
-        each.on('close', () => {
+      for (const side of [socket, upstream]) {
+        this.#sockets.add(side);
+        side.on('error', () => undefined);
+        side.on('close', () => {
           socket.destroy();
           upstream.destroy();
         });
@@ -147,10 +147,10 @@ export class Wire {
     });
   }
 
-  static async start(to: number): Promise<Wire> {
-    const wire = new Wire(to);
-    await new Promise<void>((resolve) => wire.#server.listen(0, '127.0.0.1', resolve));
-    return wire;
+  static async start(to: number): Promise<TcpRelay> {
+    const relay = new TcpRelay(to);
+    await new Promise<void>((resolve) => relay.#server.listen(0, '127.0.0.1', resolve));
+    return relay;
   }
 
   get url(): string {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { keyErrorAnswer } from '../../../../src/server/v2-http/errors.js';
-import { noPasswordError } from '../../../../src/store/auth/passwords.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
+import { keyErrorReply } from '../../../../src/server/v2-http/errors.js';
 
 test('a password for a user who has none is a failed log-in, not an error of the server', () => {
-  expect(keyErrorAnswer(noPasswordError()).status).toBe(401);
+  expect(keyErrorReply(etcdError('noPassword')).status).toBe(401);
 });

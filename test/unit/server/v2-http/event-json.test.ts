@@ -23,7 +23,7 @@ test('an event has the fields of etcd, in its order and with its escapes', () =>
   );
 });
 
-test('nothing is left of the TTL of a node that has expired', () => {
+test('an expired node has no TTL', () => {
   const gone: V2Node = { path: '/a', isDirectory: false, createdIndex: 4, modifiedIndex: 6 };
   const event = { action: 'expire', node: gone, previous: file('/a', '1', { expiresAtMs: 5_000 }) } as const;
   expect(JSON.parse(json(event, 4_900)).prevNode).toEqual({
@@ -80,11 +80,11 @@ test('a listing is nested; an empty directory has no nodes', () => {
   });
 });
 
-test('a large listing comes in pieces', () => {
+test('a large listing is generated in chunks', () => {
   const nodes = Array.from({ length: 5_000 }, (_, number) => file(`/${number}`, 'x'.repeat(100)));
   const node: V2Node = { path: '/', isDirectory: true, createdIndex: 0, modifiedIndex: 0, nodes };
-  const pieces = [...eventJson({ action: 'get', node, index: 9 }, 0)];
-  expect(pieces.length).toBeGreaterThan(10);
-  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(70_000);
-  expect(JSON.parse(pieces.join('')).node.nodes).toHaveLength(5_000);
+  const chunks = [...eventJson({ action: 'get', node, index: 9 }, 0)];
+  expect(chunks.length).toBeGreaterThan(10);
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(70_000);
+  expect(JSON.parse(chunks.join('')).node.nodes).toHaveLength(5_000);
 });

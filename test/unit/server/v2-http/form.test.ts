@@ -47,10 +47,10 @@ describe('a form', () => {
     ['%=1', 'invalid URL escape "%"'],
     ['a=1;b=2', 'invalid semicolon separator in query'],
     ['&'.repeat(1_001), 'there are more than 1000 fields'],
-  ])('refuses %j', async (body, reason) => {
-    const fault = { errorCode: 210, reason };
-    await expect(read(body)).rejects.toMatchObject(fault);
-    await expect(read('', { query: body })).rejects.toMatchObject(fault);
+  ])('rejects %j', async (body, reason) => {
+    const expected = { errorCode: 210, reason };
+    await expect(read(body)).rejects.toMatchObject(expected);
+    await expect(read('', { query: body })).rejects.toMatchObject(expected);
   });
 
   it.each([
@@ -61,7 +61,7 @@ describe('a form', () => {
     [`${URL_ENCODED}; x`, 'mime: invalid media parameter'],
     // Takes hours unless the time is proportional to the length.
     [`${URL_ENCODED};a=b${' '.repeat(2_000_000)}x`, 'mime: invalid media parameter'],
-  ])('refuses the type %.80s', async (type, reason) => {
+  ])('rejects the type %.80s', async (type, reason) => {
     await expect(read('a=1', { type })).rejects.toMatchObject({ errorCode: 210, reason });
   });
 });

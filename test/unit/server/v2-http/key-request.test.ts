@@ -39,15 +39,15 @@ describe('a request for /v2/keys', () => {
         prevIndex: Number.MAX_SAFE_INTEGER,
         ttl: { seconds: 5, expiresAtMs: 1_005_000 },
       },
-      isQuiet: false,
+      omitsNode: false,
     });
     expect(parse('PUT', 'refresh=true&ttl=0')).toMatchObject({
       request: { refresh: true, ttl: { seconds: 0, expiresAtMs: 1_000_000 }, prevExist: undefined },
     });
-    expect(parse('POST', 'noValueOnSuccess=1')).toMatchObject({ request: { kind: 1 }, isQuiet: true });
+    expect(parse('POST', 'noValueOnSuccess=1')).toMatchObject({ request: { kind: 1 }, omitsNode: true });
     expect(parse('DELETE', 'noValueOnSuccess=1&dir=1')).toMatchObject({
       request: { kind: 2, dir: true },
-      isQuiet: false,
+      omitsNode: false,
     });
   });
 
@@ -75,7 +75,7 @@ describe('a request for /v2/keys', () => {
     ['PUT', 'refresh=maybe', 209, 'invalid value for refresh'],
     ['PUT', 'refresh=true&ttl=1&value=x', 211, 'A value was provided on a refresh'],
     ['PUT', 'refresh=true', 212, 'No TTL value set'],
-  ])('%s %s is refused with %d', (verb, fields, errorCode, reason) => {
+  ])('%s %s is rejected with %d', (verb, fields, errorCode, reason) => {
     expect(() => parse(verb, fields)).toThrow(expect.objectContaining({ errorCode, reason }));
   });
 });

@@ -35,7 +35,7 @@ const set = (value: string): V2Event => ({
 });
 const SET = '{"action":"set","node":{"key":"/a","value":"1","modifiedIndex":5,"createdIndex":5}}\n';
 
-describe('waiting for a change', () => {
+describe('a v2 watch', () => {
   let harness: Harness;
   let watches: Watch[];
   beforeEach(async () => {
@@ -61,7 +61,7 @@ describe('waiting for a change', () => {
     response.on('error', () => {});
     return { request, response, watch: watches.at(-1) as Watch };
   };
-  const textOf = async (response: IncomingMessage): Promise<string> => {
+  const readText = async (response: IncomingMessage): Promise<string> => {
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += chunk;
     return text;
@@ -82,17 +82,17 @@ describe('waiting for a change', () => {
       'x-raft-term': '2',
     });
     expect(watch.sink.deliver(set('1'))).toBe(false);
-    expect(await textOf(response)).toBe(SET);
+    expect(await readText(response)).toBe(SET);
     await until(() => watch.isCancelled);
   });
 
-  it('ends when the client leaves', async () => {
+  it('ends when the client disconnects', async () => {
     const { request, watch } = await wait('');
     request.destroy();
     await until(() => watch.isCancelled);
   });
 
-  it('is refused below the compacted revision, with the first available index', async () => {
+  it('is rejected below the compacted revision, with the first available index', async () => {
     Object.assign(harness.member, { revision: 12, compacted: 10 });
     const response = await fetch(`${harness.url}/v2/keys/a?wait=true&waitIndex=9`);
     expect([response.status, response.headers.get('x-etcd-index')]).toEqual([400, '12']);
@@ -108,16 +108,16 @@ describe('waiting for a change', () => {
   it('ends without an event if its position is compacted', async () => {
     const { response, watch } = await wait('');
     watch.sink.compacted(5);
-    expect(await textOf(response)).toBe('');
+    expect(await readText(response)).toBe('');
   });
 
-  it('breaks off at a shutdown, so that clients continue with another member', async () => {
+  it('closes the connection at a shutdown, so that clients continue with another member', async () => {
     const waiting = [await wait(''), await wait('stream=true')];
-    const answered = await wait('');
-    answered.watch.sink.deliver(set('1'));
+    const completed = await wait('');
+    completed.watch.sink.deliver(set('1'));
     const closed = harness.api.close();
-    for (const { response } of waiting) await expect(textOf(response)).rejects.toThrow('aborted');
-    expect(await textOf(answered.response)).toBe(SET);
+    for (const { response } of waiting) await expect(readText(response)).rejects.toThrow('aborted');
+    expect(await readText(completed.response)).toBe(SET);
     await closed;
   });
 
@@ -136,15 +136,16 @@ describe('waiting for a change', () => {
     };
     watch.onResume = feed;
     feed();
-    const settled = async () => {
+    const untilStalled = async () => {
       for (let before = -1; before !== delivered; ) {
         before = delivered;
-        for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
+        for (let iteration = 0; iteration < 100; iteration++)
+          await new Promise((resolve) => setImmediate(resolve));
       }
       return delivered;
     };
     // The buffers of both sockets are full.
-    const full = await settled();
+    const full = await untilStalled();
     expect(full).toBeLessThan(1_000);
     response.resume();
     await until(() => delivered > 2 * full);
@@ -152,7 +153,7 @@ describe('waiting for a change', () => {
     await until(() => watch.isCancelled);
   });
 
-  it('keeps no watcher for a client that leaves while its password is checked', async () => {
+  it('leaks no watcher if the client disconnects while its password is checked', async () => {
     const { rules } = harness.member;
     rules.set('root', []);
     let checked = (): void => {};

@@ -21,7 +21,7 @@ describe("etcd's v2 API", () => {
   });
   afterEach(() => harness.stop());
 
-  const ask = async (path: string, init?: RequestInit) => {
+  const request = async (path: string, init?: RequestInit) => {
     const response = await fetch(`${harness.url}/v2${path}`, init);
     const text = await response.text();
     return [response.status, text.startsWith('{') ? JSON.parse(text) : text];
@@ -34,31 +34,34 @@ describe("etcd's v2 API", () => {
   const setChange = (change: (request: V2Request) => Promise<V2Event>) =>
     Object.assign(harness.member.v2, { change });
 
-  it('words what the state refuses, what the cluster can’t do, and what is wrong with a request', async () => {
+  it('formats errors of the keys, of the cluster and of the request as etcd does', async () => {
     const put = { method: 'PUT', body: new URLSearchParams({ value: '1' }) };
     setChange(() => Promise.reject(new V2Error(105, '/a<', 7)));
-    expect(await ask('/keys/a', put)).toEqual([
+    expect(await request('/keys/a', put)).toEqual([
       412,
       { errorCode: 105, message: 'Key already exists', cause: '/a<', index: 7 },
     ]);
     setChange(() => Promise.reject(etcdError('timedOut')));
     const internal = { errorCode: 300, message: 'Raft Internal Error', index: 0 };
-    expect(await ask('/keys/a', put)).toEqual([500, { ...internal, cause: 'etcdserver: request timed out' }]);
+    expect(await request('/keys/a', put)).toEqual([
+      500,
+      { ...internal, cause: 'etcdserver: request timed out' },
+    ]);
     setChange(() => Promise.reject(new ConfetdError('unimplemented', 'upgrade b first')));
-    expect(await ask('/keys/a', put)).toEqual([409, { ...internal, cause: 'upgrade b first' }]);
+    expect(await request('/keys/a', put)).toEqual([409, { ...internal, cause: 'upgrade b first' }]);
     harness.member.isLearner = true;
-    expect(await ask('/keys/a', put)).toEqual([
+    expect(await request('/keys/a', put)).toEqual([
       500,
       { ...internal, cause: 'etcdserver: rpc not supported for learner' },
     ]);
     harness.member.isLearner = false;
-    const refused = { errorCode: 209, message: 'Invalid field', index: 0 };
+    const invalidField = { errorCode: 209, message: 'Invalid field', index: 0 };
     expect(
-      await ask('/keys/a', { method: 'PUT', body: new URLSearchParams({ value: 'x'.repeat(3_000) }) }),
-    ).toEqual([400, { ...refused, cause: "the request's body is longer than 3000 bytes" }]);
-    expect(await ask(`/keys/${'k'.repeat(2_000)}`, put)).toEqual([
+      await request('/keys/a', { method: 'PUT', body: new URLSearchParams({ value: 'x'.repeat(3_000) }) }),
+    ).toEqual([400, { ...invalidField, cause: "the request's body is longer than 3000 bytes" }]);
+    expect(await request(`/keys/${'k'.repeat(2_000)}`, put)).toEqual([
       400,
-      { ...refused, cause: expect.stringContaining('key is too long') },
+      { ...invalidField, cause: expect.stringContaining('key is too long') },
     ]);
   });
 
@@ -75,32 +78,35 @@ describe("etcd's v2 API", () => {
     const response = await fetch(`${harness.url}/v2/keys/`);
     expect(response.headers.get('x-etcd-index')).toBe('3');
     expect(((await response.json()) as { node: { nodes: unknown[] } }).node.nodes).toHaveLength(20_000);
-    expect(await ask('/keys/', { method: 'HEAD' })).toEqual([200, '']);
+    expect(await request('/keys/', { method: 'HEAD' })).toEqual([200, '']);
   });
 
   it('lists and changes members', async () => {
-    expect(await ask('/members')).toEqual([200, { members: [SELF] }]);
-    expect(await ask('/members/leader')).toEqual([200, SELF]);
-    expect(await ask('/members/other')).toEqual([404, { message: 'Not found' }]);
-    expect(await ask('/machines')).toEqual([200, 'http://localhost:2379']);
+    expect(await request('/members')).toEqual([200, { members: [SELF] }]);
+    expect(await request('/members/leader')).toEqual([200, SELF]);
+    expect(await request('/members/other')).toEqual([404, { message: 'Not found' }]);
+    expect(await request('/machines')).toEqual([200, 'http://localhost:2379']);
 
-    const added = await ask('/members', json('POST', '{"peerURLs":["http://10.0.0.1:2380"]}'));
+    const added = await request('/members', json('POST', '{"peerURLs":["http://10.0.0.1:2380"]}'));
     const id = (harness.member.identity.memberId + 1n).toString(16);
     expect(added).toEqual([201, { id, name: '', peerURLs: ['http://10.0.0.1:2380'], clientURLs: [] }]);
-    expect(await ask(`/members/${id}`, json('PUT', '{"peerURLs":["http://10.0.0.2:2380"]}'))).toEqual([
+    expect(await request(`/members/${id}`, json('PUT', '{"peerURLs":["http://10.0.0.2:2380"]}'))).toEqual([
       204,
       '',
     ]);
     expect(harness.member.members[1]?.peerURLs).toEqual(['http://10.0.0.2:2380']);
-    expect(await ask(`/members/${id}`, { method: 'DELETE' })).toEqual([204, '']);
-    expect(await ask(`/members/${id}`, { method: 'DELETE' })).toEqual([
+    expect(await request(`/members/${id}`, { method: 'DELETE' })).toEqual([204, '']);
+    expect(await request(`/members/${id}`, { method: 'DELETE' })).toEqual([
       410,
       { message: `Member permanently removed: ${id}` },
     ]);
-    expect(await ask('/members/77', { method: 'DELETE' })).toEqual([404, { message: 'No such member: 77' }]);
-    expect(await ask('/members', { method: 'DELETE' })).toEqual([405, 'Method Not Allowed\n']);
+    expect(await request('/members/77', { method: 'DELETE' })).toEqual([
+      404,
+      { message: 'No such member: 77' },
+    ]);
+    expect(await request('/members', { method: 'DELETE' })).toEqual([405, 'Method Not Allowed\n']);
     harness.member.leader = 0n;
-    expect(await ask('/members/leader')).toEqual([503, { message: 'During election' }]);
+    expect(await request('/members/leader')).toEqual([503, { message: 'During election' }]);
   });
 
   it.each([
@@ -116,24 +122,24 @@ describe("etcd's v2 API", () => {
       'json: cannot unmarshal string into Go struct field .peerURLs of type []string',
     ],
     ['[', 400, 'unexpected end of JSON input'],
-  ])('refuses the new member %s', async (body, status, message) => {
-    expect(await ask('/members', json('POST', body))).toEqual([status, { message }]);
+  ])('rejects the new member %s', async (body, status, message) => {
+    expect(await request('/members', json('POST', body))).toEqual([status, { message }]);
   });
 
-  it('wants JSON, and reports a conflict', async () => {
-    expect(await ask('/members', json('POST', '{}', { 'Content-Type': 'text/plain' }))).toEqual([
+  it('requires JSON, and reports a conflict', async () => {
+    expect(await request('/members', json('POST', '{}', { 'Content-Type': 'text/plain' }))).toEqual([
       415,
       { message: 'Bad Content-Type text/plain, accept application/json' },
     ]);
     harness.member.failures.set('memberAdd', etcdError('peerUrlExists'));
-    expect(await ask('/members', json('POST', '{"peerURLs":["http://a:1"]}'))).toEqual([
+    expect(await request('/members', json('POST', '{"peerURLs":["http://a:1"]}'))).toEqual([
       409,
       { message: 'etcdserver: Peer URLs already exists' },
     ]);
   });
 
   it('has statistics', async () => {
-    expect(await ask('/stats/self')).toEqual([
+    expect(await request('/stats/self')).toEqual([
       200,
       {
         name: 'default',
@@ -149,17 +155,23 @@ describe("etcd's v2 API", () => {
         sendAppendRequestCnt: 0,
       },
     ]);
-    expect(await ask('/stats/leader')).toEqual([200, { leader: SELF.id, followers: {} }]);
-    expect(await ask('/stats/store')).toMatchObject([200, { getsSuccess: 0, expireCount: 0, watchers: 0 }]);
+    expect(await request('/stats/leader')).toEqual([200, { leader: SELF.id, followers: {} }]);
+    expect(await request('/stats/store')).toMatchObject([
+      200,
+      { getsSuccess: 0, expireCount: 0, watchers: 0 },
+    ]);
     harness.member.leader = 5n;
-    expect(await ask('/stats/leader')).toEqual([403, { message: 'not current leader' }]);
+    expect(await request('/stats/leader')).toEqual([403, { message: 'not current leader' }]);
   });
 
   it.each([
     ['GET', '/auth/users'],
     ['PUT', '/auth/roles/web'],
     ['DELETE', '/auth/enable'],
-  ])('refuses %s %s, and refers to the v3 commands', async (method, path) => {
-    expect(await ask(path, { method })).toEqual([410, { message: expect.stringContaining('ETCDCTL_API=3') }]);
+  ])('rejects %s %s, and refers to the v3 commands', async (method, path) => {
+    expect(await request(path, { method })).toEqual([
+      410,
+      { message: expect.stringContaining('ETCDCTL_API=3') },
+    ]);
   });
 });

@@ -234,7 +234,7 @@ export class PeerNode {
     // The listener of a member does the same.
     const take = (socket: Socket): void =>
       sniff(socket, new NodeClock(), 5_000, (protocol) => {
-        if (protocol === 'http2') network.service.take(socket);
+        if (protocol === 'http2') network.service.accept(socket);
         else http1.emit('connection', socket);
       });
     const port = await Port.open(take);

@@ -16,16 +16,16 @@ export interface ChannelSpec {
 }
 
 /** The part of a stream that its channels use. */
-export interface ChannelPort {
+export interface ChannelOwner {
   readonly output: WatchOutput;
   readonly events: EventCache;
   /** The encoded header of a revision. */
   header(revision: number): Buffer;
-  /** The channel holds events and must be flushed before this turn ends. */
-  dirty(channel: WatchChannel): void;
+  /** The channel has buffered events, and must be flushed before the event loop continues. */
+  scheduleFlush(channel: WatchChannel): void;
   /** The channel has paused because the output is full. */
-  stalled(channel: WatchChannel): void;
-  ended(channel: WatchChannel, compactRevision: number): void;
+  onStalled(channel: WatchChannel): void;
+  onCompacted(channel: WatchChannel, compactRevision: number): void;
 }
 
 /**
@@ -36,32 +36,32 @@ export class WatchChannel implements WatchSink {
   readonly spec: ChannelSpec;
   /** Set by the stream right after the watcher has been created. */
   watcher: Watcher | undefined;
-  /** No event was sent since the last progress notification was due. */
-  quiet = true;
-  readonly #port: ChannelPort;
+  /** Whether no event was sent since the last progress notification was due. */
+  isIdle = true;
+  readonly #owner: ChannelOwner;
   readonly #id: Buffer;
-  #held: Buffer[] = [];
-  #heldBytes = 0;
-  #heldRevision = 0;
+  #buffered: Buffer[] = [];
+  #bufferedBytes = 0;
+  #bufferedRevision = 0;
 
-  constructor(spec: ChannelSpec, port: ChannelPort) {
+  constructor(spec: ChannelSpec, owner: ChannelOwner) {
     this.spec = spec;
-    this.#port = port;
+    this.#owner = owner;
     this.#id = encodeWatchId(spec.id);
   }
 
   /** Whether everything up to the store's revision has been sent. */
   get synced(): boolean {
-    return this.#held.length === 0 && this.watcher?.synced === true;
+    return this.#buffered.length === 0 && this.watcher?.synced === true;
   }
 
   deliver(batch: WatchBatch): boolean {
-    this.quiet = false;
-    const { events, output } = this.#port;
+    this.isIdle = false;
+    const { events, output } = this.#owner;
     const { prevKv, fragmentBytes } = this.spec;
-    const isLive = batch.committedAtMs !== undefined && this.#held.length === 0;
+    const isLive = batch.committedAtMs !== undefined && this.#buffered.length === 0;
     if (isLive && fragmentBytes === 0) {
-      output.send(events.response(batch, this.#port.header(batch.revision), this.#id, prevKv));
+      output.send(events.response(batch, this.#owner.header(batch.revision), this.#id, prevKv));
     } else {
       const encoded = batch.events.map((event) => events.encode(event, prevKv));
       const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
@@ -69,74 +69,76 @@ export class WatchChannel implements WatchSink {
         this.flush();
         this.#sendFragments(batch.revision, encoded);
       } else {
-        this.#hold(batch.revision, encoded, bytes);
+        this.#buffer(batch.revision, encoded, bytes);
       }
     }
     if (!output.full) return true;
     this.flush();
-    this.#port.stalled(this);
+    this.#owner.onStalled(this);
     return false;
   }
 
   compacted(compactRevision: number): void {
     this.flush();
-    this.#port.ended(this, compactRevision);
+    this.#owner.onCompacted(this, compactRevision);
   }
 
-  /** Sends the held events. */
+  /** Sends the buffered events as one response. */
   flush(): void {
-    if (this.#held.length === 0) return;
-    const message = joinResponse(this.#port.header(this.#heldRevision), this.#id, this.#held, false);
-    this.drop();
-    this.#port.output.send(message);
+    if (this.#buffered.length === 0) return;
+    const message = joinResponse(this.#owner.header(this.#bufferedRevision), this.#id, this.#buffered, false);
+    this.discard();
+    this.#owner.output.send(message);
   }
 
-  /** Discards the held events. */
-  drop(): void {
-    this.#port.output.hold(-this.#heldBytes);
-    this.#held = [];
-    this.#heldBytes = 0;
+  /** Discards the buffered events. */
+  discard(): void {
+    this.#owner.output.addBuffered(-this.#bufferedBytes);
+    this.#buffered = [];
+    this.#bufferedBytes = 0;
   }
 
-  #hold(revision: number, events: readonly Buffer[], bytes: number): void {
+  #buffer(revision: number, events: readonly Buffer[], bytes: number): void {
     // A merged response must stay below the size at which a client that allows fragments expects them.
     const limit = this.spec.fragmentBytes > 0 ? Math.min(MERGE_BYTES, this.spec.fragmentBytes) : MERGE_BYTES;
-    if (this.#heldBytes + bytes > limit) this.flush();
-    if (this.#held.length === 0) this.#port.dirty(this);
-    for (const event of events) this.#held.push(event);
-    this.#heldBytes += bytes;
-    this.#heldRevision = revision;
-    this.#port.output.hold(bytes);
-    if (this.#heldBytes >= limit) this.flush();
+    if (this.#bufferedBytes + bytes > limit) this.flush();
+    if (this.#buffered.length === 0) this.#owner.scheduleFlush(this);
+    for (const event of events) this.#buffered.push(event);
+    this.#bufferedBytes += bytes;
+    this.#bufferedRevision = revision;
+    this.#owner.output.addBuffered(bytes);
+    if (this.#bufferedBytes >= limit) this.flush();
   }
 
   #sendFragments(revision: number, events: readonly Buffer[]): void {
-    const header = this.#port.header(revision);
+    const header = this.#owner.header(revision);
     let part: Buffer[] = [];
     let bytes = 0;
     for (const event of events) {
       if (part.length > 0 && bytes + event.length >= this.spec.fragmentBytes) {
-        this.#port.output.send(joinResponse(header, this.#id, part, true));
+        this.#owner.output.send(joinResponse(header, this.#id, part, true));
         part = [];
         bytes = 0;
       }
       part.push(event);
       bytes += event.length;
     }
-    this.#port.output.send(joinResponse(header, this.#id, part, false));
+    this.#owner.output.send(joinResponse(header, this.#id, part, false));
   }
 }
 
-/** The unsent responses of one watch stream, with the events that wait to be merged into one. */
+/**
+ * Applies backpressure to one watch stream. Counts its unsent responses, and the events that are buffered to be merged.
+ */
 export class WatchOutput {
   readonly #call: StreamCall<Buffer>;
-  readonly #highBytes: number;
-  #heldBytes = 0;
+  readonly #highWaterBytes: number;
+  #bufferedBytes = 0;
   #wasFull = false;
 
-  constructor(call: StreamCall<Buffer>, highBytes: number) {
+  constructor(call: StreamCall<Buffer>, highWaterBytes: number) {
     this.#call = call;
-    this.#highBytes = highBytes;
+    this.#highWaterBytes = highWaterBytes;
   }
 
   /**
@@ -144,21 +146,23 @@ export class WatchOutput {
    * revision.
    */
   get full(): boolean {
-    const full = this.#call.unsentBytes + this.#heldBytes >= this.#highBytes || this.#call.mustWait();
+    const full =
+      this.#call.unsentBytes + this.#bufferedBytes >= this.#highWaterBytes || this.#call.isBackpressured();
     if (full) this.#wasFull = true;
     return full;
   }
 
-  /** Whether it has been full, and is half empty now. Returns true once. */
-  hasRoomAgain(): boolean {
-    const hasRoom = this.#wasFull && this.#call.unsentBytes + this.#heldBytes <= this.#highBytes / 2;
-    if (hasRoom) this.#wasFull = false;
-    return hasRoom;
+  /** Returns true once when the output has been full and is now half empty. */
+  hasDrained(): boolean {
+    const isDrained =
+      this.#wasFull && this.#call.unsentBytes + this.#bufferedBytes <= this.#highWaterBytes / 2;
+    if (isDrained) this.#wasFull = false;
+    return isDrained;
   }
 
-  /** Adds bytes that wait to be merged into one response; negative when they are passed to {@link send}. */
-  hold(bytes: number): void {
-    this.#heldBytes += bytes;
+  /** Counts bytes that are buffered to be merged into one response; negative when they are passed to {@link send}. */
+  addBuffered(bytes: number): void {
+    this.#bufferedBytes += bytes;
   }
 
   send(message: Buffer): void {

@@ -1,29 +1,24 @@
 import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
-import { type ResponseHeader, WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
+import { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
 import { BinaryWriter, EMPTY, WireType } from '../../../../proto/index.js';
 import { toRpcKeyValue } from '../../../../store/index.js';
 import type { StoreEvent, WatchBatch } from '../../../../store/mvcc/index.js';
 
 /*
- * Joining encoded messages merges their fields. So the parts of a response that many watchers share are encoded once, as
- * responses that have only these fields.
+ * Concatenating encoded protobuf messages merges their fields. So each part of a response that many watchers share is
+ * encoded once, as a response that has only that field.
  */
 
-/** The field of a response that has its events. */
-const EVENTS = 11;
+/** The field number of WatchResponse.events. */
+const EVENTS_FIELD = 11;
 const NO_FIELDS = WatchResponse.fromPartial({});
 const FRAGMENT = encodeFields({ fragment: true });
 
-/** Number of cached encoded events, and the limit of their total size. */
-const CACHED_EVENTS = 256;
-const CACHED_BYTES = 1024 * 1024;
+const MAX_CACHED_EVENTS = 256;
+const MAX_CACHED_BYTES = 1024 * 1024;
 
 function encodeFields(fields: Partial<WatchResponse>): Buffer {
   return WatchResponse.encode({ ...NO_FIELDS, ...fields }).finish();
-}
-
-export function encodeHeader(header: ResponseHeader): Buffer {
-  return encodeFields({ header });
 }
 
 /** Always the same buffer for 0, which most watchers have: see {@link EventCache.response}. */
@@ -35,7 +30,7 @@ function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {
   const type = event.type === 'put' ? EventType.PUT : EventType.DELETE;
   const previous = withPrevious ? event.previous() : undefined;
   const prevKv = previous && toRpcKeyValue(previous);
-  const writer = new BinaryWriter().tag(EVENTS, WireType.LengthDelimited).fork();
+  const writer = new BinaryWriter().tag(EVENTS_FIELD, WireType.LengthDelimited).fork();
   return Event.encode({ type, kv: toRpcKeyValue(event.kv), prevKv }, writer)
     .join()
     .finish();
@@ -52,7 +47,7 @@ export function joinResponse(
   return Buffer.concat(fields);
 }
 
-/** An encoded response, and what it was made from. */
+/** An encoded response with its inputs, which are compared by identity. */
 interface SharedResponse {
   readonly batch: WatchBatch;
   readonly header: Buffer;
@@ -87,25 +82,26 @@ export class EventCache {
       return last.bytes;
     const events = batch.events.map((event) => this.encode(event, withPrevious));
     const bytes = joinResponse(header, watchId, events, false);
-    this.#last = bytes.length > CACHED_BYTES ? undefined : { batch, header, watchId, withPrevious, bytes };
+    this.#last =
+      bytes.length > MAX_CACHED_BYTES ? undefined : { batch, header, watchId, withPrevious, bytes };
     return bytes;
   }
 
   /** The encoded event field. The buffer is shared and must not be modified. */
   encode(event: StoreEvent, withPrevious: boolean): Buffer {
     const cache = withPrevious ? this.#withPrevious : this.#plain;
-    const known = cache.get(event);
-    if (known !== undefined) return known;
+    const cached = cache.get(event);
+    if (cached !== undefined) return cached;
     const bytes = encodeEvent(event, withPrevious);
     if (
-      this.#plain.size + this.#withPrevious.size >= CACHED_EVENTS ||
-      this.#bytes + bytes.length > CACHED_BYTES
+      this.#plain.size + this.#withPrevious.size >= MAX_CACHED_EVENTS ||
+      this.#bytes + bytes.length > MAX_CACHED_BYTES
     ) {
       this.#plain.clear();
       this.#withPrevious.clear();
       this.#bytes = 0;
     }
-    if (bytes.length <= CACHED_BYTES) {
+    if (bytes.length <= MAX_CACHED_BYTES) {
       cache.set(event, bytes);
       this.#bytes += bytes.length;
     }

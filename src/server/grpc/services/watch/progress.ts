@@ -1,12 +1,12 @@
 import type { Clock, Timer } from '../../../../lib/io/index.js';
 import type { WatchChannel } from './channel.js';
 
-/** etcd's interval of progress notifications to idle watchers that requested them; milliseconds. */
+/** etcd's interval of progress notifications to idle watchers that requested them. */
 export const PROGRESS_INTERVAL_MS = 10 * 60 * 1000;
 /** Interval for retrying a progress request that arrived while a watcher was behind. */
 const RETRY_MS = 50;
 
-export interface ProgressPort {
+export interface ProgressOwner {
   channels(): Iterable<WatchChannel>;
   /** Undefined means the whole stream (watch_id -1). */
   send(channel: WatchChannel | undefined): void;
@@ -16,36 +16,36 @@ export interface ProgressPort {
 export class WatchProgress {
   readonly #clock: Clock;
   readonly #intervalMs: number;
-  readonly #port: ProgressPort;
+  readonly #owner: ProgressOwner;
   #interval: Timer | undefined;
   #retry: Timer | undefined;
-  #wanted = false;
+  #isRequested = false;
 
-  constructor(clock: Clock, intervalMs: number, port: ProgressPort) {
+  constructor(clock: Clock, intervalMs: number, owner: ProgressOwner) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
-    this.#port = port;
+    this.#owner = owner;
   }
 
   /** A watcher of the stream has requested notifications. */
-  notify(): void {
+  startNotifications(): void {
     this.#interval ??= this.#clock.schedule(this.#intervalMs, () => {
       this.#interval = undefined;
-      let anyone = false;
-      for (const channel of this.#port.channels()) {
+      let hasSubscribers = false;
+      for (const channel of this.#owner.channels()) {
         if (!channel.spec.progressNotify) continue;
-        anyone = true;
-        if (channel.quiet && channel.synced) this.#port.send(channel);
-        channel.quiet = true;
+        hasSubscribers = true;
+        if (channel.isIdle && channel.synced) this.#owner.send(channel);
+        channel.isIdle = true;
       }
-      if (anyone) this.notify();
+      if (hasSubscribers) this.startNotifications();
     });
   }
 
   /** The client requested progress: respond now, or as soon as all watchers of the stream have caught up. */
   request(): void {
-    this.#wanted = true;
-    this.#answer();
+    this.#isRequested = true;
+    this.#respondIfSynced();
   }
 
   stop(): void {
@@ -53,20 +53,20 @@ export class WatchProgress {
     this.#retry?.cancel();
     this.#interval = undefined;
     this.#retry = undefined;
-    this.#wanted = false;
+    this.#isRequested = false;
   }
 
-  #answer(): void {
-    if (!this.#wanted) return;
-    for (const channel of this.#port.channels()) {
+  #respondIfSynced(): void {
+    if (!this.#isRequested) return;
+    for (const channel of this.#owner.channels()) {
       if (channel.synced) continue;
       this.#retry ??= this.#clock.schedule(RETRY_MS, () => {
         this.#retry = undefined;
-        this.#answer();
+        this.#respondIfSynced();
       });
       return;
     }
-    this.#wanted = false;
-    this.#port.send(undefined);
+    this.#isRequested = false;
+    this.#owner.send(undefined);
   }
 }

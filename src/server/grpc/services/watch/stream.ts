@@ -1,6 +1,6 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { SliceBudget, Sliced } from '../../../../lib/index.js';
-import { ConfetdError, FROM_KEY_END, toByteString } from '../../../../lib/index.js';
+import { ConfetdError, etcdMessage, FROM_KEY_END, GRPC_STATUS, toByteString } from '../../../../lib/index.js';
 import {
   WatchCreateRequest_FilterType as Filter,
   type WatchCreateRequest,
@@ -12,22 +12,21 @@ import type { WatchSpec } from '../../../../store/mvcc/index.js';
 import { maxReceiveBytes } from '../../../methods/limits.js';
 import type { Streams } from '../../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.js';
-import {
-  toGrpcStatus,
-  WATCH_COMPACTED,
-  WATCH_ID_DUPLICATE,
-  WATCH_RANGE_EMPTY,
-  watchRefusal,
-} from '../../status.js';
-import { type ChannelPort, WatchChannel, WatchOutput } from './channel.js';
+import { codeName, toGrpcStatus } from '../../status.js';
+import { type ChannelOwner, WatchChannel, WatchOutput } from './channel.js';
 import { EventCache } from './encoding.js';
 import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.js';
 
 /** The watch_id of responses that belong to no watcher. */
 const NO_WATCHER = -1n;
 
-type Admitted = ReturnType<Streams['watch']>;
-type Watch = Awaited<ReturnType<Admitted['admit']>>;
+/** Cancellation reasons in watch responses, with etcd's texts. */
+const WATCH_RANGE_EMPTY = 'mvcc: watcher range is empty';
+const WATCH_ID_DUPLICATE = 'mvcc: duplicate watch ID provided on the WatchStream';
+const WATCH_COMPACTED = etcdMessage('compacted');
+
+type Authorized = ReturnType<Streams['watch']>;
+type Watch = Awaited<ReturnType<Authorized['authorize']>>;
 
 /** Objects shared by all streams of a server. */
 interface WatchShared {
@@ -63,20 +62,20 @@ export function watchHandler(
   return (call) => new WatchStream(shared, call, method);
 }
 
-/** One Watch call: its watchers, its requests in order, and its responses with a size limit. */
-export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
+/** One Watch call: handles its requests in order, owns its watchers, and bounds its unsent responses. */
+class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
   readonly output: WatchOutput;
   readonly events: EventCache;
   readonly #context: StreamContext;
   readonly #call: StreamCall<Buffer>;
   readonly #progress: WatchProgress;
   readonly #channels = new Map<bigint, WatchChannel>();
-  /** Channels that wait for space, the longest-waiting first. */
+  /** Channels that are paused by backpressure, the longest-waiting first. */
   readonly #stalled = new Set<WatchChannel>();
   #dirty: WatchChannel[] = [];
   #nextId = 0n;
   #ended = false;
-  readonly #admitted: Admitted | undefined;
+  readonly #authorized: Authorized | undefined;
 
   constructor(shared: WatchShared, call: StreamCall<Buffer>, method: Streams['watch']) {
     const { context } = shared;
@@ -86,10 +85,10 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
     this.#progress = new WatchProgress(context.clock, shared.progressIntervalMs, {
       channels: () => this.#channels.values(),
-      send: (channel) => this.#answer({ watchId: channel?.spec.id ?? NO_WATCHER }),
+      send: (channel) => this.#respond({ watchId: channel?.spec.id ?? NO_WATCHER }),
     });
     try {
-      this.#admitted = method(call.caller, {
+      this.#authorized = method(call.caller, {
         end: (reason) => this.#fail(reason),
         reauthorize: (pace) => this.#reauthorize(pace),
       });
@@ -98,10 +97,11 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     }
   }
 
-  request({ requestUnion }: WatchRequest): void {
-    if (this.#ended || this.#admitted === undefined) return;
+  onMessage({ requestUnion }: WatchRequest): void {
+    if (this.#ended || this.#authorized === undefined) return;
     try {
-      if (requestUnion?.$case === 'createRequest') this.#admit(requestUnion.value, this.#admitted);
+      if (requestUnion?.$case === 'createRequest')
+        this.#authorizeAndCreate(requestUnion.value, this.#authorized);
       else if (requestUnion?.$case === 'cancelRequest') this.#cancel(requestUnion.value.watchId);
       else if (requestUnion?.$case === 'progressRequest') this.#progress.request();
     } catch (error) {
@@ -109,24 +109,24 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     }
   }
 
-  requestsEnded(): void {
+  onHalfClose(): void {
     if (this.#ended) return;
-    this.left();
+    this.onCancel();
     this.#call.end();
   }
 
-  sent(): void {
-    if (this.output.hasRoomAgain()) this.#room();
+  onReady(): void {
+    if (this.output.hasDrained()) this.#resumeStalled();
   }
 
-  left(): undefined {
+  onCancel(): undefined {
     if (this.#ended) return;
     this.#ended = true;
-    this.#admitted?.close();
+    this.#authorized?.close();
     this.#progress.stop();
     this.#stalled.clear();
     for (const channel of this.#channels.values()) {
-      channel.drop();
+      channel.discard();
       channel.watcher?.cancel();
     }
     this.#channels.clear();
@@ -135,11 +135,11 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
   /** Cancels the watchers that the client isn't permitted to have any more. */
   *#reauthorize(pace: SliceBudget): Sliced<void> {
     for (const channel of this.#channels.values()) {
-      const refusal = this.#admitted?.refusal(channel.spec.watch);
-      if (refusal !== undefined) {
+      const denial = this.#authorized?.denial(channel.spec.watch);
+      if (denial !== undefined) {
         channel.flush();
         this.#remove(channel);
-        this.#answer({ watchId: channel.spec.id, canceled: true, cancelReason: watchRefusal(refusal) });
+        this.#respond({ watchId: channel.spec.id, canceled: true, cancelReason: cancelReason(denial) });
       }
       if (pace.consume(1)) yield;
     }
@@ -149,26 +149,26 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     return this.#context.headers.encoded(revision);
   }
 
-  dirty(channel: WatchChannel): void {
+  scheduleFlush(channel: WatchChannel): void {
     this.#dirty.push(channel);
     if (this.#dirty.length > 1) return;
     queueMicrotask(() => {
       const channels = this.#dirty;
       this.#dirty = [];
-      for (const held of channels) held.flush();
-      // If everything could be sent at once, nothing else ends the wait of channels that found the output full.
-      this.sent();
+      for (const pending of channels) pending.flush();
+      // If everything was sent without queuing, no other event would resume the channels that found the output full.
+      this.onReady();
     });
   }
 
-  stalled(channel: WatchChannel): void {
+  onStalled(channel: WatchChannel): void {
     this.#stalled.add(channel);
   }
 
-  ended(channel: WatchChannel, compactRevision: number): void {
+  onCompacted(channel: WatchChannel, compactRevision: number): void {
     if (this.#channels.get(channel.spec.id) !== channel) return;
     this.#remove(channel);
-    this.#answer({
+    this.#respond({
       watchId: channel.spec.id,
       canceled: true,
       compactRevision,
@@ -178,11 +178,11 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
 
   #fail(error: unknown): void {
     if (this.#ended) return;
-    this.left();
+    this.onCancel();
     this.#call.end(toGrpcStatus(error, this.#context.log));
   }
 
-  #admit(request: WatchCreateRequest, admitted: Admitted): void {
+  #authorizeAndCreate(request: WatchCreateRequest, authorized: Authorized): void {
     const spec: WatchSpec = {
       key: request.key.length === 0 ? '\0' : toByteString(request.key),
       end: toByteString(request.rangeEnd),
@@ -190,15 +190,15 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
       noPut: request.filters.includes(Filter.Noput),
       noDelete: request.filters.includes(Filter.Nodelete),
     };
-    const refuse = (error: unknown): void => {
-      if (error instanceof ConfetdError) this.#refuse(watchRefusal(error));
+    const reject = (error: unknown): void => {
+      if (error instanceof ConfetdError) this.#rejectCreate(cancelReason(error));
       else this.#fail(error);
     };
     let watch: Watch | Promise<Watch>;
     try {
-      watch = admitted.admit(spec);
+      watch = authorized.authorize(spec);
     } catch (error) {
-      refuse(error);
+      reject(error);
       return;
     }
     if (!(watch instanceof Promise)) {
@@ -206,27 +206,27 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
       return;
     }
     this.#call.pause();
-    // Later requests wait until it is known who the client is.
+    // Later requests wait until the client is authenticated, so that they are handled in order.
     void watch
-      .then((found) => {
-        if (!this.#ended) this.#create(request, spec, found);
+      .then((handler) => {
+        if (!this.#ended) this.#create(request, spec, handler);
       })
-      .catch(refuse)
+      .catch(reject)
       .finally(() => this.#call.resume());
   }
 
-  #refuse(reason: string): void {
+  #rejectCreate(reason: string): void {
     if (this.#ended) return;
-    this.#answer({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: reason });
+    this.#respond({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: reason });
   }
 
   #create(request: WatchCreateRequest, spec: WatchSpec, watch: Watch): void {
-    const reason = this.#refusal(request, spec);
+    const reason = this.#validateCreate(request, spec);
     if (reason !== undefined) {
-      this.#refuse(reason);
+      this.#rejectCreate(reason);
       return;
     }
-    const id = request.watchId === 0n ? this.#freeId() : request.watchId;
+    const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
     const channel = new WatchChannel(
       {
         id,
@@ -239,19 +239,19 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     );
     this.#channels.set(id, channel);
     // Sent first, so that the watcher's events follow it.
-    this.#answer({ watchId: id, created: true });
+    this.#respond({ watchId: id, created: true });
     const watcher = watch(spec, channel);
     if (this.#channels.get(id) !== channel) return;
     channel.watcher = watcher;
-    if (request.progressNotify) this.#progress.notify();
+    if (request.progressNotify) this.#progress.startNotifications();
   }
 
-  #freeId(): bigint {
+  #allocateId(): bigint {
     while (this.#channels.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
-  #refusal({ watchId }: WatchCreateRequest, { key, end }: WatchSpec): string | undefined {
+  #validateCreate({ watchId }: WatchCreateRequest, { key, end }: WatchSpec): string | undefined {
     if (end !== '' && end !== FROM_KEY_END && key >= end) return WATCH_RANGE_EMPTY;
     if (watchId !== 0n && this.#channels.has(watchId)) return WATCH_ID_DUPLICATE;
     const { maxWatchersPerStream } = this.#context.limits;
@@ -264,7 +264,7 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
     if (channel === undefined) return;
     channel.flush();
     this.#remove(channel);
-    this.#answer({ watchId: id, canceled: true });
+    this.#respond({ watchId: id, canceled: true });
   }
 
   #remove(channel: WatchChannel): void {
@@ -274,12 +274,12 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
   }
 
   /** Sends a response without events, with the store's current revision. */
-  #answer(fields: Partial<WatchResponse>): void {
+  #respond(fields: Partial<WatchResponse>): void {
     const header = this.#context.headers.now();
     this.output.send(WatchResponse.encode(WatchResponse.fromPartial({ header, ...fields })).finish());
   }
 
-  #room(): void {
+  #resumeStalled(): void {
     if (this.#ended) return;
     const waiting = [...this.#stalled];
     this.#stalled.clear();
@@ -292,4 +292,9 @@ export class WatchStream implements ChannelPort, StreamHandler<WatchRequest> {
       channel.watcher?.resume();
     }
   }
+}
+
+/** Formats the error that denies a watch in the form that etcd's clients recognize. */
+function cancelReason(error: ConfetdError): string {
+  return `rpc error: code = ${codeName(GRPC_STATUS[error.code])} desc = ${error.message}`;
 }

@@ -37,7 +37,7 @@ test('the certificate of --auto-tls is replaced at a start in its last 30 days, 
   nowMs += 2 * DAY_MS;
   await latest();
   expect(warnings).toEqual([
-    'the certificate of --auto-tls expires in 29 days: restart confetd, which then makes a new one',
+    'the certificate of --auto-tls expires in 29 days: restart confetd, which then generates a new one',
   ]);
   await start();
   expect(certificate()).not.toBe(first);

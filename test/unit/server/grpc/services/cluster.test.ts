@@ -27,8 +27,8 @@ afterEach(() => harness.stop());
 
 const add = MemberAddRequest.fromPartial({ peerURLs: ['http://10.0.0.4:2380'], isLearner: true });
 
-describe('changes of the membership', () => {
-  test('reach the member, and their headers name no revision', async () => {
+describe('membership changes', () => {
+  test('reach the member, and their headers have no revision', async () => {
     const { member } = harness;
     const header = {
       clusterId: 0xcdf818194e3a8c32n,
@@ -58,7 +58,7 @@ describe('changes of the membership', () => {
     expect(removed.members).toHaveLength(1);
   });
 
-  // As a real etcd 3.4 answers; trap 10 is the one without a code of its own.
+  // The codes and messages of etcd 3.4, which has no specific code for the last one.
   test.each<[EtcdErrorName, number, string]>([
     ['memberNotFound', Status.NOT_FOUND, 'member not found'],
     ['memberIdExists', Status.FAILED_PRECONDITION, 'member ID already exist'],
@@ -67,15 +67,15 @@ describe('changes of the membership', () => {
     ['tooManyLearners', Status.FAILED_PRECONDITION, 'too many learner members in cluster'],
     ['unhealthy', Status.UNAVAILABLE, 'unhealthy cluster'],
     ['notEnoughStarted', Status.UNKNOWN, 're-configuration failed due to not enough started members'],
-  ])('%s keeps its code and sentence', async (name, code, sentence) => {
+  ])('%s keeps its code and message', async (name, code, message) => {
     harness.member.failures.set('memberAdd', etcdError(name));
-    const refusal = await harness.refusal(ClusterService.memberAdd, add);
-    expect(refusal).toEqual({ code, details: `etcdserver: ${sentence}` });
+    const error = await harness.callError(ClusterService.memberAdd, add);
+    expect(error).toEqual({ code, details: `etcdserver: ${message}` });
   });
 });
 
 describe('moving the leader', () => {
-  test('its answer has no header, as etcd’s', async () => {
+  test('the response has no header, as in etcd', async () => {
     harness.member.members.push({ ID: 7n, name: 'b', peerURLs: [], clientURLs: [], isLearner: false });
     const request = MoveLeaderRequest.fromPartial({ targetID: 7n });
     expect(await harness.call(MaintenanceService.moveLeader, request)).toEqual({ header: undefined });
@@ -85,14 +85,14 @@ describe('moving the leader', () => {
   test.each<[EtcdErrorName, string]>([
     ['notLeader', 'not leader'],
     ['badLeaderTransferee', 'bad leader transferee'],
-  ])('%s', async (name, sentence) => {
+  ])('%s', async (name, message) => {
     harness.member.failures.set('moveLeader', etcdError(name));
-    const refusal = await harness.refusal(MaintenanceService.moveLeader, MoveLeaderRequest.fromPartial({}));
-    expect(refusal).toEqual({ code: Status.FAILED_PRECONDITION, details: `etcdserver: ${sentence}` });
+    const error = await harness.callError(MaintenanceService.moveLeader, MoveLeaderRequest.fromPartial({}));
+    expect(error).toEqual({ code: Status.FAILED_PRECONDITION, details: `etcdserver: ${message}` });
   });
 });
 
-test('hashes, of a revision and of everything; defragmentation', async () => {
+test('HashKV, Hash and Defragment reach the member', async () => {
   harness.member.compacted = 3;
   const at = HashKVRequest.fromPartial({ revision: 5 });
   expect(await harness.call(MaintenanceService.hashKv, at)).toMatchObject({
@@ -109,19 +109,24 @@ test('hashes, of a revision and of everything; defragmentation', async () => {
   expect(harness.member.defragmented).toBe(1);
 });
 
-test('a learner serves its status, and refuses what needs a vote', async () => {
+test('a learner serves its status, and rejects requests that need a quorum', async () => {
   harness.member.isLearner = true;
-  const refused = { code: Status.FAILED_PRECONDITION, details: 'etcdserver: rpc not supported for learner' };
+  const unsupported = {
+    code: Status.FAILED_PRECONDITION,
+    details: 'etcdserver: rpc not supported for learner',
+  };
   const status = await harness.call(MaintenanceService.status, StatusRequest.fromPartial({}));
   expect(status.isLearner).toBe(true);
-  expect(await harness.refusal(ClusterService.memberAdd, add)).toEqual(refused);
-  expect(await harness.refusal(ClusterService.memberList, MemberListRequest.fromPartial({}))).toEqual(
-    refused,
+  expect(await harness.callError(ClusterService.memberAdd, add)).toEqual(unsupported);
+  expect(await harness.callError(ClusterService.memberList, MemberListRequest.fromPartial({}))).toEqual(
+    unsupported,
   );
-  expect(await harness.refusal(MaintenanceService.defragment, DefragmentRequest.fromPartial({}))).toEqual(
-    refused,
+  expect(await harness.callError(MaintenanceService.defragment, DefragmentRequest.fromPartial({}))).toEqual(
+    unsupported,
   );
-  expect(await harness.refusal(MaintenanceService.hashKv, HashKVRequest.fromPartial({}))).toEqual(refused);
+  expect(await harness.callError(MaintenanceService.hashKv, HashKVRequest.fromPartial({}))).toEqual(
+    unsupported,
+  );
   const range = RangeRequest.fromPartial({ key: Buffer.from('k') });
-  expect(await harness.refusal(KVService.range, range)).toEqual(refused);
+  expect(await harness.callError(KVService.range, range)).toEqual(unsupported);
 });

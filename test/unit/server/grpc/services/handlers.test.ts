@@ -37,7 +37,7 @@ describe('Lease', () => {
   const grant = (ID: bigint, TTL: number) =>
     harness.call(LeaseService.leaseGrant, { ...LeaseGrantRequest.fromPartial({}), ID, TTL });
 
-  it('grants, lists and shows leases; one that is missing has TTL -1', async () => {
+  it('grants, lists and describes leases; a missing one has TTL -1', async () => {
     expect(await grant(7n, 20)).toMatchObject({
       ID: 7n,
       TTL: 20,
@@ -56,29 +56,29 @@ describe('Lease', () => {
     expect(missing).toMatchObject({ ID: 8n, TTL: -1, grantedTTL: 0, header: { revision: 1 } });
   });
 
-  it('answers keep-alives in order, few at a time, TTL 0 for a lease that is gone', async () => {
+  it('responds to keep-alives in order, with bounded concurrency, and with TTL 0 for a missing lease', async () => {
     await grant(1n, 30);
     let open = () => {};
     harness.member.gate = new Promise((resolve) => {
       open = resolve;
     });
     const call = keepAlive();
-    const answers: LeaseKeepAliveResponse[] = [];
+    const responses: LeaseKeepAliveResponse[] = [];
     const done = new Promise<void>((resolve) => call.on('end', resolve));
-    call.on('data', (answer: LeaseKeepAliveResponse) => answers.push(answer));
-    const asked = Array.from({ length: 100 }, (_, i) => (i % 3 === 0 ? 1n : BigInt(1000 + i)));
-    for (const ID of asked) call.write({ ID });
+    call.on('data', (response: LeaseKeepAliveResponse) => responses.push(response));
+    const ids = Array.from({ length: 100 }, (_, i) => (i % 3 === 0 ? 1n : BigInt(1000 + i)));
+    for (const ID of ids) call.write({ ID });
     call.end();
-    await expect.poll(() => harness.member.keepAlivesUnderWay, { timeout: 10_000 }).toBe(4);
+    await expect.poll(() => harness.member.keepAlivesInFlight, { timeout: 10_000 }).toBe(4);
     open();
     await done;
-    expect(answers.map(({ ID }) => ID)).toEqual(asked);
-    expect(answers.map(({ TTL }) => TTL)).toEqual(asked.map((ID) => (ID === 1n ? 30 : 0)));
-    expect(answers[0]?.header).toMatchObject({ revision: 1, raftTerm: 2, memberId: 0x8e9e05c52164694dn });
-    expect(harness.member.mostKeepAlives).toBe(4);
+    expect(responses.map(({ ID }) => ID)).toEqual(ids);
+    expect(responses.map(({ TTL }) => TTL)).toEqual(ids.map((ID) => (ID === 1n ? 30 : 0)));
+    expect(responses[0]?.header).toMatchObject({ revision: 1, raftTerm: 2, memberId: 0x8e9e05c52164694dn });
+    expect(harness.member.maxKeepAlives).toBe(4);
   });
 
-  it('ends the stream with what the member refuses', async () => {
+  it('ends the stream with the error of a failed renewal', async () => {
     harness.member.failures.set('leaseKeepAlive', new TypeError('broken'));
     const call = keepAlive();
     const failed = new Promise<ServiceError>((resolve) => call.on('error', resolve));
@@ -92,9 +92,9 @@ describe('Lease', () => {
     metadata.set('hasleader', 'true');
     const call = keepAlive(metadata);
     const failed = new Promise<ServiceError>((resolve) => call.on('error', resolve));
-    const answered = new Promise((resolve) => call.on('data', resolve));
+    const responded = new Promise((resolve) => call.on('data', resolve));
     call.write({ ID: 1n });
-    await answered;
+    await responded;
     harness.member.leader = 0n;
     expect(await failed).toMatchObject({ code: Status.UNAVAILABLE, details: 'etcdserver: no leader' });
   });
@@ -141,7 +141,7 @@ describe('Cluster and Maintenance', () => {
     expect(errors).toEqual(['etcdserver: no leader', 'memberID:9 alarm:NOSPACE ']);
   });
 
-  it('answers Unimplemented to what is not there, with what to do instead', async () => {
+  it('responds with UNIMPLEMENTED for snapshots and Render if they are not configured', async () => {
     const { path, requestSerialize, responseDeserialize } = MaintenanceService.snapshot;
     const stream = harness.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {});
     const snapshot = await new Promise((resolve) => {
@@ -152,12 +152,12 @@ describe('Cluster and Maintenance', () => {
       code: Status.UNIMPLEMENTED,
       details: expect.stringContaining('this member does not serve snapshots'),
     });
-    expect(await harness.refusal(RenderService.status, {})).toMatchObject({ code: Status.UNIMPLEMENTED });
+    expect(await harness.callError(RenderService.status, {})).toMatchObject({ code: Status.UNIMPLEMENTED });
   });
 });
 
 describe('Render', () => {
-  it("passes on the renderer's answers, and bounds how long a call waits", async () => {
+  it('forwards the responses of the renderer, and bounds how long a call waits', async () => {
     const waits: [number, number][] = [];
     const other = await Harness.start({
       render: {
@@ -180,17 +180,17 @@ describe('Render', () => {
       source: 'embedded',
       sourceRevision: 12,
     });
-    const answer = await other.call(RenderService.wait, wait(5, 250));
+    const response = await other.call(RenderService.wait, wait(5, 250));
     await other.call(RenderService.wait, wait(6, 0));
     await other.call(RenderService.wait, wait(7, 1e12));
-    const refused = await other.refusal(RenderService.wait, wait(-1, 0));
+    const rejected = await other.callError(RenderService.wait, wait(-1, 0));
     await other.stop();
-    expect(answer).toMatchObject({ latencyMs: 1.5, files: [{ dest: '/out', revision: 5 }] });
+    expect(response).toMatchObject({ latencyMs: 1.5, files: [{ dest: '/out', revision: 5 }] });
     expect(waits).toEqual([
       [5, 250],
       [6, 60_000],
       [7, 600_000],
     ]);
-    expect(refused.code).toBe(Status.INVALID_ARGUMENT);
+    expect(rejected.code).toBe(Status.INVALID_ARGUMENT);
   });
 });

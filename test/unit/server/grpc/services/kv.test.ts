@@ -44,7 +44,7 @@ describe('KV through a real client', () => {
   });
   afterAll(() => harness.stop());
 
-  it('puts, ranges and deletes, with whole headers', async () => {
+  it('puts, ranges and deletes, with complete headers', async () => {
     const stored = await harness.call(KVService.put, put({ key: key('foo'), value: key('bar') }));
     expect(stored.header).toEqual({
       clusterId: 14841639068965178418n,
@@ -60,11 +60,11 @@ describe('KV through a real client', () => {
     const read = await harness.call(KVService.range, RangeRequest.fromPartial({ key: key('foo') }));
     expect(read.count).toBe(1);
     expect(read.kvs[0]).toMatchObject({ createRevision: 2, modRevision: 3, version: 2, lease: 0n });
-    const gone = await harness.call(
+    const deleted = await harness.call(
       KVService.deleteRange,
       DeleteRangeRequest.fromPartial({ key: key('foo') }),
     );
-    expect(gone.deleted).toBe(1);
+    expect(deleted.deleted).toBe(1);
   });
 
   it("leaves a transaction's inner headers as the member made them", async () => {
@@ -89,7 +89,7 @@ describe('KV through a real client', () => {
     ['a lease with ignore_lease', put({ key: key('k'), lease: 7n, ignoreLease: true }), 'lease is provided'],
     ['ignore_value on a missing key', put({ key: key('none'), ignoreValue: true }), 'key not found'],
     [
-      'a key longer than the store takes',
+      'a key longer than the store allows',
       put({ key: Buffer.alloc(1901, 97) }),
       'key is too long: its bytes, zero bytes counted twice, may be at most 1900',
     ],
@@ -98,48 +98,48 @@ describe('KV through a real client', () => {
       put({ ignoreValue: true, value: key('v') }),
       'key is not provided',
     ],
-  ])('refuses a put with %s', async (_name, request, message) => {
+  ])('rejects a put with %s', async (_name, request, message) => {
     const before = harness.member.revision;
-    expect(await harness.refusal(KVService.put, request)).toEqual(invalid(message));
+    expect(await harness.callError(KVService.put, request)).toEqual(invalid(message));
     expect(harness.member.revision).toBe(before);
   });
 
-  it('refuses ranges and deletes without a key, and unknown sort options', async () => {
-    expect(await harness.refusal(KVService.range, RangeRequest.fromPartial({}))).toEqual(
+  it('rejects ranges and deletes without a key, and unknown sort options', async () => {
+    expect(await harness.callError(KVService.range, RangeRequest.fromPartial({}))).toEqual(
       invalid('key is not provided'),
     );
-    expect(await harness.refusal(KVService.deleteRange, DeleteRangeRequest.fromPartial({}))).toEqual(
+    expect(await harness.callError(KVService.deleteRange, DeleteRangeRequest.fromPartial({}))).toEqual(
       invalid('key is not provided'),
     );
     const sorted = { key: key('k'), sortOrder: 3, sortTarget: 0 };
-    expect(await harness.refusal(KVService.range, RangeRequest.fromPartial(sorted))).toEqual(
+    expect(await harness.callError(KVService.range, RangeRequest.fromPartial(sorted))).toEqual(
       invalid('invalid sort option'),
     );
     const targeted = { key: key('k'), sortOrder: 0, sortTarget: 5 };
-    expect(await harness.refusal(KVService.range, RangeRequest.fromPartial(targeted))).toEqual(
+    expect(await harness.callError(KVService.range, RangeRequest.fromPartial(targeted))).toEqual(
       invalid('invalid sort option'),
     );
   });
 
-  it('passes on what the member refuses, with its code', async () => {
+  it('forwards the errors of the member with their codes', async () => {
     const future = RangeRequest.fromPartial({ key: key('k'), revision: 999 });
-    expect(await harness.refusal(KVService.range, future)).toEqual({
+    expect(await harness.callError(KVService.range, future)).toEqual({
       code: Status.OUT_OF_RANGE,
       details: 'etcdserver: mvcc: required revision is a future revision',
     });
     expect(
-      await harness.refusal(KVService.compact, CompactionRequest.fromPartial({ revision: 999 })),
+      await harness.callError(KVService.compact, CompactionRequest.fromPartial({ revision: 999 })),
     ).toMatchObject({
       code: Status.OUT_OF_RANGE,
     });
     expect(
-      await harness.refusal(LeaseService.leaseRevoke, LeaseRevokeRequest.fromPartial({ ID: 5n })),
+      await harness.callError(LeaseService.leaseRevoke, LeaseRevokeRequest.fromPartial({ ID: 5n })),
     ).toEqual({
       code: Status.NOT_FOUND,
       details: 'etcdserver: requested lease not found',
     });
     expect(
-      await harness.refusal(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL: 9_000_000_001 })),
+      await harness.callError(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL: 9_000_000_001 })),
     ).toEqual({ code: Status.OUT_OF_RANGE, details: 'etcdserver: too large lease TTL' });
   });
 
@@ -158,47 +158,47 @@ describe('KV through a real client', () => {
     ['invalid_argument', Status.INVALID_ARGUMENT, 'a broken \ud800 surrogate'],
   ] as const)('translates %s', async (code, status, message) => {
     harness.member.failures.set('put', new ConfetdError(code, message));
-    expect(await harness.refusal(KVService.put, put({ key: key('k') }))).toEqual({
+    expect(await harness.callError(KVService.put, put({ key: key('k') }))).toEqual({
       code: status,
       details: message.replace('\ud800', '\ufffd'),
     });
   });
 
-  it('answers Internal, without the reason, to what it did not expect, and logs it once', async () => {
+  it('responds to an unexpected error with INTERNAL, hides its details, and logs it once', async () => {
     const logged: object[] = [];
     const log = { debug() {}, info() {}, warn() {}, error: (fields: object) => void logged.push(fields) };
     const other = await Harness.start({ log });
     const failure = new TypeError('a secret detail');
     other.member.failures.set('put', failure);
-    const refusal = await other.refusal(KVService.put, put({ key: key('k') }));
+    const error = await other.callError(KVService.put, put({ key: key('k') }));
     await other.stop();
-    expect(refusal.code).toBe(Status.INTERNAL);
-    expect(refusal.details).not.toContain('secret');
+    expect(error.code).toBe(Status.INTERNAL);
+    expect(error.details).not.toContain('secret');
     expect(logged).toHaveLength(1);
     expect(logged[0]).toMatchObject({ err: failure });
   });
 
-  it('refuses at once without a leader, when asked to, and only then', async () => {
+  it('fails immediately without a leader only if the caller requires one', async () => {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     harness.member.leader = 0n;
     const request = put({ key: key('k') });
-    const refused = await harness.refusal(KVService.put, request, metadata);
+    const rejected = await harness.callError(KVService.put, request, metadata);
     await harness.call(KVService.put, request);
     harness.member.leader = harness.member.identity.memberId;
     await harness.call(KVService.put, request, metadata);
-    expect(refused).toEqual({ code: Status.UNAVAILABLE, details: 'etcdserver: no leader' });
+    expect(rejected).toEqual({ code: Status.UNAVAILABLE, details: 'etcdserver: no leader' });
   });
 
-  it('refuses a request over 1.5 MiB, and a message over 2 MiB with its size', async () => {
+  it('rejects a request over 1.5 MiB, and a message over 2 MiB with its size', async () => {
     const large = put({ key: key('k'), value: Buffer.alloc(1_572_864) });
-    expect(await harness.refusal(KVService.put, large)).toEqual(invalid('request is too large'));
+    expect(await harness.callError(KVService.put, large)).toEqual(invalid('request is too large'));
     const fits = put({ key: key('k'), value: Buffer.alloc(1_572_864 - 7) });
     expect(PutRequest.encode(fits).finish().length).toBe(1_572_864);
     await harness.call(KVService.put, fits);
     const larger = put({ key: key('k'), value: Buffer.alloc(3_000_000) });
     const size = PutRequest.encode(larger).finish().length;
-    expect(await harness.refusal(KVService.put, larger)).toEqual({
+    expect(await harness.callError(KVService.put, larger)).toEqual({
       code: Status.RESOURCE_EXHAUSTED,
       details: `grpc: received message larger than max (${size} vs. 2097152)`,
     });
@@ -206,14 +206,14 @@ describe('KV through a real client', () => {
     const big = (text: string): RequestOp => ({
       request: { $case: 'requestPut', value: put({ key: key(text), value: half }) },
     });
-    expect(await harness.refusal(KVService.txn, txn([txnOp([big('a')]), big('b')]))).toEqual(
+    expect(await harness.callError(KVService.txn, txn([txnOp([big('a')]), big('b')]))).toEqual(
       invalid('request is too large'),
     );
   });
 
-  it('answers an unknown method of a known service with Unimplemented', async () => {
+  it('responds to an unknown method of a known service with UNIMPLEMENTED', async () => {
     const method = { ...KVService.put, path: '/etcdserverpb.KV/Invented' };
-    expect(await harness.refusal(method, put({ key: key('k') }))).toMatchObject({
+    expect(await harness.callError(method, put({ key: key('k') }))).toMatchObject({
       code: Status.UNIMPLEMENTED,
     });
   });
@@ -282,9 +282,9 @@ describe('KV through a real client', () => {
         txn([txnOp(Array.from({ length: 128 }, (_, i) => putOp(`k${i}`)))]),
         'too many operations in txn request',
       ],
-    ])('refuses %s', async (_name, request, message) => {
+    ])('rejects %s', async (_name, request, message) => {
       const before = harness.member.revision;
-      expect(await harness.refusal(KVService.txn, request)).toEqual(invalid(message));
+      expect(await harness.callError(KVService.txn, request)).toEqual(invalid(message));
       expect(harness.member.revision).toBe(before);
     });
 
@@ -302,7 +302,7 @@ describe('KV through a real client', () => {
       ['puts of one key in branches that exclude each other', txn([txnOp([putOp('a')], [putOp('a')])])],
       ['a put and a delete in branches that exclude each other', txn([txnOp([putOp('a')], [deleteOp('a')])])],
       ['nothing at all', txn([])],
-    ])('takes %s', async (_name, request) => {
+    ])('accepts %s', async (_name, request) => {
       const response = await harness.call(KVService.txn, request);
       expect(response.succeeded).toBe(true);
     });

@@ -20,7 +20,7 @@ afterAll(() => harness.stop());
 
 const { path, requestSerialize, responseDeserialize } = ServerReflectionService.serverReflectionInfo;
 
-async function ask(
+async function reflect(
   messageRequest: NonNullable<ServerReflectionRequest['messageRequest']>,
   at: string = path,
 ): Promise<ServerReflectionResponse['messageResponse']> {
@@ -39,7 +39,7 @@ async function ask(
 }
 
 test.each([path, path.replace('.v1.', '.v1alpha.')])('%s lists all services', async (at) => {
-  const response = await ask({ $case: 'listServices', value: '' }, at);
+  const response = await reflect({ $case: 'listServices', value: '' }, at);
   const names =
     response?.$case === 'listServicesResponse' ? response.value.service.map(({ name }) => name) : [];
   expect(names.filter((name) => name.startsWith('etcdserverpb.'))).toEqual(
@@ -49,33 +49,33 @@ test.each([path, path.replace('.v1.', '.v1alpha.')])('%s lists all services', as
   expect(names).toContain('v3lockpb.Lock');
   // Whatever is listed can also be described.
   for (const value of names) {
-    const file = await ask({ $case: 'fileContainingSymbol', value }, at);
+    const file = await reflect({ $case: 'fileContainingSymbol', value }, at);
     expect(file?.$case, value).toBe('fileDescriptorResponse');
   }
 });
 
 test('a symbol’s file comes with its imports; an unknown one is an error in the response', async () => {
-  const response = await ask({ $case: 'fileContainingSymbol', value: 'etcdserverpb.KV.Range' });
+  const response = await reflect({ $case: 'fileContainingSymbol', value: 'etcdserverpb.KV.Range' });
   const files = response?.$case === 'fileDescriptorResponse' ? response.value.fileDescriptorProto : [];
   expect(files.map((file) => /etcd_\w+\.proto/.exec(file.toString('latin1'))?.[0])).toEqual([
     'etcd_rpc.proto',
     'etcd_auth.proto',
     'etcd_kv.proto',
   ]);
-  // Clients that read the names from here write them as for etcd.
+  // The descriptors have etcd's names for enum values.
   expect(files[0]?.includes('DESCEND')).toBe(true);
   for (const value of ['none.proto', 'constructor']) {
-    expect(await ask({ $case: 'fileByFilename', value })).toEqual({
+    expect(await reflect({ $case: 'fileByFilename', value })).toEqual({
       $case: 'errorResponse',
       value: { errorCode: 5, errorMessage: 'no such file or symbol' },
     });
   }
 });
 
-test('the health service knows the server as a whole', async () => {
+test('the health service reports only on the server as a whole', async () => {
   const Serving = HealthCheckResponse_ServingStatus.Serving;
   expect(await harness.call(HealthService.check, { service: '' })).toEqual({ status: Serving });
-  expect(await harness.refusal(HealthService.check, { service: 'x' })).toEqual({
+  expect(await harness.callError(HealthService.check, { service: 'x' })).toEqual({
     code: 5,
     details: 'unknown service',
   });

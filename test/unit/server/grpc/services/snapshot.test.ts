@@ -14,7 +14,7 @@ async function snapshotCall(snapshots: Pick<Snapshots, 'open'>) {
   return harness.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {});
 }
 
-test('the file arrives in blobs that say how much is left, whatever the source does with its memory', async () => {
+test('the file arrives in blobs with the remaining size, even if the source reuses its buffer', async () => {
   const chunk = Buffer.alloc(300_000);
   let isClosed = false;
   const call = await snapshotCall({
@@ -34,15 +34,15 @@ test('the file arrives in blobs that say how much is left, whatever the source d
   for await (const response of call) responses.push(response as SnapshotResponse);
   const all = Buffer.concat(responses.map(({ blob }) => blob));
   expect(all.equals(Buffer.concat([1, 2, 3].map((byte) => Buffer.alloc(300_000, byte))))).toBe(true);
-  let left = 900_000;
+  let remaining = 900_000;
   for (const { blob, remainingBytes } of responses) {
-    left -= blob.length;
-    expect(remainingBytes).toBe(left);
+    remaining -= blob.length;
+    expect(remainingBytes).toBe(remaining);
   }
   expect(isClosed).toBe(true);
 });
 
-test('a client that goes away ends the reading, and the snapshot is closed', async () => {
+test('cancelling the call stops reading, and closes the snapshot', async () => {
   let closed = (): void => {};
   const closing = new Promise<void>((resolve) => {
     closed = resolve;
@@ -63,7 +63,7 @@ test('a client that goes away ends the reading, and the snapshot is closed', asy
   await closing;
 });
 
-test('a client that goes away while the snapshot is being made gives it up', async () => {
+test('cancelling the call aborts the creation of the snapshot', async () => {
   let opened = (): void => {};
   const opening = new Promise<void>((resolve) => {
     opened = resolve;
@@ -83,7 +83,7 @@ test('a client that goes away while the snapshot is being made gives it up', asy
   await aborted;
 });
 
-test('a refusal is told with its reason', async () => {
+test('a failure to open the snapshot reaches the client with its code and message', async () => {
   const call = await snapshotCall({
     open: async () => {
       throw new ConfetdError('resource_exhausted', 'try again');

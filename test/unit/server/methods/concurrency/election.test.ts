@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LeaderKey, LeaderResponse } from '../../../../../src/proto/generated/etcd_election.js';
-import { bytes, client, outcomeOf, started } from './harness.js';
+import { bytes, client, started, track } from './harness.js';
 
 const name = bytes('chief');
 
@@ -15,7 +15,7 @@ test('campaign waits for the leader to resign, and leader shows who leads', asyn
   await grant(2n);
   const { leader } = await until(Election.campaign({ name, lease: 1n, value: bytes('anna') }));
   expect(leader).toEqual({ name, key: bytes('chief/1'), rev: 2, lease: 1n });
-  const second = outcomeOf(Election.campaign({ name, lease: 2n, value: bytes('bert') }));
+  const second = track(Election.campaign({ name, lease: 2n, value: bytes('bert') }));
   await clock.advance(10);
   expect(second).toEqual({});
   expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('anna');
@@ -25,7 +25,7 @@ test('campaign waits for the leader to resign, and leader shows who leads', asyn
   expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('bert');
 });
 
-test('a leader announces values until it has resigned, and only for its own term', async () => {
+test('a leader proclaims values until it has resigned, and only for its own term', async () => {
   const { methods, grant, until } = await started();
   const { Election } = methods;
   await grant(1n);
@@ -33,7 +33,7 @@ test('a leader announces values until it has resigned, and only for its own term
   await until(Election.proclaim({ leader, value: bytes('b') }));
   const { kv } = await until(Election.leader({ name }));
   expect(kv).toMatchObject({ value: bytes('b'), lease: 1n });
-  // Returning to the candidacy, here with another value.
+  // Campaigns again with the same lease and another value.
   const again = await until(Election.campaign({ name, lease: 1n, value: bytes('c') }));
   expect(again.leader).toEqual(leader);
   expect((await until(Election.leader({ name }))).kv?.value.toString()).toBe('c');
@@ -50,33 +50,33 @@ test('a leader announces values until it has resigned, and only for its own term
   await expect(until(Election.resign({ leader: undefined }))).rejects.toMatchObject(missing);
 });
 
-test('a candidate that leaves is no longer one', async () => {
-  const { clock, methods, grant, until, places } = await started();
+test('a candidate that disconnects is removed', async () => {
+  const { clock, methods, grant, until, waiters } = await started();
   await grant(1n);
   await grant(2n);
   await until(methods.Election.campaign({ name, lease: 1n, value: bytes('a') }));
   const caller = client();
-  const waiting = outcomeOf(methods.Election.campaign({ name, lease: 2n, value: bytes('b') }, caller));
+  const waiting = track(methods.Election.campaign({ name, lease: 2n, value: bytes('b') }, caller));
   await clock.advance(10);
-  expect(await places('chief')).toEqual(['1', '2']);
-  caller.leave();
+  expect(await waiters('chief')).toEqual(['1', '2']);
+  caller.disconnect();
   await clock.advance(10);
   expect(waiting.error).toMatchObject({ code: 'cancelled' });
-  expect(await places('chief')).toEqual(['1']);
+  expect(await waiters('chief')).toEqual(['1']);
 });
 
 test('observers see the leader, its later values and the next leaders, also if they begin before the first', async () => {
   const { clock, methods, grant, until } = await started();
   const { Election } = methods;
   const seen: string[] = [];
-  const ending = new AbortController();
+  const abort = new AbortController();
   const caller = client();
   const observing = (async () => {
-    const ask = await Election.observe(caller, { end: () => {} }).admit({ name });
-    const messages: AsyncIterable<LeaderResponse> = ask({ name }, caller, ending.signal);
+    const handler = await Election.observe(caller, { end: () => {} }).authorize({ name });
+    const messages: AsyncIterable<LeaderResponse> = handler({ name }, caller, abort.signal);
     for await (const { header, kv } of messages) seen.push(`${header?.revision} ${String(kv?.value)}`);
   })();
-  const ended = outcomeOf(observing);
+  const ended = track(observing);
   await clock.advance(10);
   await grant(1n);
   await grant(2n);
@@ -90,7 +90,7 @@ test('observers see the leader, its later values and the next leaders, also if t
   await clock.advance(10);
   expect(seen).toEqual(['2 a', '3 b', '5 c']);
   expect(ended).toEqual({});
-  ending.abort(new Error('enough'));
+  abort.abort(new Error('enough'));
   await clock.advance(10);
   expect(ended.error).toEqual(new Error('enough'));
 });

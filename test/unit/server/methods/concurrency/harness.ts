@@ -20,8 +20,8 @@ export async function started() {
   return {
     ...{ clock, member, methods, until },
     grant: (ID: bigint, TTL = 100) => until(methods.Lease.leaseGrant({ ID, TTL })),
-    /** The keys of a queue, by age. */
-    places: async (name: string) => {
+    /** The keys of a queue's waiters, oldest first. */
+    waiters: async (name: string) => {
       const request = RangeRequest.fromPartial({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`) });
       const { kvs } = await until(methods.KV.range(request));
       return kvs
@@ -31,23 +31,23 @@ export async function started() {
   };
 }
 
-/** A caller that can go away. */
-export function client(requiresLeader = false): Caller & { leave(): void } {
+/** A caller that can disconnect. */
+export function client(requiresLeader = false): Caller & { disconnect(): void } {
   const listeners: (() => void)[] = [];
   return {
     requiresLeader,
     address: '',
     certificate: '',
     credentials: NO_CREDENTIALS,
-    onDisconnect: (left) => void listeners.push(left),
-    leave: () => {
-      for (const left of listeners) left();
+    onDisconnect: (listener) => void listeners.push(listener),
+    disconnect: () => {
+      for (const listener of listeners) listener();
     },
   };
 }
 
-/** What a result has come to by now. */
-export function outcomeOf<T>(result: Thenable<T>): { value?: T; error?: unknown } {
+/** Returns an object that receives the value or the error when the result settles. */
+export function track<T>(result: Thenable<T>): { value?: T; error?: unknown } {
   const outcome: { value?: T; error?: unknown } = {};
   result.then(
     (value) => {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { CompactionRequest, LeaseTimeToLiveRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, client, outcomeOf, started } from './harness.js';
+import { bytes, client, started, track } from './harness.js';
 
 const name = bytes('mutex');
 
-test('without a lease, the client gets one of 60 seconds, in whose key it is named', async () => {
+test('without a lease, the client is granted one of 60 seconds, whose ID is in its key', async () => {
   const { methods, until } = await started();
   const { key, header } = await until(methods.Lock.lock({ name, lease: 0n }));
   const { leases } = await until(methods.Lease.leaseLeases({}));
@@ -15,8 +15,8 @@ test('without a lease, the client gets one of 60 seconds, in whose key it is nam
   expect(await until(methods.Lease.leaseTimeToLive(request))).toMatchObject({ grantedTTL: 60, keys: [key] });
 });
 
-test('two hundred clients hold the lock one after another, in the order in which they asked', async () => {
-  const { clock, methods, until, places } = await started();
+test('two hundred clients hold the lock one after another, in the order of their requests', async () => {
+  const { clock, methods, until, waiters } = await started();
   const ids = Array.from({ length: 200 }, (_, index) => BigInt(index + 1));
   const granted = ids.map((ID) => methods.Lease.leaseGrant({ ID, TTL: 10_000 }));
   await until(Promise.all(granted));
@@ -30,7 +30,7 @@ test('two hundred clients hold the lock one after another, in the order in which
   });
   await until(Promise.all(all));
   expect(order).toEqual(ids);
-  expect(await places('mutex')).toEqual([]);
+  expect(await waiters('mutex')).toEqual([]);
 });
 
 test('the next client gets the lock when the lease of a killed holder expires', async () => {
@@ -38,27 +38,27 @@ test('the next client gets the lock when the lease of a killed holder expires', 
   await grant(1n, 5);
   await grant(2n);
   await until(methods.Lock.lock({ name, lease: 1n }));
-  const waiting = outcomeOf(methods.Lock.lock({ name, lease: 2n }));
+  const waiting = track(methods.Lock.lock({ name, lease: 2n }));
   await clock.advance(4_000);
   expect(waiting).toEqual({});
   await clock.advance(3_000);
   expect(waiting.value?.key.toString()).toBe('mutex/2');
 });
 
-test('a client that leaves while it waits gives up its place, and its lease stays', async () => {
-  const { clock, methods, grant, until, places } = await started();
+test('a client that disconnects while it waits is removed from the queue, and keeps its lease', async () => {
+  const { clock, methods, grant, until, waiters } = await started();
   for (const id of [1n, 2n, 3n]) await grant(id);
   const { key } = await until(methods.Lock.lock({ name, lease: 1n }));
   const second = client();
-  const left = outcomeOf(methods.Lock.lock({ name, lease: 2n }, second));
+  const cancelled = track(methods.Lock.lock({ name, lease: 2n }, second));
   await clock.advance(10);
-  const third = outcomeOf(methods.Lock.lock({ name, lease: 3n }));
+  const third = track(methods.Lock.lock({ name, lease: 3n }));
   await clock.advance(10);
-  expect(await places('mutex')).toEqual(['1', '2', '3']);
-  second.leave();
+  expect(await waiters('mutex')).toEqual(['1', '2', '3']);
+  second.disconnect();
   await clock.advance(10);
-  expect(left.error).toMatchObject({ code: 'cancelled' });
-  expect(await places('mutex')).toEqual(['1', '3']);
+  expect(cancelled.error).toMatchObject({ code: 'cancelled' });
+  expect(await waiters('mutex')).toEqual(['1', '3']);
   expect((await until(methods.Lease.leaseLeases({}))).leases).toHaveLength(3);
   expect(third).toEqual({});
   await until(methods.Lock.unlock({ key }));
@@ -66,23 +66,23 @@ test('a client that leaves while it waits gives up its place, and its lease stay
   expect(third.value?.key.toString()).toBe('mutex/3');
 });
 
-test('a client that leaves before it learns that it has the lock doesn’t keep it', async () => {
-  const { clock, methods, grant, places } = await started();
+test('a client that disconnects before it learns that it has the lock doesn’t keep it', async () => {
+  const { clock, methods, grant, waiters } = await started();
   await grant(1n);
   const caller = client();
-  const left = outcomeOf(methods.Lock.lock({ name, lease: 1n }, caller));
-  caller.leave();
+  const cancelled = track(methods.Lock.lock({ name, lease: 1n }, caller));
+  caller.disconnect();
   await clock.advance(10);
-  expect(left.error).toMatchObject({ code: 'cancelled' });
-  expect(await places('mutex')).toEqual([]);
+  expect(cancelled.error).toMatchObject({ code: 'cancelled' });
+  expect(await waiters('mutex')).toEqual([]);
 });
 
-test('a client whose lease ended while it waited has not got the lock', async () => {
+test('a client whose lease was revoked while it waited does not get the lock', async () => {
   const { clock, methods, grant, until } = await started();
   await grant(1n);
   await grant(2n);
   const { key } = await until(methods.Lock.lock({ name, lease: 1n }));
-  const waiting = outcomeOf(methods.Lock.lock({ name, lease: 2n }));
+  const waiting = track(methods.Lock.lock({ name, lease: 2n }));
   await clock.advance(10);
   await until(methods.Lease.leaseRevoke({ ID: 2n }));
   await until(methods.Lock.unlock({ key }));
@@ -102,7 +102,7 @@ test('waiting continues after a compaction', async () => {
   await grant(1n);
   await grant(2n);
   const { key } = await until(methods.Lock.lock({ name, lease: 1n }));
-  const waiting = outcomeOf(methods.Lock.lock({ name, lease: 2n }));
+  const waiting = track(methods.Lock.lock({ name, lease: 2n }));
   await clock.advance(10);
   const { header } = await until(methods.Lock.unlock({ key: bytes('other') }));
   await until(methods.KV.compact(CompactionRequest.fromPartial({ revision: header?.revision ?? 0 })));
@@ -116,14 +116,14 @@ test('when the member stops, the wait ends with an error that lets the client tr
   await grant(1n);
   await grant(2n);
   await until(methods.Lock.lock({ name, lease: 1n }));
-  const waiting = outcomeOf(methods.Lock.lock({ name, lease: 2n }));
+  const waiting = track(methods.Lock.lock({ name, lease: 2n }));
   await clock.advance(10);
   methods.endStreams();
   await clock.advance(10);
   expect(waiting.error).toMatchObject({ code: 'unavailable', message: 'etcdserver: server stopped' });
 });
 
-test('refusals have etcd’s texts, and the code that etcd gives all of them', async () => {
+test('errors have etcd’s messages, and the code UNKNOWN as in etcd', async () => {
   const { methods, until } = await started();
   await expect(until(methods.Lock.lock({ name, lease: 7n }))).rejects.toMatchObject({
     code: 'unknown',

@@ -83,11 +83,11 @@ test('an observer of an election is authorized again, like a watcher', async () 
   const perm = { permType: Permission_Type.Read, key: bytes('/a/'), rangeEnd: bytes('/a0') };
   await clock.until(methods.Auth.roleGrantPermission({ name: 'web', perm }, ROOT));
   const observing = methods.Election.observe(WEB, { end: () => {} });
-  await clock.until(Promise.resolve(observing.admit({ name })));
-  expect(observing.refusal({ name })).toBeUndefined();
+  await clock.until(Promise.resolve(observing.authorize({ name })));
+  expect(observing.denial({ name })).toBeUndefined();
   const { key, rangeEnd } = perm;
   await clock.until(methods.Auth.roleRevokePermission({ role: 'web', key, rangeEnd }, ROOT));
-  expect(observing.refusal({ name })).toMatchObject({ code: 'permission_denied' });
+  expect(observing.denial({ name })).toMatchObject({ code: 'permission_denied' });
   observing.close();
 });
 

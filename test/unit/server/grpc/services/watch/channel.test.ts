@@ -9,7 +9,7 @@ test('replays a revision with more events than a call can have arguments', () =>
   const sent: Buffer[] = [];
   const call: Partial<StreamCall<Buffer>> = {
     unsentBytes: 0,
-    mustWait: () => false,
+    isBackpressured: () => false,
     send: (bytes) => void sent.push(bytes),
   };
   const watch = { key: 'a', end: '', startRevision: 2, noPut: false, noDelete: false };
@@ -19,9 +19,9 @@ test('replays a revision with more events than a call can have arguments', () =>
       output: new WatchOutput(call as StreamCall<Buffer>, 1_000),
       events: new EventCache(),
       header: () => Buffer.alloc(0),
-      dirty() {},
-      stalled() {},
-      ended() {},
+      scheduleFlush() {},
+      onStalled() {},
+      onCompacted() {},
     },
   );
   const kv = { key: 'a', value: Buffer.alloc(0), createRevision: 0, modRevision: 2, version: 0, lease: 0n };

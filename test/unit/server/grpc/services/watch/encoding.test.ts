@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toBytes } from '../../../../../../src/lib/bytes.js';
 import { type Event, Event_EventType as EventType } from '../../../../../../src/proto/generated/etcd_kv.js';
-import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
+import { type ResponseHeader, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import {
   EventCache,
-  encodeHeader,
   encodeWatchId,
   joinResponse,
 } from '../../../../../../src/server/grpc/services/watch/encoding.js';
+import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.js';
 import { clientLease } from '../../../../../../src/store/mvcc/ttl-leases.js';
 import type { KeyValue, StoreEvent } from '../../../../../../src/store/mvcc/types.js';
 
@@ -62,8 +62,14 @@ const wire = (event: StoreEvent, withPrevious: boolean): Event => {
   };
 };
 
-describe('watch responses put together by hand', () => {
-  it('are byte for byte what the generated code makes', () => {
+/** Encodes a header as the server does. */
+function encodeHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeader): Buffer {
+  const identity = { clusterId, memberId, instance: 0n, name: '' };
+  return new ResponseHeaders({ identity, revision, term: raftTerm, appliedIndex: 0 }).encoded(revision);
+}
+
+describe('watch responses that are assembled from encoded fields', () => {
+  it('are byte for byte equal to those of the generated encoder', () => {
     fc.assert(
       fc.property(
         fc.record({ clusterId: uint64, memberId: uint64, revision: count, raftTerm: count }),
@@ -73,14 +79,14 @@ describe('watch responses put together by hand', () => {
         fc.boolean(),
         (header, watchId, events, withPrevious, fragment) => {
           const cache = new EventCache();
-          const fields = events.map((one) => cache.encode(one, withPrevious));
+          const fields = events.map((event) => cache.encode(event, withPrevious));
           const ours = joinResponse(encodeHeader(header), encodeWatchId(watchId), fields, fragment);
           const message = {
             ...WatchResponse.fromPartial({}),
             header,
             watchId,
             fragment,
-            events: events.map((one) => wire(one, withPrevious)),
+            events: events.map((event) => wire(event, withPrevious)),
           };
           expect(ours.equals(Buffer.from(WatchResponse.encode(message).finish()))).toBe(true);
         },
@@ -88,7 +94,7 @@ describe('watch responses put together by hand', () => {
     );
   });
 
-  it('encode an event once, and keep few', () => {
+  it('encode each event once, in a bounded cache', () => {
     const cache = new EventCache();
     const kv: KeyValue = {
       key: 'k',
@@ -98,14 +104,14 @@ describe('watch responses put together by hand', () => {
       version: 1,
       lease: 0n,
     };
-    const one: StoreEvent = { type: 'put', kv, previous: () => undefined };
-    const first = cache.encode(one, false);
-    expect(cache.encode(one, false)).toBe(first);
-    for (let i = 0; i < 300; i++) cache.encode({ ...one }, false);
-    expect(cache.encode(one, false)).not.toBe(first);
+    const event: StoreEvent = { type: 'put', kv, previous: () => undefined };
+    const first = cache.encode(event, false);
+    expect(cache.encode(event, false)).toBe(first);
+    for (let i = 0; i < 300; i++) cache.encode({ ...event }, false);
+    expect(cache.encode(event, false)).not.toBe(first);
   });
 
-  it('are made once for all watchers that get the same', () => {
+  it('are shared by all watchers that get the same batch', () => {
     const cache = new EventCache();
     const kv = {
       key: 'k',
@@ -125,7 +131,7 @@ describe('watch responses put together by hand', () => {
       [batch, 7n, false],
       [{ ...batch, events: [event, event] }, 0n, false],
     ] as const) {
-      const fields = other.events.map((one) => cache.encode(one, withPrevious));
+      const fields = other.events.map((event) => cache.encode(event, withPrevious));
       const expected = joinResponse(header, encodeWatchId(id), fields, false);
       expect(cache.response(other, header, encodeWatchId(id), withPrevious)).toEqual(expected);
     }

@@ -11,11 +11,11 @@ import {
 } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import { Harness } from '../../../harness.js';
 
-/** A watch stream that hands out its responses one by one. */
+/** A watch stream whose responses are read one by one. */
 class WatchClient {
   readonly call: ClientDuplexStream<WatchRequest, WatchResponse>;
   readonly ended: Promise<{ code: number; details: string }>;
-  readonly #got: WatchResponse[] = [];
+  readonly #received: WatchResponse[] = [];
   readonly #waiting: ((response: WatchResponse) => void)[] = [];
 
   constructor(harness: Harness, metadata = new Metadata()) {
@@ -23,7 +23,7 @@ class WatchClient {
     this.call = harness.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
     this.call.on('data', (response: WatchResponse) => {
       const waiter = this.#waiting.shift();
-      if (waiter === undefined) this.#got.push(response);
+      if (waiter === undefined) this.#received.push(response);
       else waiter(response);
     });
     this.ended = new Promise((resolve) => {
@@ -35,8 +35,8 @@ class WatchClient {
   }
 
   next(): Promise<WatchResponse> {
-    const got = this.#got.shift();
-    if (got !== undefined) return Promise.resolve(got);
+    const received = this.#received.shift();
+    if (received !== undefined) return Promise.resolve(received);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
@@ -71,7 +71,7 @@ describe('Watch through a real client', () => {
     await harness.stop();
   });
 
-  it('measures the disk for no watcher: a status costs 50 µs', async () => {
+  it('never calls status(), which takes 50 µs to measure the disk', async () => {
     const status = vi.spyOn(harness.member, 'status');
     stream.create({ key: bytes('a') });
     await stream.next();
@@ -80,7 +80,7 @@ describe('Watch through a real client', () => {
     expect(status).not.toHaveBeenCalled();
   });
 
-  it('answers created, with whole header, before events that are there already', async () => {
+  it('sends created, with a complete header, before historical events', async () => {
     put('a', '1');
     put('a', '2');
     stream.create({ key: bytes('a'), startRevision: 1 });
@@ -115,7 +115,7 @@ describe('Watch through a real client', () => {
     expect(response.events).toHaveLength(50);
   });
 
-  it('shows a delete with key and revision only, and what was before where asked', async () => {
+  it('sends a delete with only key and revision, and with prev_kv if requested', async () => {
     stream.create({ key: bytes('k'), prevKv: true });
     stream.create({ key: bytes('k') });
     await stream.next();
@@ -141,7 +141,7 @@ describe('Watch through a real client', () => {
     expect(without.events[0]?.prevKv).toBeUndefined();
   });
 
-  it('numbers watchers by itself, past the ids that clients chose', async () => {
+  it('assigns watch IDs, skipping those that the client chose', async () => {
     stream.create({ key: bytes('a') });
     stream.create({ key: bytes('a'), watchId: 1n });
     stream.create({ key: bytes('a') });
@@ -150,12 +150,12 @@ describe('Watch through a real client', () => {
     for (let i = 0; i < 4; i++) ids.push((await stream.next()).watchId);
     expect(ids).toEqual([0n, 1n, 2n, -9_223_372_036_854_775_808n]);
     put('a');
-    const heard = new Set<bigint>();
-    for (let i = 0; i < 4; i++) heard.add((await stream.next()).watchId);
-    expect(heard).toEqual(new Set(ids));
+    const notified = new Set<bigint>();
+    for (let i = 0; i < 4; i++) notified.add((await stream.next()).watchId);
+    expect(notified).toEqual(new Set(ids));
   });
 
-  it('refuses empty ranges and used ids with created and canceled', async () => {
+  it('rejects empty ranges and duplicate IDs with created and canceled', async () => {
     stream.create({ key: bytes('b'), rangeEnd: bytes('a') });
     expect(await stream.next()).toMatchObject({
       watchId: -1n,
@@ -184,7 +184,7 @@ describe('Watch through a real client', () => {
     expect(keys(await stream.next())).toEqual(['anything']);
   });
 
-  it('answers a compacted start with created, then canceled and the revision', async () => {
+  it('responds to a compacted start revision with created, then canceled and the compact revision', async () => {
     for (let i = 0; i < 5; i++) put('a');
     await harness.member.compact(CompactionRequest.fromPartial({ revision: 4 }));
     stream.create({ key: bytes('a'), startRevision: 2, watchId: 3n });
@@ -206,7 +206,7 @@ describe('Watch through a real client', () => {
     expect(revisions(await stream.next())).toEqual([5, 6]);
   });
 
-  it('cancels once, and hears nothing of a watcher that is not there', async () => {
+  it('cancels a watcher once, and ignores the cancellation of an unknown one', async () => {
     stream.create({ key: bytes('a') });
     await stream.next();
     stream.cancel(99n);
@@ -235,7 +235,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ watchId: 0n, events: [{ type: 1 }] });
   });
 
-  it('answers a request for progress only when every watcher has caught up', async () => {
+  it('responds to a progress request only when every watcher has caught up', async () => {
     stream.create({ key: bytes('a') });
     await stream.next();
     const [watcher] = harness.member.watchers;
@@ -243,7 +243,7 @@ describe('Watch through a real client', () => {
     watcher.stopped = true;
     put('a');
     stream.progress();
-    // Longer than the stream waits before it looks again.
+    // Longer than the retry interval of a progress request.
     await new Promise((resolve) => setTimeout(resolve, 120));
     watcher.resume();
     expect(revisions(await stream.next())).toEqual([2]);
@@ -251,7 +251,7 @@ describe('Watch through a real client', () => {
     expect(progress).toMatchObject({ watchId: -1n, events: [], header: { revision: 2 } });
   });
 
-  it('notifies silent watchers that asked for it, by their id', async () => {
+  it('sends progress notifications to idle watchers that requested them', async () => {
     stream.create({ key: bytes('a'), watchId: 1n });
     stream.create({ key: bytes('b'), watchId: 2n, progressNotify: true });
     await stream.next();
@@ -266,7 +266,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ watchId: 2n, events: [] });
   });
 
-  it('splits a large revision for those who allow it, and never for others', async () => {
+  it('fragments a large revision only for watchers that allow it', async () => {
     const value = Buffer.alloc(900_000, 120);
     stream.create({ key: bytes('k'), rangeEnd: bytes('l'), fragment: true, watchId: 1n });
     stream.create({ key: bytes('k'), rangeEnd: bytes('l'), watchId: 2n });
@@ -285,7 +285,7 @@ describe('Watch through a real client', () => {
     expect(keys(whole)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
   });
 
-  it('holds a bounded amount for a reader that stops, and loses nothing', async () => {
+  it('buffers a bounded amount for a client that stops reading, and loses nothing', async () => {
     await harness.stop();
     harness = await Harness.start({ limits: { watchBufferBytes: 256 * 1024 } });
     stream = new WatchClient(harness);
@@ -300,7 +300,7 @@ describe('Watch through a real client', () => {
       harness.member.putAll([[`k${i}`, value]]);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    // Windows and socket buffers took some; then the store was told to stop.
+    // The windows and socket buffers absorbed some events; then backpressure paused the watcher.
     expect(watcher.stopped).toBe(true);
     expect(watcher.position).toBeLessThan(total);
     stream.call.resume();
@@ -310,7 +310,7 @@ describe('Watch through a real client', () => {
     expect(watcher.resumed).toBeGreaterThan(0);
   });
 
-  it('goes on after events that filled the buffer and could be sent at once', async () => {
+  it('resumes after events that filled the buffer but were sent without queuing', async () => {
     await harness.stop();
     harness = await Harness.start({ limits: { watchBufferBytes: 3_000 } });
     stream = new WatchClient(harness);
@@ -325,13 +325,13 @@ describe('Watch through a real client', () => {
     for (let i = 0; i < 500; i++) stream.create({ key: bytes('a') });
     for (let i = 0; i < 500; i++) await stream.next();
     put('a', 'news');
-    const heard = new Set<bigint>();
+    const notified = new Set<bigint>();
     for (let i = 0; i < 500; i++) {
       const response = await stream.next();
       expect(response.events[0]?.kv?.value.toString()).toBe('news');
-      heard.add(response.watchId);
+      notified.add(response.watchId);
     }
-    expect(heard.size).toBe(500);
+    expect(notified.size).toBe(500);
   });
 
   it('bounds the watchers of a stream', async () => {
@@ -340,7 +340,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ canceled: true, watchId: -1n });
   });
 
-  it('forgets its watchers when the client goes, and ends well when it half-closes', async () => {
+  it('cancels its watchers when the client cancels, and ends with OK when it half-closes', async () => {
     stream.create({ key: bytes('a') });
     await stream.next();
     stream.call.end();
@@ -364,18 +364,18 @@ describe('Watch through a real client', () => {
     await stream.next();
     harness.member.leader = 0n;
     expect(await strict.ended).toEqual({ code: Status.UNAVAILABLE, details: 'etcdserver: no leader' });
-    // And one begun now fails at once.
+    // A new stream fails immediately.
     expect(await new WatchClient(harness, metadata).ended).toMatchObject({ code: Status.UNAVAILABLE });
     put('a');
     expect(keys(await stream.next())).toEqual(['a']);
   });
 
   it('ends streams at shutdown without waiting for the grace time', async () => {
-    const patient = await Harness.start({ listener: { graceMs: 600_000 } });
-    const watching = new WatchClient(patient);
+    const server = await Harness.start({ listener: { graceMs: 600_000 } });
+    const watching = new WatchClient(server);
     watching.create({ key: bytes('a') });
     await watching.next();
-    await Promise.all([patient.stop(), watching.ended]);
+    await Promise.all([server.stop(), watching.ended]);
     expect(await watching.ended).toEqual({ code: Status.UNAVAILABLE, details: 'etcdserver: server stopped' });
   });
 });
