@@ -86,7 +86,7 @@ await build({
 
 await build({
   cwd: import.meta.dirname,
-  input: { page: 'src/ui/page.tsx' },
+  input: { page: 'src/ui/index.ts' },
   platform: 'browser',
   tsconfig: 'src/ui/tsconfig.json',
   // The modules that the page shares with the daemon also have functions for Node.js, which the page doesn't use.
@@ -97,7 +97,7 @@ await build({
 const [source, target] = ['src/ui', 'dist/ui'].map((path) => join(import.meta.dirname, path));
 copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 // The order matters: later rules win.
-const styles = ['base', 'frame', 'hosts', 'keys', 'changes', 'file', 'narrow'].map((name) =>
+const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'narrow'].map((name) =>
   join(source, 'styles', `${name}.css`),
 );
 writeFileSync(join(target, 'page.css'), styles.map((path) => readFileSync(path, 'utf8')).join(''));

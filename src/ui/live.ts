@@ -1,69 +1,72 @@
-import { isInRange, RESERVED } from '../lib/index.js';
+import { type Backoff, backoffMs, isInRange, RESERVED } from '../lib/index.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
-import { CallError, CODE, call, hostTime } from './api/gateway.js';
-import { number, rangeOf, renderStatus } from './api/messages.js';
-import { currentSession } from './api/session.js';
+import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
+import { readRange } from './api/kv.js';
+import { fetchRenderStatus } from './api/render.js';
+import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
-import { decoded } from './model/bytes.js';
-import type { Rights } from './model/rights.js';
-import { RecentChanges } from './recent.js';
-import { changes, cluster, connection, local, now, reports, session } from './state.js';
-import { followUpgrade } from './upgrade.js';
+import type { Access } from './model/access.js';
+import { decodeUtf8 } from './model/bytes.js';
+import { RecentChanges } from './recent-changes.js';
+import { changes, cluster, connection, localStatus, now, reports, session } from './state.js';
 
-/** Minimum time between two reads of what the watch doesn't tell, such as the authors of changes. */
-const REFRESH_MS = 1_000;
-/** How often to look for what happens without a change of a key, such as a file that is edited by hand. */
-const POLL_MS = 5_000;
-/** The same while the page isn't visible. It also keeps the user signed in. */
-const HIDDEN_POLL_MS = 60_000;
+/** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
+const MIN_REFRESH_INTERVAL_MS = 1_000;
+/** How often to poll for events that change no key, such as a manual edit of a file. */
+const POLL_INTERVAL_MS = 5_000;
+/** The poll interval while the page is hidden. The requests also keep the user's token from expiring. */
+const HIDDEN_POLL_INTERVAL_MS = 60_000;
 /** Minimum time between two redraws while many hosts report. */
-const REDRAW_MS = 250;
-const MAX_RETRY_MS = 30_000;
+const MIN_REDRAW_INTERVAL_MS = 250;
+const RECONNECT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
-let restart = () => {};
+let abortAttempt = () => {};
 
-/** Connects again, now: the user has changed, or doesn't want to wait. */
+/** Reconnects immediately, for example after signing in or to skip the backoff. */
 export function reconnect(): void {
-  restart();
+  abortAttempt();
 }
 
 let recent: RecentChanges | undefined;
 
 /** Adds older changes to the list. Returns false if there are none. */
-export async function showOlderChanges(): Promise<boolean> {
-  const from = recent;
-  const isMore = (await from?.readOlder()) === true;
-  if (from !== undefined && from === recent) changes.value = from.list;
-  return isMore;
+export async function loadOlderChanges(): Promise<boolean> {
+  const source = recent;
+  const hasMore = (await source?.readOlder()) === true;
+  if (source !== undefined && source === recent) changes.value = source.list;
+  return hasMore;
 }
 
-/** Keeps the state up to date for as long as the page is open. */
-export async function follow(): Promise<never> {
+/**
+ * Keeps the signals of state.ts up to date for as long as the page is open, and reconnects with backoff after a
+ * failure.
+ */
+export async function maintainConnection(): Promise<never> {
   for (let failures = 0; ; ) {
     const attempt = new AbortController();
-    restart = () => attempt.abort();
+    abortAttempt = () => attempt.abort();
     try {
-      await new Connection(attempt.signal).run(() => {
+      await new LiveConnection(attempt.signal).run(() => {
         failures = 0;
       });
     } catch (error) {
-      // Anything else is an error in the page itself, which belongs in the browser's console.
-      if (!(error instanceof CallError)) console.error(error);
+      // Any other error is a bug in the page, which belongs in the browser's console.
+      if (!(error instanceof RpcError)) console.error(error);
     }
     if (attempt.signal.aborted) continue;
-    const delayMs = Math.min(MAX_RETRY_MS, 1_000 * 2 ** failures++);
+    const delayMs = backoffMs(failures++, RECONNECT_BACKOFF);
     const { state, since } = connection.value;
     connection.value = {
       state: 'lost',
       since: state === 'lost' ? since : Date.now(),
       retryAt: Date.now() + delayMs,
     };
-    await pause(delayMs, attempt.signal);
+    await sleep(delayMs, attempt.signal);
   }
 }
 
 /** Resolves after a time, or when the signal is aborted. */
-function pause(ms: number, signal: AbortSignal): Promise<void> {
+function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
       clearTimeout(timer);
@@ -76,125 +79,146 @@ function pause(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** One watch, and what is read besides. */
-class Connection {
-  readonly #ending = new AbortController();
+/** One connection to the serving host: a watch of all readable keys, and the polling that complements it. */
+class LiveConnection {
+  readonly #closed = new AbortController();
   readonly #signal: AbortSignal;
-  /** Ends the wait for the next refresh. */
-  #news = new AbortController();
-  /** Changes of keys since the last refresh. */
-  #events = 0;
-  #redraw: ReturnType<typeof setTimeout> | undefined;
-  #values = new Map<string, string>();
+  /** Aborted to refresh before the poll interval has passed. */
+  #wakeUp = new AbortController();
+  /** Number of key changes since the last refresh. */
+  #eventCount = 0;
+  #redrawTimer: ReturnType<typeof setTimeout> | undefined;
+  #reportValues = new Map<string, string>();
 
   constructor(signal: AbortSignal) {
-    this.#signal = AbortSignal.any([signal, this.#ending.signal]);
+    this.#signal = AbortSignal.any([signal, this.#closed.signal]);
   }
 
-  /** Fails when the connection is lost. */
-  async run(connected: () => void): Promise<void> {
-    const found = await currentSession();
-    session.value = found;
-    void followUpgrade();
-    if (found.isSecured && found.user === undefined) {
+  /**
+   * Runs until the signal aborts.
+   *
+   * @throws {RpcError} When the connection is lost.
+   */
+  async run(onConnected: () => void): Promise<void> {
+    const currentSession = await fetchSession();
+    session.value = currentSession;
+    void reloadIfUpgraded();
+    if (currentSession.isAuthEnabled && currentSession.user === undefined) {
       reports.value = new Map();
-      changes.value = local.value = cluster.value = undefined;
+      changes.value = localStatus.value = cluster.value = undefined;
       connection.value = { state: 'live', since: 0, retryAt: 0 };
       await new Promise<void>((resolve) => this.#signal.addEventListener('abort', () => resolve()));
       return;
     }
-    const { rights } = found;
-    recent = new RecentChanges(rights.readable);
-    this.#events = Number.POSITIVE_INFINITY;
-    const loaded = this.#load(rights);
+    const { access } = currentSession;
+    recent = new RecentChanges(access.readable);
+    this.#eventCount = Number.POSITIVE_INFINITY;
+    const loaded = this.#load(access);
     await this.#refresh(recent, loaded);
     const revision = await loaded;
     connection.value = { state: 'live', since: 0, retryAt: 0 };
-    connected();
+    onConnected();
     try {
-      await Promise.race([this.#watch(rights, revision + 1), this.#keepFresh(recent)]);
+      await Promise.race([this.#watch(access, revision + 1), this.#poll(recent)]);
     } finally {
-      this.#ending.abort();
-      clearTimeout(this.#redraw);
+      this.#closed.abort();
+      clearTimeout(this.#redrawTimer);
     }
   }
 
   /** Reads the hosts' reports, and returns the revision from which the watch continues. */
-  async #load({ readable }: Rights): Promise<number> {
+  async #load({ readable }: Access): Promise<number> {
     const isReadable = readable.some((range) => isInRange(RESERVED, range));
     const { pairs, revision } = isReadable
-      ? await rangeOf(RESERVED)
-      : { pairs: [], revision: (await memberStatus()).revision };
-    this.#values = new Map(pairs.map(({ key, value }) => [decoded(key) ?? '', decoded(value) ?? '']));
-    reports.value = new Map(this.#values);
+      ? await readRange(RESERVED)
+      : { pairs: [], revision: (await fetchMemberStatus()).revision };
+    this.#reportValues = new Map(
+      pairs.map(({ key, value }) => [decodeUtf8(key) ?? '', decodeUtf8(value) ?? '']),
+    );
+    reports.value = new Map(this.#reportValues);
     return revision;
   }
 
-  async #watch({ readable }: Rights, revision: number): Promise<void> {
-    // Whoever may read nothing has nothing to watch.
+  async #watch({ readable }: Access, revision: number): Promise<void> {
+    // A user without read permissions has nothing to watch.
     if (readable.length === 0) await new Promise(() => {});
     for await (const events of watch(readable, revision, this.#signal))
-      for (const event of events) this.#take(event);
+      for (const event of events) this.#onEvent(event);
   }
 
-  #take({ key, value }: KeyEvent): void {
+  #onEvent({ key, value }: KeyEvent): void {
     if (!key.startsWith(RESERVED.key)) {
-      this.#events++;
-      this.#news.abort();
+      this.#eventCount++;
+      this.#wakeUp.abort();
       return;
     }
     const text = value();
-    if (text === undefined) this.#values.delete(decoded(key) ?? '');
-    else this.#values.set(decoded(key) ?? '', decoded(text) ?? '');
-    this.#redraw ??= setTimeout(() => {
-      this.#redraw = undefined;
-      reports.value = new Map(this.#values);
-      this.#news.abort();
-    }, REDRAW_MS);
+    if (text === undefined) this.#reportValues.delete(decodeUtf8(key) ?? '');
+    else this.#reportValues.set(decodeUtf8(key) ?? '', decodeUtf8(text) ?? '');
+    this.#redrawTimer ??= setTimeout(() => {
+      this.#redrawTimer = undefined;
+      reports.value = new Map(this.#reportValues);
+      this.#wakeUp.abort();
+    }, MIN_REDRAW_INTERVAL_MS);
   }
 
-  async #keepFresh(recent: RecentChanges): Promise<void> {
+  async #poll(recent: RecentChanges): Promise<void> {
     while (!this.#signal.aborted) {
-      await pause(REFRESH_MS, this.#signal);
-      // A file that is being checked or reloaded is done without another change of a key.
-      const isMoving = local.value?.resources.some(({ state }) => state === 'pending') ?? false;
-      const restMs = document.hidden ? HIDDEN_POLL_MS : isMoving ? 0 : POLL_MS;
-      await pause(restMs, AbortSignal.any([this.#signal, this.#news.signal]));
+      await sleep(MIN_REFRESH_INTERVAL_MS, this.#signal);
+      // A pending file finishes its check or reload without another key change, so it is polled at the highest rate.
+      const hasPendingFiles = localStatus.value?.resources.some(({ state }) => state === 'pending') ?? false;
+      const delayMs = document.hidden ? HIDDEN_POLL_INTERVAL_MS : hasPendingFiles ? 0 : POLL_INTERVAL_MS;
+      await sleep(delayMs, AbortSignal.any([this.#signal, this.#wakeUp.signal]));
       if (this.#signal.aborted) return;
       await this.#refresh(recent);
     }
   }
 
-  /** Shows nothing new until `loaded` is resolved. */
+  /**
+   * Fetches the cluster's status, the renderer's status and new changes. Publishes them only after `loaded` has
+   * resolved.
+   */
   async #refresh(recent: RecentChanges, loaded?: Promise<unknown>): Promise<void> {
-    this.#news = new AbortController();
-    const events = this.#events;
-    this.#events = 0;
-    const [status, members, rendered] = await Promise.all([
-      memberStatus(),
+    this.#wakeUp = new AbortController();
+    const eventCount = this.#eventCount;
+    this.#eventCount = 0;
+    const [status, members, rendererStatus] = await Promise.all([
+      fetchMemberStatus(),
       call<MemberListResponse>('/cluster/member/list'),
-      renderStatus().catch((error: unknown) => {
-        if (error instanceof CallError && error.code === CODE.unimplemented) return undefined;
+      fetchRenderStatus().catch((error: unknown) => {
+        if (error instanceof RpcError && error.code === GRPC_CODE.unimplemented) return undefined;
         throw error;
       }),
-      events > 0 ? recent.read(events) : undefined,
+      eventCount > 0 ? recent.read(eventCount) : undefined,
       loaded,
     ]);
     const list = members.members ?? [];
-    const nameOf = (id: string | undefined) => list.find(({ ID }) => ID === id)?.name ?? '';
+    const memberName = (id: string | undefined) => list.find(({ ID }) => ID === id)?.name ?? '';
     cluster.value = {
-      name: nameOf(status.member),
-      leader: nameOf(status.leader),
+      name: memberName(status.member),
+      leader: memberName(status.leader),
       members: list.map(({ name = '' }) => name),
       revision: status.revision,
     };
-    local.value = rendered;
+    localStatus.value = rendererStatus;
     changes.value = recent.list;
-    now.value = hostTime();
+    now.value = serverTime();
   }
 }
 
-async function memberStatus() {
+async function fetchMemberStatus() {
   const { header, leader } = await call<StatusResponse>('/maintenance/status');
-  return { revision: number(header?.revision), leader, member: header?.member_id };
+  return { revision: toNumber(header?.revision), leader, member: header?.member_id };
+}
+
+/** The ETag of the running script; undefined until it has been fetched. */
+let runningEtag: string | undefined;
+
+/** Reloads the page if the host serves another version of it, unless that would discard the user's input. */
+async function reloadIfUpgraded(): Promise<void> {
+  const response = await fetch('/ui/page.js', { cache: 'no-cache' }).catch(() => undefined);
+  const etag = response?.ok ? (response.headers.get('etag') ?? undefined) : undefined;
+  runningEtag ??= etag;
+  if (etag === undefined || etag === runningEtag) return;
+  if (document.querySelector('textarea, dialog[open]') === null) location.reload();
 }

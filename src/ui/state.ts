@@ -1,10 +1,11 @@
 import { computed, signal } from '@preact/signals';
 import { parseHosts, parseRollouts } from '../fleet/index.js';
-import { hostTime } from './api/gateway.js';
-import type { Change, LocalStatus } from './api/messages.js';
+import { serverTime } from './api/gateway.js';
+import type { Change } from './api/history.js';
+import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
-import { type HostView, localView, viewOf } from './model/host.js';
-import { headingOf, problemsOf } from './model/problems.js';
+import { type HostView, localHostView, toHostView } from './model/host.js';
+import { findProblems, summarizeFleet } from './model/problems.js';
 
 export interface Cluster {
   /** The member that serves the page. */
@@ -16,7 +17,7 @@ export interface Cluster {
 
 export interface Connection {
   readonly state: 'connecting' | 'live' | 'lost';
-  /** When it was lost; the time of the browser. */
+  /** When the connection was lost, and when it is retried, in Unix milliseconds by the browser's clock. */
   readonly since: number;
   readonly retryAt: number;
 }
@@ -24,26 +25,29 @@ export interface Connection {
 export const connection = signal<Connection>({ state: 'connecting', since: 0, retryAt: 0 });
 export const session = signal<Session | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
-/** Undefined if this daemon renders nothing, or if the user may not know. */
-export const local = signal<LocalStatus | undefined>(undefined);
+/** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
+export const localStatus = signal<LocalStatus | undefined>(undefined);
 /** The values below the reserved directory, by their keys. */
 export const reports = signal<ReadonlyMap<string, string>>(new Map());
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly Change[] | undefined>(undefined);
-/** The time by the clock of the serving host. Texts that depend on it follow every few seconds. */
-export const now = signal(hostTime());
+/** The serving host's time. It is updated with each refresh, and relative times follow it. */
+export const now = signal(serverTime());
 
-const reported = computed(() => parseHosts(reports.value).map(viewOf));
+const reportingHosts = computed(() => parseHosts(reports.value).map(toHostView));
 export const hosts = computed((): readonly HostView[] => {
-  if (reported.value.length > 0) return reported.value;
-  const { value: status } = local;
-  return status === undefined ? [] : [localView(cluster.value?.name ?? '', status)];
+  if (reportingHosts.value.length > 0) return reportingHosts.value;
+  const { value: status } = localStatus;
+  return status === undefined ? [] : [localHostView(cluster.value?.name ?? '', status)];
 });
-/** Whether one of `hosts` is the serving host. The page can call only that one; of the others, it has the reports. */
+/**
+ * Whether a host is the one that serves the page. The page can call only that host; of the others it has only the
+ * reports.
+ */
 export function isServingHost(name: string): boolean {
-  return reported.value.length === 0 || (name !== '' && name === local.value?.reportedAs);
+  return reportingHosts.value.length === 0 || (name !== '' && name === localStatus.value?.reportedAs);
 }
 export const rollouts = computed(() => parseRollouts(reports.value));
-export const problems = computed(() => problemsOf(hosts.value));
-const isRolling = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));
-export const heading = computed(() => headingOf(hosts.value, problems.value, isRolling.value));
+export const problems = computed(() => findProblems(hosts.value));
+const isRollingOut = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));
+export const heading = computed(() => summarizeFleet(hosts.value, problems.value, isRollingOut.value));

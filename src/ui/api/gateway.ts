@@ -1,8 +1,8 @@
-/** gRPC's codes of errors that the page treats in a special way. */
-export const CODE = { cancelled: 1, permissionDenied: 7, unimplemented: 12, unavailable: 14 } as const;
+/** The gRPC status codes that the page handles specially. */
+export const GRPC_CODE = { cancelled: 1, permissionDenied: 7, unimplemented: 12, unavailable: 14 } as const;
 
-/** A request that was refused or that got no response. */
-export class CallError extends Error {
+/** A request that was rejected or got no response. `code` is a gRPC status code. */
+export class RpcError extends Error {
   readonly code: number;
 
   constructor(code: number, message: string) {
@@ -12,20 +12,24 @@ export class CallError extends Error {
 }
 
 const TIMEOUT_MS = 10_000;
-/** The clock of the serving host, minus that of the browser. */
-let clockOffset = 0;
+/** The serving host's time minus the browser's. */
+let clockOffsetMs = 0;
 let token = '';
 
-/** The time by the clock of the serving host. */
-export function hostTime(): number {
-  return Date.now() + clockOffset;
+/** Returns the current Unix time in milliseconds by the serving host's clock. */
+export function serverTime(): number {
+  return Date.now() + clockOffsetMs;
 }
 
-export function useToken(value: string): void {
+export function setAuthToken(value: string): void {
   token = value;
 }
 
-/** Sends a request to the JSON gateway. Every failure is a {@link CallError}. */
+/**
+ * Sends a request to the JSON gateway.
+ *
+ * @throws {RpcError} For every failure; with the code `unavailable` if there is no response.
+ */
 export async function post(path: string, body: string, signal: AbortSignal): Promise<Response> {
   let response: Response;
   try {
@@ -36,27 +40,27 @@ export async function post(path: string, body: string, signal: AbortSignal): Pro
       signal,
     });
   } catch {
-    throw new CallError(CODE.unavailable, 'the host does not respond');
+    throw new RpcError(GRPC_CODE.unavailable, 'the host is not responding');
   }
   const date = Date.parse(response.headers.get('date') ?? '');
-  // The header has whole seconds, so smaller differences say nothing.
-  if (Math.abs(date - hostTime()) > 2_000) clockOffset = date - Date.now();
+  // The Date header has a resolution of one second, so smaller differences are ignored.
+  if (Math.abs(date - serverTime()) > 2_000) clockOffsetMs = date - Date.now();
   if (response.ok) return response;
   const error = (await response.json().catch(() => ({}))) as { code?: number; message?: string };
-  throw new CallError(error.code ?? CODE.unavailable, error.message ?? `HTTP status ${response.status}`);
+  throw new RpcError(error.code ?? GRPC_CODE.unavailable, error.message ?? `HTTP status ${response.status}`);
 }
 
 /**
- * A message as the gateway's JSON has it: bytes, enumerations and 64-bit integers are strings, and fields with default
- * values are missing.
+ * The JSON form of a protobuf message in the gateway: bytes, enums and integers are typed as strings, field names are
+ * in snake case, and fields with default values are omitted.
  */
-export type Json<Message> = Message extends string | boolean | undefined
+export type GatewayJson<Message> = Message extends string | boolean | undefined
   ? Message
   : Message extends number | bigint | Uint8Array
     ? string
     : Message extends readonly (infer Item)[]
-      ? readonly Json<Item>[]
-      : { readonly [Name in keyof Message as FieldName<Name & string>]?: Json<Message[Name]> };
+      ? readonly GatewayJson<Item>[]
+      : { readonly [Name in keyof Message as FieldName<Name & string>]?: GatewayJson<Message[Name]> };
 
 /** In etcd's .proto files, a few names aren't in snake case. */
 type FieldName<Name extends string> = Name extends 'ID' | 'permType' | `${string}URLs`
@@ -67,16 +71,23 @@ type SnakeCase<Name extends string> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
   : Name;
 
-/** Calls a method with one response. */
+/**
+ * Calls a unary method.
+ *
+ * @throws {RpcError} For every failure.
+ */
 export async function call<Response>(
   path: string,
   request: object = {},
   timeoutMs = TIMEOUT_MS,
-): Promise<Json<Response>> {
+): Promise<GatewayJson<Response>> {
   const response = await post(path, JSON.stringify(request), AbortSignal.timeout(timeoutMs));
   try {
-    return (await response.json()) as Json<Response>;
+    return (await response.json()) as GatewayJson<Response>;
   } catch {
-    throw new CallError(CODE.unavailable, 'the response is incomplete');
+    throw new RpcError(GRPC_CODE.unavailable, 'the response is incomplete');
   }
 }
+
+/** Converts an integer of the gateway's JSON, which is a string, or omitted if it is 0. */
+export const toNumber = (text: string | undefined): number => Number(text ?? 0);

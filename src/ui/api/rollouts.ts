@@ -1,19 +1,19 @@
 import { controlRollout, type RolloutAction, type RolloutStore } from '../../fleet/index.js';
-import { decoded, encoded } from '../model/bytes.js';
-import { rangeOf } from './messages.js';
-import { write } from './write.js';
+import { decodeUtf8, encodeUtf8 } from '../model/bytes.js';
+import { compareAndSwap, readRange } from './kv.js';
 
 const store: RolloutStore = {
   async read(key) {
-    const [pair] = (await rangeOf({ key: encoded(key), end: '' })).pairs;
-    return pair && { value: decoded(pair.value) ?? '', modRevision: pair.modRevision };
+    const [pair] = (await readRange({ key: encodeUtf8(key), end: '' })).pairs;
+    return pair && { value: decodeUtf8(pair.value) ?? '', modRevision: pair.modRevision };
   },
   async put(key, value, _lease, modRevision) {
-    const known = modRevision === 0 ? undefined : { modRevision };
-    return (await write([{ key: encoded(key), value: encoded(value), known }])) === undefined;
+    const base = modRevision === 0 ? undefined : { modRevision };
+    return (await compareAndSwap([{ key: encodeUtf8(key), value: encodeUtf8(value), base }])) === undefined;
   },
 };
 
-export async function order(rollout: string, what: RolloutAction): Promise<void> {
-  await controlRollout(store, rollout, what);
+/** Pauses, resumes or aborts a rollout by updating its record in the store. */
+export async function sendRolloutAction(rollout: string, action: RolloutAction): Promise<void> {
+  await controlRollout(store, rollout, action);
 }

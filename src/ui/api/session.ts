@@ -5,87 +5,94 @@ import type {
   AuthStatusResponse,
   AuthUserGetResponse,
 } from '../../proto/generated/etcd_rpc.js';
+import {
+  type Access,
+  accessFromPermissions,
+  FULL_ACCESS,
+  type Permission,
+  READ_ONLY_ACCESS,
+} from '../model/access.js';
 import { fromBase64 } from '../model/bytes.js';
-import { EVERYTHING, type Permission, READ_ONLY, type Rights, rightsFrom } from '../model/rights.js';
-import { CallError, CODE, call, type Json, useToken } from './gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, setAuthToken } from './gateway.js';
 
 export interface Session {
-  /** Whether the cluster has users. */
-  readonly isSecured: boolean;
-  /** Undefined if nobody is signed in; empty for a certificate, whose name the browser doesn't tell the page. */
+  readonly isAuthEnabled: boolean;
+  /**
+   * Undefined if nobody is signed in; '' for a client certificate, whose name the browser doesn't expose to the page.
+   */
   readonly user: string | undefined;
-  readonly rights: Rights;
-  /** Somebody was signed in until now. */
-  readonly hasEnded?: boolean;
-  /** Why the host refuses this browser, if signing in wouldn't help. */
-  readonly refusal?: CallError;
+  readonly access: Access;
+  /** Whether a stored token has just been rejected. */
+  readonly isExpired?: boolean;
+  /** Set if the host denies access to this browser in a way that signing in wouldn't fix. */
+  readonly deniedError?: RpcError;
 }
 
-/** The browser forgets it when the tab is closed. */
-const STORED = 'confetd';
+/** The login's key in sessionStorage, which the browser clears when the tab is closed. */
+const STORAGE_KEY = 'confetd';
 
 interface Login {
   readonly user: string;
   readonly token: string;
 }
 
-function stored(): Login | undefined {
-  const text = sessionStorage.getItem(STORED);
+function storedLogin(): Login | undefined {
+  const text = sessionStorage.getItem(STORAGE_KEY);
   return text === null ? undefined : (JSON.parse(text) as Login);
 }
 
 export function signOut(): void {
-  sessionStorage.removeItem(STORED);
-  useToken('');
+  sessionStorage.removeItem(STORAGE_KEY);
+  setAuthToken('');
 }
 
-/** Fails with a {@link CallError} if the password is wrong. */
+/** @throws {RpcError} If the user name or the password is wrong. */
 export async function signIn(user: string, password: string): Promise<void> {
   const { token = '' } = await call<AuthenticateResponse>('/auth/authenticate', { name: user, password });
-  sessionStorage.setItem(STORED, JSON.stringify({ user, token } satisfies Login));
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user, token } satisfies Login));
 }
 
-/** Finds out who the page's requests come from, and what they may do. */
-export async function currentSession(): Promise<Session> {
-  const login = stored();
+/** Determines as which user the page's requests are authenticated, and that user's permissions. */
+export async function fetchSession(): Promise<Session> {
+  const login = storedLogin();
   const user = login?.user;
-  useToken(login?.token ?? '');
-  // Only root may ask this, or anybody while authentication is off.
-  const auth = call<AuthStatusResponse>('/auth/status');
-  auth.catch(() => {});
+  setAuthToken(login?.token ?? '');
+  // While authentication is on, only root may call this method, so its result also tells whether the user is root.
+  const authStatus = call<AuthStatusResponse>('/auth/status');
+  authStatus.catch(() => {});
   try {
     await call('/maintenance/status');
   } catch (error) {
-    if (!(error instanceof CallError) || error.code === CODE.unavailable) throw error;
+    if (!(error instanceof RpcError) || error.code === GRPC_CODE.unavailable) throw error;
     signOut();
-    const signedOut = { isSecured: true, user: undefined, rights: rightsFrom([]) };
+    const signedOut = { isAuthEnabled: true, user: undefined, access: accessFromPermissions([]) };
     // A missing or expired token has other codes.
-    if (error.code === CODE.permissionDenied) return { ...signedOut, refusal: error };
-    return { ...signedOut, hasEnded: login !== undefined };
+    if (error.code === GRPC_CODE.permissionDenied) return { ...signedOut, deniedError: error };
+    return { ...signedOut, isExpired: login !== undefined };
   }
   try {
-    const { enabled = false } = await auth;
-    if (!enabled) return { isSecured: false, user: undefined, rights: READ_ONLY };
-    return { isSecured: true, user: user ?? '', rights: EVERYTHING };
+    const { enabled = false } = await authStatus;
+    if (!enabled) return { isAuthEnabled: false, user: undefined, access: READ_ONLY_ACCESS };
+    return { isAuthEnabled: true, user: user ?? '', access: FULL_ACCESS };
   } catch (error) {
-    if (!(error instanceof CallError)) throw error;
-    if (error.code === CODE.permissionDenied)
-      return { isSecured: true, user: user ?? '', rights: await rightsOf(user) };
-    // Without a majority of the members, nobody can change a key, but this member still shows what it knows.
-    return { isSecured: user !== undefined, user, rights: READ_ONLY };
+    if (!(error instanceof RpcError)) throw error;
+    if (error.code === GRPC_CODE.permissionDenied)
+      return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
+    // Without a quorum no key can be changed, but this member can still serve its own state.
+    return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS };
   }
 }
 
-async function rightsOf(user: string | undefined): Promise<Rights> {
-  if (user === undefined) return rightsFrom([]);
+async function fetchAccess(user: string | undefined): Promise<Access> {
+  if (user === undefined) return accessFromPermissions([]);
   const { roles = [] } = await call<AuthUserGetResponse>('/auth/user/get', { name: user });
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     roles.map((role) => call<AuthRoleGetResponse>('/auth/role/get', { role })),
   );
-  return rightsFrom(answers.flatMap(({ perm = [] }) => perm.map(permissionOf)));
+  return accessFromPermissions(responses.flatMap(({ perm = [] }) => perm.map(toPermission)));
 }
 
-function permissionOf({ permType = 'READ', key, range_end }: Json<PermissionMessage>): Permission {
+function toPermission({ permType = 'READ', key, range_end }: GatewayJson<PermissionMessage>): Permission {
   return {
     key: fromBase64(key),
     end: fromBase64(range_end),

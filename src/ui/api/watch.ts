@@ -1,20 +1,24 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { WatchResponse } from '../../proto/generated/etcd_rpc.js';
 import { fromBase64, toBase64 } from '../model/bytes.js';
-import { CallError, CODE, type Json, post } from './gateway.js';
+import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.js';
 
 export interface KeyEvent {
   readonly key: ByteString;
-  /** Undefined if the key was deleted. */
+  /** Decodes the value on demand, because most events aren't displayed. Returns undefined for a deletion. */
   readonly value: () => ByteString | undefined;
 }
 
-interface Line {
-  readonly result?: Json<WatchResponse>;
+interface StreamMessage {
+  readonly result?: GatewayJson<WatchResponse>;
   readonly error?: { readonly grpc_code: number; readonly message: string };
 }
 
-/** Yields the changes of all ranges from a revision on, as they arrive. Fails with a {@link CallError} when it ends. */
+/**
+ * Watches the ranges from a revision on, and yields the events of each response.
+ *
+ * @throws {RpcError} When the watch is cancelled or its connection is closed.
+ */
 export async function* watch(
   ranges: readonly KeyRange[],
   revision: number,
@@ -32,10 +36,11 @@ export async function* watch(
   );
   const response = await post('/watch', body.join(''), signal);
   if (response.body === null) return;
-  for await (const line of linesOf(response.body)) {
-    const { result, error } = JSON.parse(line) as Line;
-    if (error !== undefined) throw new CallError(error.grpc_code, error.message);
-    if (result?.canceled) throw new CallError(CODE.cancelled, result.cancel_reason ?? 'the watch has ended');
+  for await (const line of readLines(response.body)) {
+    const { result, error } = JSON.parse(line) as StreamMessage;
+    if (error !== undefined) throw new RpcError(error.grpc_code, error.message);
+    if (result?.canceled)
+      throw new RpcError(GRPC_CODE.cancelled, result.cancel_reason ?? 'the watch was cancelled');
     const { events = [] } = result ?? {};
     yield events.map(({ type, kv }) => ({
       key: fromBase64(kv?.key),
@@ -44,14 +49,14 @@ export async function* watch(
   }
 }
 
-async function* linesOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGenerator<string, void> {
+async function* readLines(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGenerator<string, void> {
   const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
   // A line may be megabytes long, so its parts are joined only once.
   let parts: string[] = [];
   try {
     for (;;) {
       const { done, value } = await reader.read();
-      if (done) throw new CallError(CODE.unavailable, 'the connection has ended');
+      if (done) throw new RpcError(GRPC_CODE.unavailable, 'the connection was closed');
       const lines = value.split('\n');
       parts.push(lines[0] ?? '');
       for (const next of lines.slice(1)) {
@@ -60,6 +65,6 @@ async function* linesOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncG
       }
     }
   } catch (error) {
-    throw error instanceof CallError ? error : new CallError(CODE.unavailable, 'the connection was lost');
+    throw error instanceof RpcError ? error : new RpcError(GRPC_CODE.unavailable, 'the connection was lost');
   }
 }

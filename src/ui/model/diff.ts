@@ -1,45 +1,47 @@
-import { shownOutput } from './bytes.js';
+import { displayOutput } from './bytes.js';
 
-/** A line of a difference. */
+/** A line of a diff. `tag` is its HTML element: `span` for context, and `hr` between hunks. */
 export interface DiffLine {
   readonly tag: 'span' | 'del' | 'ins' | 'hr';
   readonly text: string;
 }
 
-/** What is the same in an old and a new text: so many characters, or lines, at the beginning and at the end. */
-type Common = readonly [start: number, end: number];
+/** The lengths of the common prefix and suffix of two texts, in characters or lines. */
+type CommonAffixes = readonly [start: number, end: number];
 
-/** Compares the removed lines with those that were added instead, if there are equally many. */
-export function commonOf(lines: readonly DiffLine[]): ReadonlyMap<number, Common> {
-  const found = new Map<number, Common>();
-  for (let at = 0; at < lines.length; ) {
-    const first = at;
-    while (lines[at]?.tag === 'del') at++;
-    const count = at - first;
-    while (lines[at]?.tag === 'ins') at++;
-    if (count > 0 && at - first === 2 * count)
-      for (let one = first; one < first + count; one++) {
-        const common = sameWords(lines[one]?.text ?? '', lines[one + count]?.text ?? '');
+/**
+ * Pairs removed lines with the added lines that follow them, if there are equally many. Returns the unchanged prefix
+ * and suffix of each paired line by its index, so that the rest can be highlighted.
+ */
+export function findUnchangedParts(lines: readonly DiffLine[]): ReadonlyMap<number, CommonAffixes> {
+  const parts = new Map<number, CommonAffixes>();
+  for (let index = 0; index < lines.length; ) {
+    const first = index;
+    while (lines[index]?.tag === 'del') index++;
+    const count = index - first;
+    while (lines[index]?.tag === 'ins') index++;
+    if (count > 0 && index - first === 2 * count)
+      for (let removed = first; removed < first + count; removed++) {
+        const common = commonWordAffixes(lines[removed]?.text ?? '', lines[removed + count]?.text ?? '');
         if (common[0] + common[1] === 0) continue;
-        found.set(one, common).set(one + count, common);
+        parts.set(removed, common).set(removed + count, common);
       }
-    if (at === first) at++;
+    if (index === first) index++;
   }
-  return found;
+  return parts;
 }
 
 const WORD = /\w/;
 
-/** Whole words are easier to read than the letters in which they differ. */
-function sameWords(a: string, b: string): Common {
-  let [start, end] = sameEnds(a, b);
+/** Shortens the common prefix and suffix to word boundaries, because whole changed words are easier to read. */
+function commonWordAffixes(a: string, b: string): CommonAffixes {
+  let [start, end] = commonAffixes(a, b);
   while (start > 0 && WORD.test(a[start - 1] ?? '')) start--;
   while (end > 0 && WORD.test(a.at(-end) ?? '')) end--;
   return [start, end];
 }
 
-/** Compares two texts, or their lines. */
-function sameEnds(a: string | readonly string[], b: string | readonly string[]): Common {
+function commonAffixes(a: string | readonly string[], b: string | readonly string[]): CommonAffixes {
   const shorter = Math.min(a.length, b.length);
   let start = 0;
   while (start < shorter && a[start] === b[start]) start++;
@@ -48,47 +50,49 @@ function sameEnds(a: string | readonly string[], b: string | readonly string[]):
   return [start, end];
 }
 
-/** Lines around a change to show. */
-const CONTEXT = 3;
+const CONTEXT_LINES = 3;
 
-/** Everything between the first and the last line that isn't the same in two texts. */
-export function difference(old: string | undefined, text: string | undefined): readonly DiffLine[] {
-  const [was, is] = [old?.split('\n') ?? [], text?.split('\n') ?? []];
-  const [start, end] = sameEnds(was, is);
-  const after = is.length - end;
-  const list = (tag: DiffLine['tag'], lines: readonly string[]) => lines.map((line) => ({ tag, text: line }));
+/** Returns a single hunk that spans from the first to the last line in which two texts differ. */
+export function diffTexts(oldText: string | undefined, newText: string | undefined): readonly DiffLine[] {
+  const [oldLines, newLines] = [oldText?.split('\n') ?? [], newText?.split('\n') ?? []];
+  const [start, end] = commonAffixes(oldLines, newLines);
+  const after = newLines.length - end;
+  const toDiffLines = (tag: DiffLine['tag'], lines: readonly string[]) =>
+    lines.map((line) => ({ tag, text: line }));
   return [
-    ...list('span', is.slice(Math.max(0, start - CONTEXT), start)),
-    ...list('del', was.slice(start, was.length - end)),
-    ...list('ins', is.slice(start, after)),
-    ...list('span', is.slice(after, after + CONTEXT)),
+    ...toDiffLines('span', newLines.slice(Math.max(0, start - CONTEXT_LINES), start)),
+    ...toDiffLines('del', oldLines.slice(start, oldLines.length - end)),
+    ...toDiffLines('ins', newLines.slice(start, after)),
+    ...toDiffLines('span', newLines.slice(after, after + CONTEXT_LINES)),
   ];
 }
 
 const OPPOSITE = { ins: 'del', del: 'ins', span: 'span', hr: 'hr' } as const;
 
-/** What a change would restore, as the change that was made before. */
-export function reversed(lines: readonly DiffLine[]): readonly DiffLine[] {
-  const turned = lines.map(({ tag, text }) => ({ tag: OPPOSITE[tag], text }));
+/**
+ * Swaps additions and removals: the diff that would restore a file becomes the diff of the edit that was made to it.
+ */
+export function invertDiff(lines: readonly DiffLine[]): readonly DiffLine[] {
+  const inverted = lines.map(({ tag, text }) => ({ tag: OPPOSITE[tag], text }));
   // Removed lines come first.
   const result: DiffLine[] = [];
-  for (const line of turned) {
-    const at = line.tag === 'del' ? result.findLastIndex(({ tag }) => tag !== 'ins') + 1 : result.length;
-    result.splice(at, 0, line);
+  for (const line of inverted) {
+    const index = line.tag === 'del' ? result.findLastIndex(({ tag }) => tag !== 'ins') + 1 : result.length;
+    result.splice(index, 0, line);
   }
   return result;
 }
 
-/** The lines of a unified diff of one file. */
-export function linesOf(diff: string): readonly DiffLine[] {
+/** Parses the unified diff of one file. */
+export function parseUnifiedDiff(diff: string): readonly DiffLine[] {
   const lines = diff.split('\n');
-  // The names of the file come first.
+  // Skips the header with the file's names.
   const hunks = lines.slice(lines.findIndex((line) => line.startsWith('@@')));
-  return hunks.flatMap((line, at): DiffLine[] => {
-    if (line.startsWith('@@')) return at === 0 ? [] : [{ tag: 'hr', text: '' }];
-    // What isn't a line of the file, such as "\ No newline at end of file".
+  return hunks.flatMap((line, index): DiffLine[] => {
+    if (line.startsWith('@@')) return index === 0 ? [] : [{ tag: 'hr', text: '' }];
+    // Skips annotations such as "\ No newline at end of file".
     if (line === '' || line.startsWith('\\')) return [];
     const tag = line.startsWith('+') ? 'ins' : line.startsWith('-') ? 'del' : 'span';
-    return [{ tag, text: shownOutput(line.slice(1)) }];
+    return [{ tag, text: displayOutput(line.slice(1)) }];
   });
 }

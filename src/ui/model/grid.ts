@@ -1,127 +1,138 @@
-import { type HostView, hostMark } from './host.js';
-import { BY_URGENCY, type Mark, worst } from './marks.js';
+import { BADGES_BY_SEVERITY, type Badge, mostSevere } from './badges.js';
+import { type HostView, hostBadge } from './host.js';
 
-/** A column of the table: a file, or a folder with many. */
+/** A column of the grid: one file, or a directory of files. */
 export interface Column {
-  /** The directory in the first line of the heading, such as `/etc/nginx`; empty for what is left over. */
+  /** The directory in the first header row, such as `/etc/nginx`; '' for the column of the remaining files. */
   readonly group: string;
   readonly name: string;
   readonly files: readonly string[];
 }
 
 export interface Cell {
-  readonly mark: Mark;
-  /** How many files have this mark. */
+  readonly badge: Badge;
+  /** How many of the files have this badge. */
   readonly count: number;
   readonly files: readonly string[];
 }
 
-/** One host, or several that look alike. */
+/** One host, or several hosts whose cells are identical. */
 export interface Row {
   readonly hosts: readonly HostView[];
-  readonly mark: Mark | undefined;
+  readonly badge: Badge | undefined;
   /** Undefined where the host doesn't have the files. */
   readonly cells: readonly (Cell | undefined)[];
 }
 
 /** Wider tables don't fit on a screen. */
 const MAX_COLUMNS = 8;
-/** More hosts than this are shown as one row where they look alike. */
+/** With more hosts than this, identical rows are merged. */
 const MAX_ROWS = 12;
 
-export function columnsOf(views: readonly HostView[]): readonly Column[] {
+/** Returns a column for each file or, if there are too many files, for each directory. */
+export function gridColumns(views: readonly HostView[]): readonly Column[] {
   const lists = new Set(views.map(({ host }) => host.files));
-  const troubled = new Set(views.flatMap(({ marks }) => [...marks.keys()]));
-  const files = [...new Set([...[...lists].flat(), ...troubled])].sort();
-  const single = files.map((file) => columnOf([file], file));
-  if (single.length <= MAX_COLUMNS) return single;
-  const folders = new Map<string, string[]>();
+  const problemFiles = new Set(views.flatMap(({ badges }) => [...badges.keys()]));
+  const files = [...new Set([...[...lists].flat(), ...problemFiles])].sort();
+  const fileColumns = files.map((file) => createColumn([file], file));
+  if (fileColumns.length <= MAX_COLUMNS) return fileColumns;
+  const directories = new Map<string, string[]>();
   for (const file of files) {
-    const { group, name } = placeOf(file);
+    const { group, name } = splitPath(file);
     const slash = name.indexOf('/');
-    const folder = slash === -1 ? file : `${group}/${name.slice(0, slash + 1)}`;
-    const inside = folders.get(folder) ?? [];
-    inside.push(file);
-    folders.set(folder, inside);
+    const directory = slash === -1 ? file : `${group}/${name.slice(0, slash + 1)}`;
+    const members = directories.get(directory) ?? [];
+    members.push(file);
+    directories.set(directory, members);
   }
-  const columns = [...folders].map(([folder, inside]) =>
-    columnOf(inside, inside.length === 1 ? inside[0] : folder),
+  const columns = [...directories].map(([directory, members]) =>
+    createColumn(members, members.length === 1 ? members[0] : directory),
   );
   if (columns.length <= MAX_COLUMNS) return columns;
-  // The files that are in trouble aren't hidden among others, as far as there is room.
-  const weight = ({ files: inside }: Column) =>
-    (inside.some((file) => troubled.has(file)) ? 1e9 : 0) + inside.length;
-  const kept = new Set([...columns].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_COLUMNS - 1));
-  const rest = columns.filter((column) => !kept.has(column)).flatMap((column) => column.files);
-  return [...columns.filter((column) => kept.has(column)), { group: '', name: 'other', files: rest }];
+  // Columns with a problem are the last to be merged into "other".
+  const weight = ({ files: members }: Column) =>
+    (members.some((file) => problemFiles.has(file)) ? 1e9 : 0) + members.length;
+  const keptColumns = new Set([...columns].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_COLUMNS - 1));
+  const remainingFiles = columns
+    .filter((column) => !keptColumns.has(column))
+    .flatMap((column) => column.files);
+  return [
+    ...columns.filter((column) => keptColumns.has(column)),
+    { group: '', name: 'other', files: remainingFiles },
+  ];
 }
 
-function columnOf(files: readonly string[], path = ''): Column {
-  return { ...placeOf(path), files };
+function createColumn(files: readonly string[], path = ''): Column {
+  return { ...splitPath(path), files };
 }
 
-/** `/etc/nginx/sites/a.conf` is `sites/a.conf` of `/etc/nginx`. */
-export function placeOf(path: string): { readonly group: string; readonly name: string } {
+/** Splits a path for the two header rows: `/etc/nginx/sites/a.conf` becomes `/etc/nginx` and `sites/a.conf`. */
+export function splitPath(path: string): { readonly group: string; readonly name: string } {
   const [, group = '', name = path] = /^(\/[^/]+(?:\/[^/]+(?=\/))?)\/(.+)$/.exec(path) ?? [];
   return { group, name };
 }
 
-/** `showsAll`: gives every host a row of its own. */
-export function rowsOf(
+/** Builds the rows. With `showsAll`, identical rows aren't merged. */
+export function gridRows(
   views: readonly HostView[],
   columns: readonly Column[],
   showsAll: boolean,
 ): readonly Row[] {
-  // Hosts with the same files and no exceptions have the same cells.
-  const calm = new Map<readonly string[], Row['cells']>();
+  // Hosts that have the same files, all of them in sync, share their cells.
+  const sharedCells = new Map<readonly string[], Row['cells']>();
   const rows = views.map((view) => {
-    const { host, marks } = view;
-    const cells = (marks.size === 0 ? calm.get(host.files) : undefined) ?? cellsOf(view, columns);
-    if (marks.size === 0) calm.set(host.files, cells);
-    return { hosts: [view], mark: hostMark(view), cells };
+    const { host, badges } = view;
+    const cells = (badges.size === 0 ? sharedCells.get(host.files) : undefined) ?? hostCells(view, columns);
+    if (badges.size === 0) sharedCells.set(host.files, cells);
+    return { hosts: [view], badge: hostBadge(view), cells };
   });
   if (showsAll || views.length <= MAX_ROWS) return rows;
-  const alike = new Map<string, Row>();
+  const rowsBySignature = new Map<string, Row>();
   for (const row of rows) {
-    const isCalm = row.cells.every(
-      (cell) => cell === undefined || cell.mark === 'ok' || cell.mark === 'wait',
+    const hasNoProblems = row.cells.every(
+      (cell) => cell === undefined || cell.badge === 'ok' || cell.badge === 'wait',
     );
-    const look =
-      isCalm && row.mark !== 'gone'
-        ? JSON.stringify([row.mark, row.cells.map((cell) => cell?.mark)])
+    const signature =
+      hasNoProblems && row.badge !== 'gone'
+        ? JSON.stringify([row.badge, row.cells.map((cell) => cell?.badge)])
         : (row.hosts[0]?.host.name ?? '');
-    const other = alike.get(look);
-    alike.set(look, other === undefined ? row : { ...other, hosts: [...other.hosts, ...row.hosts] });
+    const other = rowsBySignature.get(signature);
+    rowsBySignature.set(
+      signature,
+      other === undefined ? row : { ...other, hosts: [...other.hosts, ...row.hosts] },
+    );
   }
-  return [...alike.values()].sort((a, b) => a.hosts.length - b.hosts.length || urgencyOf(a) - urgencyOf(b));
+  return [...rowsBySignature.values()].sort(
+    (a, b) => a.hosts.length - b.hosts.length || severityRank(a) - severityRank(b),
+  );
 }
 
-function urgencyOf({ mark, cells }: Row): number {
-  return BY_URGENCY.indexOf(worst([mark ?? 'ok', ...cells.map((cell) => cell?.mark ?? 'ok')]));
+function severityRank({ badge, cells }: Row): number {
+  return BADGES_BY_SEVERITY.indexOf(mostSevere([badge ?? 'ok', ...cells.map((cell) => cell?.badge ?? 'ok')]));
 }
 
-function cellsOf({ host, marks }: HostView, columns: readonly Column[]): Row['cells'] {
-  const own = new Set([...host.files, ...marks.keys()]);
+function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row['cells'] {
+  const hostFiles = new Set([...host.files, ...badges.keys()]);
   return columns.map(({ files }): Cell | undefined => {
-    const here = files.filter((file) => own.has(file));
-    if (here.length === 0) return undefined;
-    const found = here.map((file) => marks.get(file) ?? 'ok');
-    const mark = worst(found);
-    return { mark, count: found.filter((one) => one === mark).length, files: here };
+    const present = files.filter((file) => hostFiles.has(file));
+    if (present.length === 0) return undefined;
+    const fileBadges = present.map((file) => badges.get(file) ?? 'ok');
+    const badge = mostSevere(fileBadges);
+    return { badge, count: fileBadges.filter((other) => other === badge).length, files: present };
   });
 }
 
-/** How many files of all hosts have each mark. */
-export function countsOf(views: readonly HostView[]): Readonly<Record<Mark, number>> {
+/** Counts the files of all hosts by their badge. */
+export function countBadges(views: readonly HostView[]): Readonly<Record<Badge, number>> {
   const counts = { ok: 0, wait: 0, bad: 0, hand: 0, held: 0, gone: 0 };
-  for (const { host, marks } of views) {
+  for (const { host, badges } of views) {
     const total = host.report?.total ?? 0;
     if (!host.isAlive) {
       counts.gone += total;
       continue;
     }
-    for (const mark of marks.values()) counts[mark]++;
-    // A report names only the first of very many files.
+    for (const badge of badges.values()) counts[badge]++;
+    // A report lists a limited number of pending files, but counts all of them.
     const { troubled = 0, pending = 0, waiting = [] } = host.report ?? {};
     counts.wait += pending - waiting.length;
     counts.ok += total - troubled - pending;

@@ -1,54 +1,61 @@
-import type { FleetHost } from '../../fleet/index.js';
-import { buildReport, listFiles } from '../../fleet/index.js';
+import { buildReport, type FleetHost, listFiles } from '../../fleet/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
-import type { Change, LocalStatus } from '../api/messages.js';
-import { decoded } from './bytes.js';
-import { type Mark, markOf } from './marks.js';
+import type { Change } from '../api/history.js';
+import type { LocalStatus } from '../api/render.js';
+import { type Badge, fileBadge } from './badges.js';
+import { decodeUtf8 } from './bytes.js';
 
-/** What the page shows of a host. */
+/** A host's report, prepared for display. */
 export interface HostView {
   readonly host: FleetHost;
-  /** Some of its files are waiting. */
+  /** Whether some of the host's files are waiting. */
   readonly isBehind: boolean;
   /** The state of each file that isn't in sync. */
-  readonly marks: ReadonlyMap<string, Mark>;
+  readonly badges: ReadonlyMap<string, Badge>;
 }
 
-export function viewOf(host: FleetHost): HostView {
+export function toHostView(host: FleetHost): HostView {
   const { files = [], waiting = [] } = host.report ?? {};
   return {
     host,
     isBehind: host.isAlive && waiting.length > 0,
-    marks: new Map([
+    badges: new Map([
       ...waiting.map(({ dest }) => [dest, 'wait'] as const),
-      ...files.map((file) => [file.dest, markOf(file)] as const),
+      ...files.map((file) => [file.dest, fileBadge(file)] as const),
     ]),
   };
 }
 
-/** A single member writes no reports, so the page makes one from the status of its renderer. */
-export function localView(name: string, status: LocalStatus): HostView {
+/** A single member writes no reports, so the page builds one from the status of its renderer. */
+export function localHostView(name: string, status: LocalStatus): HostView {
   const report = buildReport(status, status.revision);
-  return viewOf({ name, isAlive: true, report, files: listFiles(status) });
+  return toHostView({ name, isAlive: true, report, files: listFiles(status) });
 }
 
-/** The mark of a host as a whole; undefined if it has applied everything. */
-export function hostMark({ host, isBehind }: HostView): Mark | undefined {
+/** Returns the badge of the host itself; undefined if the host has applied everything. */
+export function hostBadge({ host, isBehind }: HostView): Badge | undefined {
   if (!host.isAlive) return 'gone';
   if ((host.report?.errors.length ?? 0) > 0) return 'bad';
   return isBehind ? 'wait' : undefined;
 }
 
 /**
- * The revision of the newest change of a key that the host has seen. Its report may name an earlier one, if later changes
- * don't concern it, or a later one, since reports have revisions too. `changes` begins with the newest.
+ * Returns the revision of the newest key change that the host has applied, so that up-to-date hosts all show the same
+ * one. The reported revision may be lower, if later changes don't affect the host, or higher, because writing a report
+ * also creates a revision. `changes` is sorted newest first.
  */
-export function revisionOf({ host: { report }, isBehind }: HostView, changes: readonly Change[]): number {
-  const { revision: reached = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
-  // A file that has failed, is held or waits is older than the rest.
-  const revision = Math.min(reached, ...[...files, ...waiting].map((file) => file.revision || reached));
-  const last = changes.find(({ key }) => inKeyRanges(subtrees, decoded(key) ?? ''));
-  const isCurrent = !isBehind && revision >= (last?.revision ?? 0);
-  const seen = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);
-  return seen?.revision ?? revision;
+export function displayedRevision(
+  { host: { report }, isBehind }: HostView,
+  changes: readonly Change[],
+): number {
+  const { revision: reportedRevision = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
+  // A file that is failed, held or waiting is at an older revision than the host's other files.
+  const revision = Math.min(
+    reportedRevision,
+    ...[...files, ...waiting].map((file) => file.revision || reportedRevision),
+  );
+  const newestRelevant = changes.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''));
+  const isCurrent = !isBehind && revision >= (newestRelevant?.revision ?? 0);
+  const newestApplied = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);
+  return newestApplied?.revision ?? revision;
 }

@@ -1,27 +1,34 @@
 import type { PendingFile, Rollout } from '../../fleet/index.js';
 import type { HostView } from './host.js';
 
-/** A rollout that needs to be shown, and how far it is. */
-export interface Course {
+/** A rollout and its progress. */
+export interface RolloutProgress {
   readonly rollout: Rollout;
-  /** Running hosts, and how many of them have nothing left to do. */
+  /** Number of live hosts, and how many of them have finished. */
   readonly hosts: number;
   readonly done: number;
 }
 
-/** A rollout that is running is over when all hosts have come to its revision. */
-export function coursesOf(rollouts: readonly Rollout[], views: readonly HostView[]): readonly Course[] {
+/**
+ * Returns the rollouts to display: paused and halted ones, and running ones until all hosts have reached their
+ * revision.
+ */
+export function activeRollouts(
+  rollouts: readonly Rollout[],
+  views: readonly HostView[],
+): readonly RolloutProgress[] {
   return rollouts.flatMap((rollout) => {
     const { state, revision, holders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
-    // A host that the rollout has held has reported its revision already.
-    const isKept = (file: PendingFile) => file.revision < revision && file.reason.includes('the rollout ');
-    const late = alive.filter(
+    // A host reports the rollout's revision even while the rollout holds its files, so the files are checked too.
+    const isHeldByRollout = (file: PendingFile) =>
+      file.revision < revision && file.reason.includes('the rollout ');
+    const lagging = alive.filter(
       ({ host: { report } }) =>
-        !report || report.revision < revision || [...report.waiting, ...report.files].some(isKept),
+        !report || report.revision < revision || [...report.waiting, ...report.files].some(isHeldByRollout),
     );
-    const isMoving = holders.length > 0 || late.some(({ isBehind }) => isBehind);
-    if (state === 'open' || (state === 'running' && !isMoving)) return [];
-    return [{ rollout, hosts: alive.length, done: alive.length - late.length }];
+    const isInProgress = holders.length > 0 || lagging.some(({ isBehind }) => isBehind);
+    if (state === 'open' || (state === 'running' && !isInProgress)) return [];
+    return [{ rollout, hosts: alive.length, done: alive.length - lagging.length }];
   });
 }

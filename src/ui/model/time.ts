@@ -1,23 +1,23 @@
-const MINUTE = 60_000;
-const HOUR = 60 * MINUTE;
-const DAY = 24 * HOUR;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
 
 /**
- * How long ago something happened. A time in the future comes from a host whose clock is ahead: the text then says
- * nothing about the distance.
+ * Formats a Unix time relative to now, such as "5 min ago". A time more than a minute in the future comes from a host
+ * whose clock is ahead, and is shown as a clock time.
  */
-export function ago(at: number, now: number): string {
-  const past = now - at;
-  if (past < -MINUTE) return `at ${clockTime(at, now)}`;
-  if (past < 10_000) return 'just now';
-  if (past < MINUTE) return `${Math.floor(past / 1_000)} s ago`;
-  if (past < HOUR) return `${Math.floor(past / MINUTE)} min ago`;
-  if (past < DAY) return `${Math.floor(past / HOUR)} h ago`;
-  const days = Math.floor(past / DAY);
+export function relativeTime(timeMs: number, nowMs: number): string {
+  const elapsedMs = nowMs - timeMs;
+  if (elapsedMs < -MINUTE_MS) return `at ${clockTime(timeMs, nowMs)}`;
+  if (elapsedMs < 10_000) return 'just now';
+  if (elapsedMs < MINUTE_MS) return `${Math.floor(elapsedMs / 1_000)} s ago`;
+  if (elapsedMs < HOUR_MS) return `${Math.floor(elapsedMs / MINUTE_MS)} min ago`;
+  if (elapsedMs < DAY_MS) return `${Math.floor(elapsedMs / HOUR_MS)} h ago`;
+  const days = Math.floor(elapsedMs / DAY_MS);
   return `${days} ${days === 1 ? 'day' : 'days'} ago`;
 }
 
-/** Created once, since that takes a hundred times as long as formatting. */
+/** Cached, because creating a format takes a hundred times as long as using it. */
 const formats = {
   minutes: new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' }),
   seconds: new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' }),
@@ -25,13 +25,13 @@ const formats = {
   day: new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' }),
 };
 
-/** The time of day, with as much of the date as is needed. */
-export function clockTime(at: number, now: number): string {
-  const date = new Date(at);
-  const today = new Date(now);
+/** Formats a Unix time with as much of the date as is needed to be unambiguous. */
+export function clockTime(timeMs: number, nowMs: number): string {
+  const date = new Date(timeMs);
+  const today = new Date(nowMs);
   if (date.toDateString() === today.toDateString()) return formats.seconds.format(date);
   const [day, time] = [formats.day.format(date), formats.minutes.format(date)];
-  if (Math.abs(now - at) < 6 * DAY) return `${formats.weekday.format(date)} ${time}`;
+  if (Math.abs(nowMs - timeMs) < 6 * DAY_MS) return `${formats.weekday.format(date)} ${time}`;
   if (date.getFullYear() === today.getFullYear()) return `${day} ${time}`;
   return `${day} ${date.getFullYear()}`;
 }

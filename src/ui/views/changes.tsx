@@ -1,67 +1,68 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { Change } from '../api/messages.js';
-import { showOlderChanges } from '../live.js';
-import { placeOf } from '../model/grid.js';
-import { few } from '../model/problems.js';
-import { type Reach, reachOf } from '../model/reach.js';
-import { hosts, local } from '../state.js';
-import { Toggle, useAction } from './action.js';
+import type { Change } from '../api/history.js';
+import { loadOlderChanges } from '../live.js';
+import { splitPath } from '../model/grid.js';
+import { changePropagation, type Propagation } from '../model/propagation.js';
+import { formatList } from '../model/text.js';
+import { hosts, localStatus } from '../state.js';
+import { Toggle } from './controls.js';
+import { useAction } from './hooks.js';
+import { Author } from './hosts/cause.js';
 import { KeyLink } from './key-link.js';
-import { PastEffect } from './keys/effect.js';
+import { HistoricalDiff } from './keys/preview.js';
 import { UndoButton } from './keys/undo.js';
 import { ShortValue } from './masked.js';
-import { Author, Time } from './time.js';
+import { Time } from './time.js';
 
-/** Changes to show at first, and further ones after each click. */
-const FIRST = 10;
-const MORE = 30;
+const INITIAL_ROWS = 10;
+const ROWS_PER_PAGE = 30;
 
 /** The newest changes of keys. */
 export function Changes({ list }: { readonly list: readonly Change[] }) {
-  const count = useSignal(FIRST);
+  const count = useSignal(INITIAL_ROWS);
   const showMore = async () => {
-    const isMore = list.length >= count.value + MORE || (await showOlderChanges());
+    const hasMore = list.length >= count.value + ROWS_PER_PAGE || (await loadOlderChanges());
     const hadMore = list.length > count.value;
-    count.value += MORE;
-    return isMore || hadMore;
+    count.value += ROWS_PER_PAGE;
+    return hasMore || hadMore;
   };
   const newest = new Map(list.toReversed().map((change) => [change.key, change]));
   return (
     <section aria-labelledby="changes">
-      <div class="head">
+      <div class="section-header">
         <h2 id="changes">Recent changes</h2>
       </div>
       <ChangeTable
         list={list.slice(0, count.value)}
         showsKeys
-        // A service whose lease has ended comes back by itself, or is gone.
+        // An expired registration can't be undone: its service either registers again or is gone.
         action={(change) =>
           newest.get(change.key) === change &&
           change.kind !== 'lease ended' && <UndoButton change={change} isPlain />
         }
       />
-      <Older load={showMore} />
+      <LoadOlderButton load={showMore} />
     </section>
   );
 }
 
-/** A button for more. `load` resolves with false if there are no older changes. */
-export function Older({ load }: { readonly load: () => Promise<boolean> }) {
+/** Loads older changes on a click. `load` resolves with false if there are none. */
+export function LoadOlderButton({ load }: { readonly load: () => Promise<boolean> }) {
   const isEnd = useSignal(false);
-  const { refusal, run } = useAction(async () => {
+  const { error, run } = useAction(async () => {
     isEnd.value = !(await load());
   });
   return (
     <p class="value">
       {isEnd.value ? (
-        <span class="soft">There are no older changes, or they were compacted.</span>
+        <span class="muted">There are no older changes, or they were compacted.</span>
       ) : (
         <button type="button" class="text" onClick={() => run()}>
           Older changes
         </button>
       )}
-      {refusal !== '' && <span class="bad"> {refusal}</span>}
+      {error !== '' && <span class="bad"> {error}</span>}
     </p>
   );
 }
@@ -70,7 +71,7 @@ interface ChangeTableProps {
   readonly list: readonly Change[];
   /** False if all changes are of the same key. */
   readonly showsKeys?: boolean;
-  /** What can be done with a change. */
+  /** Renders the controls at the end of a change's row. */
   readonly action: (change: Change) => ComponentChildren;
 }
 
@@ -89,25 +90,30 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
       </thead>
       <tbody>
         {list.map((change) => (
-          <Row key={`${change.revision} ${change.key}`} change={change} list={list} showsKeys={showsKeys}>
+          <ChangeRow
+            key={`${change.revision} ${change.key}`}
+            change={change}
+            list={list}
+            showsKeys={showsKeys}
+          >
             {action(change)}
-          </Row>
+          </ChangeRow>
         ))}
       </tbody>
     </table>
   );
 }
 
-interface RowProps extends Omit<ChangeTableProps, 'action'> {
+interface ChangeRowProps extends Omit<ChangeTableProps, 'action'> {
   readonly change: Change;
   readonly children: ComponentChildren;
 }
 
-function Row({ change, list, showsKeys, children }: RowProps) {
+function ChangeRow({ change, list, showsKeys, children }: ChangeRowProps) {
   const isOpen = useSignal(false);
   const { key, revision, kind, at, author } = change;
   const isReplaced = list.some((other) => other.key === key && other.revision > revision);
-  const reach = local.value && reachOf(change, local.value, hosts.value);
+  const propagation = localStatus.value && changePropagation(change, localStatus.value, hosts.value);
   return (
     <>
       <tr>
@@ -118,23 +124,23 @@ function Row({ change, list, showsKeys, children }: RowProps) {
               <KeyLink name={key} />{' '}
             </>
           )}
-          <Difference change={change} />
+          <ValueChange change={change} />
         </td>
-        <td class="by">{kind === 'lease ended' ? kind : <Author name={author} />}</td>
+        <td class="meta">{kind === 'lease ended' ? kind : <Author name={author} />}</td>
         {showsKeys ? (
-          <td>{reach && <Files {...reach} isReplaced={isReplaced} />}</td>
+          <td>{propagation && <PropagationSummary {...propagation} isReplaced={isReplaced} />}</td>
         ) : (
-          <td class="by">{revision.toLocaleString('en')}</td>
+          <td class="meta">{revision.toLocaleString('en')}</td>
         )}
         <td>
-          {reach !== undefined && reach.files.length > 0 && <Toggle isOpen={isOpen}>Diff</Toggle>}
+          {propagation !== undefined && propagation.files.length > 0 && <Toggle isOpen={isOpen}>Diff</Toggle>}
           {children}
         </td>
       </tr>
       {isOpen.value && (
         <tr class="open">
           <td colSpan={5}>
-            <PastEffect change={change} />
+            <HistoricalDiff change={change} />
           </td>
         </tr>
       )}
@@ -142,37 +148,48 @@ function Row({ change, list, showsKeys, children }: RowProps) {
   );
 }
 
-/** Which files may use a key, and on how many hosts they have taken its change. Reports don't tell that of an earlier value. */
-function Files({ files, hosts: count, done, failed, isReplaced }: Reach & { readonly isReplaced: boolean }) {
+/**
+ * Shows which files may use the key, and how many hosts have applied the change. Reports don't tell that for a value
+ * that has since been replaced.
+ */
+function PropagationSummary({
+  files,
+  hosts: count,
+  done,
+  failed,
+  isReplaced,
+}: Propagation & { readonly isReplaced: boolean }) {
   const [file] = files;
   if (count === 0) return null;
-  const name = file === undefined ? '' : files.length === 1 ? placeOf(file).name : `${files.length} files`;
-  const where = `${done < count ? `${done} of ` : ''}${count} ${count === 1 ? 'host' : 'hosts'}`;
-  const taken = `${name && ' on '}${where}${done < count && failed.length === 0 ? ' so far' : ''}`;
+  const name = file === undefined ? '' : files.length === 1 ? splitPath(file).name : `${files.length} files`;
+  const hostCount = `${done < count ? `${done} of ` : ''}${count} ${count === 1 ? 'host' : 'hosts'}`;
+  const progress = `${name && ' on '}${hostCount}${done < count && failed.length === 0 ? ' so far' : ''}`;
   return (
     <span title={files.slice(0, 20).join('\n')}>
       {name}
-      {hosts.value.length > 1 && (isReplaced ? `${name && ', '}replaced since` : taken)}
+      {hosts.value.length > 1 && (isReplaced ? `${name && ', '}superseded` : progress)}
       {failed.length > 0 && (
         <>
-          , <span class="bad">failed{hosts.value.length > 1 && ` on ${few(failed)}`}</span>
+          , <span class="bad">failed{hosts.value.length > 1 && ` on ${formatList(failed)}`}</span>
         </>
       )}
     </span>
   );
 }
 
-/** Long values are in the key's own view. */
-const MAX_VALUE = 60;
+/** Longer values are truncated; the key's own view shows them in full. */
+const MAX_VALUE_BYTES = 60;
 
-/** What a change did to the value. */
-function Difference({ change: { key, value, previous } }: { readonly change: Change }) {
-  const was = previous !== undefined && <ShortValue name={key} value={previous} max={MAX_VALUE} />;
-  if (value === undefined) return <span class="soft">deleted{was && <>, was {was}</>}</span>;
+/** Shows the old and the new value. */
+function ValueChange({ change: { key, value, previous } }: { readonly change: Change }) {
+  const oldValue = previous !== undefined && (
+    <ShortValue name={key} value={previous} maxBytes={MAX_VALUE_BYTES} />
+  );
+  if (value === undefined) return <span class="muted">deleted{oldValue && <>, was {oldValue}</>}</span>;
   return (
-    <span class="soft">
-      {was ? <>{was} to </> : 'new, '}
-      <ShortValue name={key} value={value} max={MAX_VALUE} />
+    <span class="muted">
+      {oldValue ? <>{oldValue} to </> : 'new, '}
+      <ShortValue name={key} value={value} maxBytes={MAX_VALUE_BYTES} />
     </span>
   );
 }

@@ -1,26 +1,26 @@
-import { commonOf, type DiffLine } from '../model/diff.js';
+import { type DiffLine, findUnchangedParts } from '../model/diff.js';
 
-/** Differences with more lines are cut: nobody reads them, and the browser would take seconds. */
+/** Longer diffs are truncated, because the browser would take seconds to lay them out. */
 const MAX_LINES = 400;
 
 export function Diff({ label, lines }: { readonly label: string; readonly lines: readonly DiffLine[] }) {
-  const rest = lines.length - MAX_LINES;
+  const omitted = lines.length - MAX_LINES;
   const shown = lines.slice(0, MAX_LINES);
-  const common = commonOf(shown);
+  const common = findUnchangedParts(shown);
   return (
     <section class="diff" aria-label={label}>
-      {shown.map(({ tag: Tag, text }, at) => {
-        if (Tag === 'hr') return <hr key={at} />;
-        const [start, end] = common.get(at) ?? [text.length, 0];
+      {shown.map(({ tag: Tag, text }, index) => {
+        if (Tag === 'hr') return <hr key={index} />;
+        const [start, end] = common.get(index) ?? [text.length, 0];
         return (
-          <Tag key={at}>
+          <Tag key={index}>
             {text.slice(0, start)}
             {start + end < text.length && <mark>{text.slice(start, text.length - end)}</mark>}
             {end > 0 && text.slice(-end)}
           </Tag>
         );
       })}
-      {rest > 0 && <span>… and {rest} more lines</span>}
+      {omitted > 0 && <span>… and {omitted} more lines</span>}
     </section>
   );
 }

@@ -1,12 +1,12 @@
 import type { ByteString } from '../../lib/index.js';
-import { inLine } from '../model/bytes.js';
+import { displayLine } from '../model/bytes.js';
 import { linkTo } from '../route.js';
 
-/** The name of a key, which leads to its value and its history. */
+/** A link to a key's value and history. */
 export function KeyLink({ name }: { readonly name: ByteString }) {
   return (
     <a {...linkTo({ view: 'keys', key: name })}>
-      <code>{inLine(name)}</code>
+      <code>{displayLine(name)}</code>
     </a>
   );
 }

@@ -2,21 +2,21 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { ByteString } from '../../lib/index.js';
 import { isMasked, overlapsSensitive, setMasked } from '../masking.js';
-import { inLine } from '../model/bytes.js';
+import { displayLine } from '../model/bytes.js';
 
-/** The same for every value, so that it doesn't show the length. */
+/** Every value has the same mask, so that it doesn't reveal the value's length. */
 export const MASK = '••••••';
 
 interface ShortValueProps {
   readonly name: ByteString;
   readonly value: ByteString;
-  readonly max?: number;
+  readonly maxBytes?: number;
 }
 
-/** The value of a key in one line, or a button that shows it. */
-export function ShortValue({ name, value, max }: ShortValueProps) {
-  if (!isMasked(name)) return <code>{inLine(value, max)}</code>;
-  const label = `Show the value of ${inLine(name)}`;
+/** A value on a single line or, if the value is masked, a button that reveals it. */
+export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
+  if (!isMasked(name)) return <code>{displayLine(value, maxBytes)}</code>;
+  const label = `Show the value of ${displayLine(name)}`;
   return (
     <button
       type="button"
@@ -45,32 +45,34 @@ export function MaskedKey({
       <button type="button" onClick={() => setMasked(name, false)}>
         Show value
       </button>
-      <span class="soft">It may be used in a sensitive file.</span>
+      <span class="muted">It may be used in a sensitive file.</span>
     </p>
   );
 }
 
 interface MaskedDiffProps {
-  /** What the template of the file may read. */
+  /** The subtrees that the file's template may read. */
   readonly subtrees: readonly string[] | undefined;
   readonly children: ComponentChildren;
 }
 
-/** For the diff of a file that isn't sensitive itself, but may use the same keys as one that is. */
+/**
+ * Hides, until a click, the diff of a file that isn't sensitive itself but may use the same keys as a sensitive file.
+ */
 export function MaskedDiff({ subtrees = [], children }: MaskedDiffProps) {
-  const isAsked = useSignal(false);
-  if (isAsked.value || !overlapsSensitive(subtrees)) return <>{children}</>;
+  const isRevealed = useSignal(false);
+  if (isRevealed.value || !overlapsSensitive(subtrees)) return <>{children}</>;
   return (
     <p class="row">
       <button
         type="button"
         onClick={() => {
-          isAsked.value = true;
+          isRevealed.value = true;
         }}
       >
         Show diff
       </button>
-      <span class="soft">It may contain values that a sensitive file uses too.</span>
+      <span class="muted">It may contain values that a sensitive file uses too.</span>
     </p>
   );
 }

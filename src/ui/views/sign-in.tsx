@@ -1,12 +1,12 @@
 import { signIn } from '../api/session.js';
 import { reconnect } from '../live.js';
 import { session } from '../state.js';
-import { Refusal, useAction } from './action.js';
-import { messageOf } from './message-of.js';
+import { ErrorAlert } from './controls.js';
+import { errorMessage, useAction } from './hooks.js';
 
-/** Shown instead of everything else while authentication is on and nobody is signed in. */
+/** Replaces the page's content while authentication is on and nobody is signed in. */
 export function SignIn() {
-  const { isBusy, refusal, run } = useAction(async (form: HTMLFormElement) => {
+  const { isBusy, error, run } = useAction(async (form: HTMLFormElement) => {
     const [user = '', password = ''] = Array.from(form.querySelectorAll('input'), ({ value }) => value);
     await signIn(user, password);
     reconnect();
@@ -14,10 +14,10 @@ export function SignIn() {
   return (
     <section>
       <h1>Sign in to see this cluster</h1>
-      {session.value?.hasEnded && (
-        <p>Your session has ended, because you were away or confetd was restarted.</p>
+      {session.value?.isExpired && (
+        <p>Your session has expired because of inactivity or a restart of confetd.</p>
       )}
-      <p class="soft">With a user of the cluster, as for confetctl and etcdctl.</p>
+      <p class="muted">Use the same user name and password as for confetctl and etcdctl.</p>
       <form
         class="sign-in"
         onSubmit={(event) => {
@@ -31,8 +31,8 @@ export function SignIn() {
         <label>
           Password <input name="password" type="password" autocomplete="current-password" required />
         </label>
-        <Refusal text={refusal} />
-        <button type="submit" class="main" disabled={isBusy}>
+        <ErrorAlert text={error} />
+        <button type="submit" class="primary" disabled={isBusy}>
           Sign in
         </button>
       </form>
@@ -40,13 +40,13 @@ export function SignIn() {
   );
 }
 
-/** Shown instead of everything else if the host refuses the account that runs the browser. */
-export function AccessDenied({ refusal }: { readonly refusal: Error }) {
+/** Replaces the page's content if the host denies access to the local account that runs the browser. */
+export function AccessDenied({ error }: { readonly error: Error }) {
   return (
     <section>
       <h1>Access denied</h1>
-      <Refusal text={messageOf(refusal)} />
-      <button type="button" class="main" onClick={reconnect}>
+      <ErrorAlert text={errorMessage(error)} />
+      <button type="button" class="primary" onClick={reconnect}>
         Try again
       </button>
     </section>

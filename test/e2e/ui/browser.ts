@@ -1,13 +1,14 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
+import type { Daemon } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
-/** For `expect.poll`: the page follows a moment after an input. */
-export const PATIENCE = { timeout: 10_000 };
+/** Options for `expect.poll`: the page updates a moment after an input. */
+export const POLL_OPTIONS = { timeout: 10_000 };
 
 export const CHROMIUM = peer('chromium');
 
-/** Chromium otherwise tries to reach its maker's servers at each start. */
+/** Without these flags, Chromium contacts its vendor's servers at each start. */
 const ARGS = [
   '--disable-background-networking',
   '--disable-component-update',
@@ -29,7 +30,10 @@ export interface OpenPage extends AsyncDisposable {
   readonly page: Page;
 }
 
-/** Opens the page in a new profile. When it is disposed of, fails if the page had errors or broke its policy. */
+/**
+ * Opens the page in a new profile. Disposing of the result fails if the page had errors or violated its content
+ * security policy.
+ */
 export async function openPage(url: string, options: BrowserContextOptions = {}): Promise<OpenPage> {
   if (browser === undefined) throw new Error('useBrowser() is missing');
   const context = await browser.newContext({ viewport: { width: 1300, height: 900 }, ...options });
@@ -37,7 +41,7 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error.stack)));
   page.on('console', (message) => {
-    // The browser itself reports requests that were refused or got no response.
+    // The browser itself reports requests that were rejected or got no response.
     if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
       errors.push(message.text());
   });
@@ -49,4 +53,21 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
       expect(errors).toEqual([]);
     },
   };
+}
+
+/** Flags for confetctl: hashing a password takes long on a busy machine. */
+export const LONG_TIMEOUT_FLAGS = ['--command-timeout', '60s'];
+
+/** Opens the page and signs in. `fragment` selects a view, such as `#keys`. */
+export async function openSignedIn(
+  daemon: Daemon,
+  user: string,
+  password: string,
+  fragment = '',
+): Promise<OpenPage> {
+  const opened = await openPage(`${daemon.url}/ui${fragment}`);
+  await opened.page.getByLabel('User').fill(user);
+  await opened.page.getByLabel('Password').fill(password);
+  await opened.page.getByRole('button', { name: 'Sign in' }).click();
+  return opened;
 }

@@ -6,8 +6,8 @@ import { CHROMIUM, openPage, useBrowser } from './browser.js';
 
 useBrowser();
 
-/** Only m3 refuses the value `odd`. */
-function confdirOf(name: string): string {
+/** Only the check of m3 rejects the value `odd`. */
+function createConfdir(name: string): string {
   const directory = scratch();
   const check = name === 'm3' ? "if grep -q odd {{.src}}; then echo 'odd is unknown'; exit 1; fi" : 'true';
   writeFiles(directory, {
@@ -25,13 +25,13 @@ check_cmd = "${check}"
 describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
   let cluster: Cluster;
   beforeAll(async () => {
-    const args = (name: string) => ['--confdir', confdirOf(name)];
+    const args = (name: string) => ['--confdir', createConfdir(name)];
     cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
   }, PATIENCE_MS);
   afterAll(() => cluster.close());
 
   test(
-    'shows on every member which host failed and why, even without a majority',
+    'shows on every member which host failed and why, even without a quorum',
     async () => {
       const { endpoint } = cluster.member('m1');
       await using first = await openPage(`http://${endpoint}/ui`);

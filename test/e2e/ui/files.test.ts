@@ -4,14 +4,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import { CONFETCTL, claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, openPage, PATIENCE, useBrowser } from './browser.js';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, openPage, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put } from './fleet.js';
-import { PATIENT, signedIn } from './signed-in.js';
 
 useBrowser();
 
-/** A host whose files take the value `odd` only after a file `solved` exists. Their names begin with `prefix`. */
-function confdirOf(prefix = ''): string {
+/**
+ * Creates a confdir whose check rejects the value `odd` until a file `solved` exists. The names of its files begin with
+ * `prefix`.
+ */
+function createConfdir(prefix = ''): string {
   const directory = scratch();
   const resource = (name: string, more: string) => `[template]
 src = "${name}.tmpl"
@@ -35,19 +37,19 @@ const UNSAFE = 'a $(touch marker) ';
 describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
   let daemon: Daemon;
   let other: Child;
-  /** The member has no --name, so it reports under a name that isn't that of the member. */
+  /** The member has no --name, so it reports under the host name and not under its member name. */
   const serving = hostname();
   let directory: string;
   /** The other host has no member. */
   let otherDirectory: string;
   let otherUrl: string;
-  const asRoot = (...words: readonly string[]) =>
-    daemon.confetctl(...PATIENT, '--user', 'root:secret', ...words);
+  const asRoot = (...args: readonly string[]) =>
+    daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', ...args);
 
   beforeAll(async () => {
-    directory = confdirOf();
+    directory = createConfdir();
     daemon = await Daemon.start({ args: ['--confdir', directory] });
-    for (const words of [
+    for (const args of [
       ['put', '/web', '<i>even</i>'],
       ['put', '/note', '1'],
       ['user', 'add', 'root:secret'],
@@ -59,8 +61,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       ['user', 'grant-role', 'host', 'host'],
       ['auth', 'enable'],
     ])
-      expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
-    otherDirectory = confdirOf(UNSAFE);
+      expect(await daemon.confetctl(...LONG_TIMEOUT_FLAGS, ...args)).toMatchObject({ code: 0 });
+    otherDirectory = createConfdir(UNSAFE);
     otherUrl = `http://127.0.0.1:${await claimPort()}`;
     other = spawnConfetd([
       ...['--name', 'web2', '--confdir', otherDirectory, '--state-dir', join(otherDirectory, 'state')],
@@ -74,8 +76,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await daemon.stop();
   });
 
-  test('files of the serving host are explained, tried again, put back and resumed on the page', async () => {
-    await using opened = await signedIn(daemon, 'root', 'secret');
+  test('files of the serving host are explained, retried, restored and resumed on the page', async () => {
+    await using opened = await openSignedIn(daemon, 'root', 'secret');
     const { page } = opened;
     await page.getByRole('heading', { name: 'All 4 files are in sync on 2 hosts' }).waitFor();
     expect(await asRoot('put', '/web', '<i>odd</i>')).toMatchObject({ code: 0 });
@@ -91,7 +93,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('link', { name: serving, exact: true }).first().click();
     await page.getByRole('link', { name: file }).last().click();
     await page.getByRole('heading', { name: `${file} on ${serving}` }).waitFor();
-    const change = page.getByLabel('What the change would do');
+    const change = page.getByLabel('Unapplied change');
     await change.waitFor();
     expect(await change.locator('del, ins, span').allTextContents()).toEqual([
       '# Web',
@@ -99,8 +101,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       'value <i>odd</i>',
     ]);
     expect(await page.locator('pre').first().textContent()).toContain('<b>odd</b> is unknown');
-    const madeFrom = page.getByRole('listitem').filter({ hasText: '/web' });
-    await madeFrom.getByRole('time').first().waitFor();
+    const dependency = page.getByRole('listitem').filter({ hasText: '/web' });
+    await dependency.getByRole('time').first().waitFor();
     await page
       .getByRole('listitem')
       .filter({ hasText: /^Failed.*after root changed \/web$/ })
@@ -120,14 +122,14 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     const note = join(directory, 'note.conf');
     writeFileSync(note, 'mine\n');
     await page.goto(`${daemon.url}/ui#file=${serving}${note}`);
-    // The host looks for such edits every few seconds.
+    // The host checks for drift every few seconds.
     await page.getByRole('heading', { name: 'Edited by hand' }).waitFor();
     await page.getByRole('link', { name: 'Hosts' }).first().click();
-    const edit = page.getByLabel('The edit');
+    const edit = page.getByLabel('Manual edit');
     await edit.waitFor();
     expect(await edit.locator('del, ins').allTextContents()).toEqual(['note 1', 'mine']);
     await page.goBack();
-    await page.getByRole('button', { name: 'Put the file back' }).click();
+    await page.getByRole('button', { name: 'Restore the file' }).click();
     await page.getByRole('heading', { name: 'In sync' }).waitFor();
     expect(readFileSync(note, 'utf8')).toBe('note 1\n');
 
@@ -137,7 +139,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
   }, 120_000);
 
   test('a file of another host has its reported state, and commands that work when pasted there', async () => {
-    await using opened = await signedIn(daemon, 'root', 'secret');
+    await using opened = await openSignedIn(daemon, 'root', 'secret');
     const { page } = opened;
     const calls: string[] = [];
     page.on('request', (request) => calls.push(request.url()));
@@ -163,7 +165,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: 'In sync' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue odd again\n');
     expect(existsSync(join(otherDirectory, 'marker'))).toBe(false);
-    // The serving host would answer about its own file of that name.
+    // The serving host would describe its own file of that name.
     expect(calls.filter((url) => url.endsWith('/render/why'))).toEqual([]);
   }, 60_000);
 });
@@ -172,18 +174,18 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
   let daemon: Daemon;
   let directory: string;
   beforeAll(async () => {
-    directory = confdirOf();
+    directory = createConfdir();
     daemon = await Daemon.start({ args: ['--confdir', directory] });
   });
   afterAll(() => daemon.stop());
 
-  test('a file is explained on a phone too, but there is nothing to click', async () => {
+  test('a file is explained on a phone too, but no action is offered', async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
     await put(daemon, '/web', 'odd');
     await page.getByRole('link', { name: `${directory}/web.conf` }).click();
-    await page.getByLabel('What the change would do').waitFor();
-    await expect.poll(() => page.getByRole('button', { name: 'Try again' }).count(), PATIENCE).toBe(0);
+    await page.getByLabel('Unapplied change').waitFor();
+    await expect.poll(() => page.getByRole('button', { name: 'Try again' }).count(), POLL_OPTIONS).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
   });
 });

@@ -11,12 +11,16 @@ export interface ReportedHost {
   readonly isSilent?: boolean;
   /** The keys that its files may use. */
   readonly subtrees?: readonly string[];
-  /** Those that its sensitive files may use. */
+  /** The keys that its sensitive files may use. */
   readonly sensitive?: readonly string[];
 }
 
 /** Writes the reports of hosts that don't exist, as their daemons would. */
-export async function report(daemon: Daemon, hosts: readonly ReportedHost[], token = ''): Promise<void> {
+export async function writeReports(
+  daemon: Daemon,
+  hosts: readonly ReportedHost[],
+  token = '',
+): Promise<void> {
   for (const {
     name,
     files,
@@ -41,12 +45,12 @@ export async function report(daemon: Daemon, hosts: readonly ReportedHost[], tok
     await put(daemon, FILES_PREFIX + name, JSON.stringify(files), token);
     await put(daemon, ALIVE_PREFIX + name, '1', token);
     const alive = Buffer.from(ALIVE_PREFIX + name).toString('base64');
-    if (isSilent) await ask(daemon, 'kv/deleterange', { key: alive }, token);
+    if (isSilent) await callGateway(daemon, 'kv/deleterange', { key: alive }, token);
     await put(daemon, HOSTS_PREFIX + name, JSON.stringify(content), token);
   }
 }
 
-/** Sets a key over the JSON gateway, which takes any bytes. With authentication, needs a token. */
+/** Sets a key through the JSON gateway, which accepts any bytes. With authentication on, `token` is required. */
 export async function put(
   daemon: Daemon,
   key: string | Buffer,
@@ -54,21 +58,21 @@ export async function put(
   token = '',
 ): Promise<void> {
   const base64 = { key: Buffer.from(key).toString('base64'), value: Buffer.from(value).toString('base64') };
-  await ask(daemon, 'kv/put', base64, token);
+  await callGateway(daemon, 'kv/put', base64, token);
 }
 
-interface Answer {
+interface GatewayResponse {
   readonly token?: string;
   readonly header?: { readonly revision: string };
 }
 
-/** Any request over the JSON gateway. */
-export async function ask(
+/** Sends a request to the JSON gateway. */
+export async function callGateway(
   daemon: Daemon,
   path: string,
   request: Readonly<Record<string, unknown>>,
   token = '',
-): Promise<Answer> {
+): Promise<GatewayResponse> {
   const headers = token === '' ? undefined : { authorization: token };
   const body = JSON.stringify(request);
   const response = await fetch(`${daemon.url}/v3/${path}`, {
@@ -77,5 +81,5 @@ export async function ask(
     ...(headers && { headers }),
   });
   if (!response.ok) throw new Error(await response.text());
-  return (await response.json()) as Answer;
+  return (await response.json()) as GatewayResponse;
 }

@@ -1,14 +1,14 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, openPage, PATIENCE, useBrowser } from './browser.js';
-import { put, report } from './fleet.js';
+import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
+import { put, writeReports } from './fleet.js';
 
 useBrowser();
 
 const CERTIFICATE = 'nginx: [emerg] cannot load certificate "/etc/ssl/2026.pem"';
 
-/** A file in conf.d whose check refuses the value `odd`. */
+/** A file in conf.d whose check rejects the value `odd`. */
 const WEB = (directory: string) => ({
   'templates/web.tmpl': 'web {{getv "/web" ""}}\nnote {{getv "/note" ""}}\n',
   'conf.d/web.toml': `[template]
@@ -19,7 +19,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo '<b>odd</b> is unknown'; exit 1;
 `,
 });
 
-describe.skipIf(CHROMIUM === undefined)('a single member', () => {
+describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   let daemon: Daemon;
   let directory: string;
   beforeAll(async () => {
@@ -29,7 +29,7 @@ describe.skipIf(CHROMIUM === undefined)('a single member', () => {
   });
   afterAll(() => daemon.stop());
 
-  test('shows a change that is refused, with its cause, and that it is solved, without being loaded again', async () => {
+  test('shows a rejected change with its cause, and the recovery, without a reload', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
@@ -45,14 +45,14 @@ describe.skipIf(CHROMIUM === undefined)('a single member', () => {
     // A later change of the same file isn't the cause.
     await put(daemon, '/note', 'harmless');
     await page.getByRole('row').filter({ hasText: '/note new, harmless' }).waitFor();
-    await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), PATIENCE).toBe(0);
+    await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), POLL_OPTIONS).toBe(0);
     expect(await problem.getByRole('heading').textContent()).toMatch(/after a change of \/web$/);
     await put(daemon, '/web', 'even');
     await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
   });
 
-  test('shows what each change has done to the files, and older changes', async () => {
-    for (let at = 0; at < 50; at++) await put(daemon, `/old/${at}`, 'x');
+  test('shows the diff of each change, and loads older changes', async () => {
+    for (let index = 0; index < 50; index++) await put(daemon, `/old/${index}`, 'x');
     await put(daemon, '/web', 'new');
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
@@ -76,7 +76,7 @@ describe.skipIf(CHROMIUM === undefined)('a single member', () => {
     await page.getByText('There are no older changes').waitFor();
   });
 
-  test('keeps what it shows while the connection is lost, and continues when the daemon is back', async () => {
+  test('keeps its content while the connection is lost, and reconnects when the daemon is back', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'in sync' }).waitFor();
@@ -84,17 +84,17 @@ describe.skipIf(CHROMIUM === undefined)('a single member', () => {
     await page.getByRole('alert').filter({ hasText: 'No connection to default since' }).waitFor();
     await page.getByRole('heading', { name: 'in sync' }).waitFor();
     await daemon.restart();
-    await page.getByRole('button', { name: 'Try now' }).click();
+    await page.getByRole('button', { name: 'Retry now' }).click();
     await page.getByRole('alert').waitFor({ state: 'detached' });
   });
 
-  test('is loaded again after an upgrade of its host, but not while somebody types', async () => {
+  test('reloads after an upgrade of its host, but not while the user is editing', async () => {
     await using opened = await openPage(`${daemon.url}/ui#keys=/web`);
     const { page } = opened;
     const reconnect = async () => {
-      const asked = page.waitForResponse('**/ui/page.js');
+      const scriptResponse = page.waitForResponse('**/ui/page.js');
       await page.evaluate("dispatchEvent(new Event('online'))");
-      await asked;
+      await scriptResponse;
     };
     await reconnect();
     let loads = 0;
@@ -108,7 +108,7 @@ describe.skipIf(CHROMIUM === undefined)('a single member', () => {
     expect(loads).toBe(0);
     await page.evaluate("document.querySelector('textarea').remove()");
     await reconnect();
-    await expect.poll(() => loads, PATIENCE).toBe(1);
+    await expect.poll(() => loads, POLL_OPTIONS).toBe(1);
   });
 
   test('is small', async () => {
@@ -140,10 +140,10 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   const files = [
     '/etc/nginx/nginx.conf',
     '/etc/haproxy/haproxy.cfg',
-    ...Array.from({ length: 198 }, (_, at) => `/etc/nginx/sites/${at}.conf`),
+    ...Array.from({ length: 198 }, (_, index) => `/etc/nginx/sites/${index}.conf`),
   ];
   const cause = { key: '/web/cert', revision: 1, author: 'alice through m1', at: Date.now() - 120_000 };
-  const refused = ['/etc/nginx/sites/7.conf', '/etc/nginx/sites/8.conf'].map((dest) => ({
+  const failedFiles = ['/etc/nginx/sites/7.conf', '/etc/nginx/sites/8.conf'].map((dest) => ({
     dest,
     state: 'failed' as const,
     revision: 1,
@@ -152,56 +152,61 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     cause,
   }));
 
-  test('with 200 files each fit on the page, and equal problems are shown together', async () => {
+  test('with 200 files each fit on the page, and identical problems are grouped', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'No files yet' }).waitFor();
-    const hosts = Array.from({ length: 50 }, (_, at) => ({
-      name: `web${at}`,
+    const hosts = Array.from({ length: 50 }, (_, index) => ({
+      name: `web${index}`,
       files,
-      troubled: at === 3 || at === 4 ? refused : [],
-      isSilent: at === 5,
+      troubled: index === 3 || index === 4 ? failedFiles : [],
+      isSilent: index === 5,
     }));
-    await report(daemon, hosts);
+    await writeReports(daemon, hosts);
     await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is silent' }).waitFor();
     // The reports arrive one after another.
-    await page.getByText('47 other hosts take this change').waitFor();
+    await page.getByText('47 other hosts have applied this change').waitFor();
     const [problem, silent] = await page.getByRole('article').allTextContents();
     expect(problem).toMatch(/^2 files failed on web3 and web4 \d+ min ago, after alice changed \/web\/cert/);
     expect(problem).toContain(CERTIFICATE);
-    expect(problem).toContain('47 other hosts take this change, so look for what web3 and web4 lack.');
+    expect(problem).toContain(
+      '47 other hosts have applied this change, so check what is different on web3 and web4.',
+    );
     expect(silent).toContain('web5 has stopped reporting');
     await page.getByText(/^web5 has stopped reporting (just now|\d+ (s|min) ago)$/).waitFor();
 
     const rows = page.getByRole('row');
-    await expect.poll(() => rows.filter({ hasText: '47 hosts alike' }).count(), PATIENCE).toBe(1);
+    await expect.poll(() => rows.filter({ hasText: '47 hosts identical' }).count(), POLL_OPTIONS).toBe(1);
     await page.getByRole('button', { name: /^Show all/ }).click();
-    await expect.poll(() => rows.count(), PATIENCE).toBeGreaterThan(50);
+    await expect.poll(() => rows.count(), POLL_OPTIONS).toBeGreaterThan(50);
     // "/" selects the search, which also finds files.
     await page.keyboard.press('/');
     await page.keyboard.type('web42');
-    await expect.poll(() => page.locator('.grid tbody tr').count(), PATIENCE).toBe(1);
+    await expect.poll(() => page.locator('.grid tbody tr').count(), POLL_OPTIONS).toBe(1);
     await page.getByRole('link', { name: 'web42' }).click();
     await page.getByRole('heading', { name: 'web42' }).waitFor();
     await expect
-      .poll(() => page.getByRole('listitem').filter({ hasText: '/etc/nginx/sites/7.conf' }).count(), PATIENCE)
+      .poll(
+        () => page.getByRole('listitem').filter({ hasText: '/etc/nginx/sites/7.conf' }).count(),
+        POLL_OPTIONS,
+      )
       .toBe(1);
   });
 
   test('are named on the page of a file, with the state that they have reported', async () => {
-    await using opened = await openPage(`${daemon.url}/ui#file=web3${refused[0]?.dest}`);
+    await using opened = await openPage(`${daemon.url}/ui#file=web3${failedFiles[0]?.dest}`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
     await page.getByText(CERTIFICATE).waitFor();
     const others = page.getByRole('navigation', { name: 'The same file on other hosts' });
     expect(await others.getByRole('link').count()).toBe(16);
     expect(await others.getByRole('link', { name: 'web4 failed' }).count()).toBe(1);
-    await page.getByText(`confetctl render why ${refused[0]?.dest}`).waitFor();
+    await page.getByText(`confetctl render why ${failedFiles[0]?.dest}`).waitFor();
     await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);
     await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
   });
 
-  test('can be reached by the arrow keys, while Tab stops only at exceptions', async () => {
+  test('can be reached by the arrow keys, while Tab stops only at files that aren’t in sync', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.locator('.grid a.bad').first().focus();
@@ -211,19 +216,19 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await focused()).not.toBe(first);
     await page.keyboard.press('ArrowUp');
     await page.keyboard.press('ArrowLeft');
-    expect(await page.evaluate('document.activeElement.className')).toBe('mark ok');
-    await expect.poll(() => page.locator('.grid a.mark.ok[tabindex="0"]').count(), PATIENCE).toBe(0);
+    expect(await page.evaluate('document.activeElement.className')).toBe('badge ok');
+    await expect.poll(() => page.locator('.grid a.badge.ok[tabindex="0"]').count(), POLL_OPTIONS).toBe(0);
   });
 
-  test('fit on a phone, where a host lists its exceptions', async () => {
+  test('fit on a phone, where a host lists only the files that aren’t in sync', async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
     const row = page.locator('.grid tbody tr').filter({ hasText: 'web3' });
-    expect(await row.locator('a.mark:visible').allTextContents()).toEqual(['sites/ 2 failed']);
+    expect(await row.locator('a.badge:visible').allTextContents()).toEqual(['sites/ 2 failed']);
     await row.getByRole('button', { name: '198 in sync' }).click();
-    expect(await row.locator('a.mark:visible').count()).toBe(3);
+    expect(await row.locator('a.badge:visible').count()).toBe(3);
   });
 
   test('are counted only for the newest change of a key, since an undone one may have reached none', async () => {
@@ -232,12 +237,12 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const rows = opened.page.locator('.changes tr');
     await rows.filter({ hasText: /refused to undone.*0 of 49 hosts/ }).waitFor();
-    await rows.filter({ hasText: /new, refused.*replaced since/ }).waitFor();
+    await rows.filter({ hasText: /new, refused.*superseded/ }).waitFor();
   });
 
   test('show the files that they report as waiting, and why', async () => {
     const reason = 'waits for a slot in the rollout of nginx';
-    await report(daemon, [
+    await writeReports(daemon, [
       { name: 'web9', files, waiting: [{ dest: '/etc/nginx/nginx.conf', revision: 1, reason }] },
     ]);
     await using opened = await openPage(`${daemon.url}/ui`);
@@ -258,7 +263,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
         for (const { duration } of list.getEntries()) window.longest = Math.max(window.longest, duration);
       }).observe({ type: 'longtask' });
     `);
-    for (let at = 0; at < 500; at++) await put(daemon, `/busy/${at % 10}`, String(at));
+    for (let index = 0; index < 500; index++) await put(daemon, `/busy/${index % 10}`, String(index));
     await page
       .getByRole('row')
       .filter({ hasText: /\/busy\/9 .*499/ })

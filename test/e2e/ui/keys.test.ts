@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch } from '../../support/daemon.js';
-import { CHROMIUM, openPage, PATIENCE, useBrowser } from './browser.js';
+import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put } from './fleet.js';
 
 useBrowser();
@@ -12,7 +12,7 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
   });
   afterAll(() => daemon.stop());
 
-  test('are listed by folder, and each has its value and history', async () => {
+  test('are listed by directory, and each has its value and history', async () => {
     await put(daemon, '/sites/shop/cert', '2025');
     await put(daemon, '/sites/shop/cert', '2026');
     await put(daemon, '/sites/shop/name', 'shop.example.com');
@@ -30,12 +30,12 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     await page.getByRole('cell', { name: '2025 to 2026' }).waitFor();
     expect(await page.getByRole('row').allTextContents()).toEqual([
       expect.stringContaining('When'),
-      expect.stringMatching(/2025 to 2026anonymous3now$/),
+      expect.stringMatching(/2025 to 2026anonymous3current$/),
       expect.stringMatching(/new, 2025anonymous2$/),
     ]);
-    await expect.poll(() => page.getByRole('link', { name: 'no-slash' }).count(), PATIENCE).toBe(1);
+    await expect.poll(() => page.getByRole('link', { name: 'no-slash' }).count(), POLL_OPTIONS).toBe(1);
     // Without authentication, nothing can be changed.
-    await expect.poll(() => page.getByRole('button', { name: 'Edit' }).count(), PATIENCE).toBe(0);
+    await expect.poll(() => page.getByRole('button', { name: 'Edit' }).count(), POLL_OPTIONS).toBe(0);
     await put(daemon, '/sites/shop/cert', '2027');
     await page.getByRole('cell', { name: '2026 to 2027' }).waitFor();
     await page.getByRole('link', { name: 'cert 2027' }).waitFor();
@@ -46,7 +46,7 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     await page.getByText('1 of 3 keys').waitFor();
   });
 
-  test('with HTML, other bytes than text, or a megabyte are shown as they are', async () => {
+  test('with HTML, binary data or a megabyte of text are displayed safely', async () => {
     const html = '<img src=x onerror=alert(1)>';
     await put(daemon, `/odd/${html}`, html);
     await put(daemon, Buffer.from('/odd/\xff\n', 'latin1'), Buffer.from('a\xfe', 'latin1'));
@@ -55,13 +55,13 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     await using opened = await openPage(`${daemon.url}/ui#keys=/odd/value`);
     const { page } = opened;
     await page.getByText('and 980,000 more bytes').waitFor();
-    // A long value leaves room for the name of its key.
+    // A long value doesn't make the name of its key wrap.
     const heightOf = async (name: RegExp) => (await page.getByRole('link', { name }).boundingBox())?.height;
     expect(await heightOf(/^value y/)).toBe(await heightOf(/^\\xff/));
     await page.getByRole('link', { name: html }).click();
     await page.getByRole('heading', { name: html }).waitFor();
     expect(await page.locator('pre.value').textContent()).toBe(html);
-    await expect.poll(() => page.locator('img').count(), PATIENCE).toBe(0);
+    await expect.poll(() => page.locator('img').count(), POLL_OPTIONS).toBe(0);
     await page.getByRole('link', { name: '\\xff\\x0a' }).click();
     await page.locator('pre.value').filter({ hasText: 'a\\xfe' }).waitFor();
     await page.getByRole('link', { name: /^longx+…/ }).click();
@@ -69,10 +69,10 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(1300);
   });
 
-  test('may be 100,000, which are searched and loaded in parts', async () => {
-    const putHundred = async (folder: number) => {
-      const success = Array.from({ length: 100 }, (_, at) => ({
-        request_put: { key: Buffer.from(`/many/${folder}/${at}`).toString('base64'), value: 'MQ==' },
+  test('are searched and listed in pages, even if there are 100,000', async () => {
+    const putHundred = async (directory: number) => {
+      const success = Array.from({ length: 100 }, (_, index) => ({
+        request_put: { key: Buffer.from(`/many/${directory}/${index}`).toString('base64'), value: 'MQ==' },
       }));
       const response = await fetch(`${daemon.url}/v3/kv/txn`, {
         method: 'POST',
@@ -80,8 +80,8 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
       });
       expect(response.status).toBe(200);
     };
-    const folders = Array.from({ length: 1_000 }, (_, folder) => folder);
-    while (folders.length > 0) await Promise.all(folders.splice(0, 50).map(putHundred));
+    const directories = Array.from({ length: 1_000 }, (_, directory) => directory);
+    while (directories.length > 0) await Promise.all(directories.splice(0, 50).map(putHundred));
     await using opened = await openPage(`${daemon.url}/ui#keys`);
     const { page } = opened;
     await page.getByText('/many/', { exact: true }).click();

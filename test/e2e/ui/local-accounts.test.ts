@@ -6,7 +6,7 @@ import { CHROMIUM, openPage, useBrowser } from './browser.js';
 useBrowser();
 
 describe.skipIf(CHROMIUM === undefined || process.getuid?.() !== 0)('with --admin-group', () => {
-  test('the page tells an ordinary account how to get in', async () => {
+  test('the page tells an ordinary account how to get access', async () => {
     const daemon = await Daemon.start({ args: ['--no-render', '--admin-group', 'root'] });
     // The browser runs as root, so an ordinary account makes the connections for it.
     const port = await claimPort();

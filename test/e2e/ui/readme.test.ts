@@ -1,10 +1,10 @@
-/** Makes the picture of the page in README.md: `npm run demo`. */
+/** Takes the screenshot of the page in README.md: `npm run demo`. */
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
-import { ask, put, report } from './fleet.js';
+import { callGateway, put, writeReports } from './fleet.js';
 
 const IMAGES = resolve(import.meta.dirname, '../../../docs/images');
 const FILES = ['/etc/nginx/nginx.conf', '/etc/haproxy/haproxy.cfg', '/etc/prometheus/targets.json'] as const;
@@ -15,57 +15,60 @@ const HOSTS = ['web1', 'web2', 'web3', 'web4', 'web5'];
 
 useBrowser();
 
-test.skipIf(CHROMIUM === undefined)('the picture in README.md: who lacks a change, and why', async () => {
-  const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch()] });
-  for (const name of ['root', 'alice']) {
-    await ask(daemon, 'auth/user/add', { name, password: 'secret' });
-    await ask(daemon, 'auth/user/grant', { user: name, role: 'root' });
-  }
-  await ask(daemon, 'auth/enable', {});
-  const { token } = await ask(daemon, 'auth/authenticate', { name: 'alice', password: 'secret' });
-  for (const [key, value] of [
-    ['/web/servers/1', '10.0.0.11:8080'],
-    ['/web/servers/2', '10.0.0.12:8080'],
-    ['/web/certificate', '/etc/ssl/2026.pem'],
-    ['/web/certificate', '/etc/ssl/2027.pem'],
-  ] as const)
-    await put(daemon, key, value, token);
-  // The first revision is 1, and each put has made one.
-  const revision = 5;
-  const cause = { key: '/web/certificate', revision, author: 'alice through web1', at: Date.now() };
-  const refused = {
-    dest: FILES[0],
-    state: 'failed',
-    revision: revision - 1,
-    reason: REASON,
-    subtrees: ['/web'],
-    cause,
-  } as const;
-  await report(
-    daemon,
-    HOSTS.map((name) => ({ name, files: FILES, revision, troubled: name === 'web3' ? [refused] : [] })),
-    token,
-  );
+test.skipIf(CHROMIUM === undefined)(
+  'the screenshot in README.md shows which host failed to apply a change, and why',
+  async () => {
+    const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch()] });
+    for (const name of ['root', 'alice']) {
+      await callGateway(daemon, 'auth/user/add', { name, password: 'secret' });
+      await callGateway(daemon, 'auth/user/grant', { user: name, role: 'root' });
+    }
+    await callGateway(daemon, 'auth/enable', {});
+    const { token } = await callGateway(daemon, 'auth/authenticate', { name: 'alice', password: 'secret' });
+    for (const [key, value] of [
+      ['/web/servers/1', '10.0.0.11:8080'],
+      ['/web/servers/2', '10.0.0.12:8080'],
+      ['/web/certificate', '/etc/ssl/2026.pem'],
+      ['/web/certificate', '/etc/ssl/2027.pem'],
+    ] as const)
+      await put(daemon, key, value, token);
+    // The first revision is 1, and each put has added one.
+    const revision = 5;
+    const cause = { key: '/web/certificate', revision, author: 'alice through web1', at: Date.now() };
+    const failedFile = {
+      dest: FILES[0],
+      state: 'failed',
+      revision: revision - 1,
+      reason: REASON,
+      subtrees: ['/web'],
+      cause,
+    } as const;
+    await writeReports(
+      daemon,
+      HOSTS.map((name) => ({ name, files: FILES, revision, troubled: name === 'web3' ? [failedFile] : [] })),
+      token,
+    );
 
-  await using opened = await openPage(`${daemon.url}/ui`, {
-    viewport: { width: 1000, height: 720 },
-    deviceScaleFactor: 2,
-  });
-  const { page } = opened;
-  await page.getByLabel('User').fill('alice');
-  await page.getByLabel('Password').fill('secret');
-  await page.getByRole('button', { name: 'Sign in' }).click();
-  await page.getByRole('heading', { name: '1 file failed on web3' }).waitFor();
-  await page.getByText('4 other hosts take this change').waitFor();
-  const browser = await page.context().newCDPSession(page);
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    const { data } = await browser.send('Page.captureScreenshot', { format: 'webp', quality: 60 });
-    const picture = Buffer.from(data, 'base64');
-    // With `--update`, as for the other files that tests write.
-    if (expect.getState().snapshotState.snapshotUpdateState === 'all')
-      writeFileSync(`${IMAGES}/page-${colorScheme}.webp`, picture);
-    expect(picture.length).toBeLessThan(100_000);
-  }
-  await daemon.stop();
-});
+    await using opened = await openPage(`${daemon.url}/ui`, {
+      viewport: { width: 1000, height: 720 },
+      deviceScaleFactor: 2,
+    });
+    const { page } = opened;
+    await page.getByLabel('User').fill('alice');
+    await page.getByLabel('Password').fill('secret');
+    await page.getByRole('button', { name: 'Sign in' }).click();
+    await page.getByRole('heading', { name: '1 file failed on web3' }).waitFor();
+    await page.getByText('4 other hosts have applied this change').waitFor();
+    const browser = await page.context().newCDPSession(page);
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await page.emulateMedia({ colorScheme });
+      const { data } = await browser.send('Page.captureScreenshot', { format: 'webp', quality: 60 });
+      const picture = Buffer.from(data, 'base64');
+      // With `--update`, as for the other files that tests write.
+      if (expect.getState().snapshotState.snapshotUpdateState === 'all')
+        writeFileSync(`${IMAGES}/page-${colorScheme}.webp`, picture);
+      expect(picture.length).toBeLessThan(100_000);
+    }
+    await daemon.stop();
+  },
+);

@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, type OpenPage, useBrowser } from './browser.js';
-import { put, report } from './fleet.js';
-import { PATIENT, signedIn } from './signed-in.js';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, type OpenPage, openSignedIn, useBrowser } from './browser.js';
+import { put, writeReports } from './fleet.js';
 
 useBrowser();
 
@@ -11,11 +10,11 @@ const MARKER = 'hunter2';
 describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
   let daemon: Daemon;
   let directory: string;
-  const open = (at = '') => signedIn(daemon, 'root', 'secret', at);
-  /** Fields have their values outside of the markup. */
-  const shown = async ({ page }: OpenPage): Promise<string> =>
+  const open = (fragment = '') => openSignedIn(daemon, 'root', 'secret', fragment);
+  /** Returns the page's markup and the values of its textareas, which aren't part of the markup. */
+  const pageText = async ({ page }: OpenPage): Promise<string> =>
     (await page.content()) +
-    (await page.evaluate('[...document.querySelectorAll("textarea")].map((one) => one.value).join()'));
+    (await page.evaluate('[...document.querySelectorAll("textarea")].map((field) => field.value).join()'));
 
   beforeAll(async () => {
     directory = scratch();
@@ -33,7 +32,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       await put(daemon, '/shared/token', `${MARKER}-token-${version}`);
       await put(daemon, '/db/password', `${MARKER}-${version}\nsecond line`);
     }
-    await report(daemon, [
+    await writeReports(daemon, [
       {
         name: 'default',
         files: [`${directory}/db.conf`, `${directory}/shared.conf`],
@@ -41,16 +40,16 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       },
       { name: 'fra-1', files: ['/etc/token'], subtrees: ['/shared'], sensitive: ['/shared'] },
     ]);
-    for (const words of [
+    for (const args of [
       ['user', 'add', 'root:secret'],
       ['user', 'grant-role', 'root', 'root'],
       ['auth', 'enable'],
     ])
-      expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
+      expect(await daemon.confetctl(...LONG_TIMEOUT_FLAGS, ...args)).toMatchObject({ code: 0 });
   });
   afterAll(() => daemon.stop());
 
-  test('are masked in changes, diffs and the undo dialog until asked, also those of another host', async () => {
+  test('are masked in changes, diffs and the undo dialog until they are revealed, even if they are sensitive only on another host', async () => {
     await using opened = await open();
     const { page } = opened;
     await page.getByText('8080').waitFor();
@@ -60,12 +59,12 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await row('/shared/token').getByRole('button', { name: 'Diff' }).click();
     await page.getByRole('button', { name: 'Show diff' }).waitFor();
     await row('/db/password').getByRole('button', { name: 'Undo…' }).click();
-    await page.getByText('goes back to').waitFor();
-    expect(await shown(opened)).not.toContain(MARKER);
+    await page.getByText('will be restored to').waitFor();
+    expect(await pageText(opened)).not.toContain(MARKER);
     await page.getByRole('button', { name: 'Cancel' }).click();
     await page.getByRole('button', { name: 'Show the value of /db/password' }).first().click();
     await page.getByText(`${MARKER}-new`).waitFor();
-    expect(await shown(opened)).not.toContain(`${MARKER}-token`);
+    expect(await pageText(opened)).not.toContain(`${MARKER}-token`);
     await page.getByRole('button', { name: 'Show diff' }).click();
     await page
       .locator('ins')
@@ -77,12 +76,12 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await using opened = await open('#keys=/db/password');
     const { page } = opened;
     await page.getByRole('link', { name: 'password ••••••' }).waitFor();
-    await page.getByRole('button', { name: 'Use again…' }).waitFor();
-    expect(await shown(opened)).not.toContain(MARKER);
-    for (const name of ['Use again…', 'Edit', 'Delete…']) {
+    await page.getByRole('button', { name: 'Restore…' }).waitFor();
+    expect(await pageText(opened)).not.toContain(MARKER);
+    for (const name of ['Restore…', 'Edit', 'Delete…']) {
       await page.getByRole('button', { name }).click();
       await page.getByRole('button', { name: 'Cancel' }).waitFor();
-      expect(await shown(opened)).not.toContain(MARKER);
+      expect(await pageText(opened)).not.toContain(MARKER);
       await page.getByRole('button', { name: 'Cancel' }).click();
     }
     await page.getByRole('searchbox').fill('hunter');
@@ -94,6 +93,6 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       .waitFor();
     await page.getByRole('button', { name: 'Hide value' }).click();
     await page.getByRole('button', { name: 'Show value' }).waitFor();
-    expect(await shown(opened)).not.toContain(MARKER);
+    expect(await pageText(opened)).not.toContain(MARKER);
   });
 });

@@ -1,20 +1,19 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ROLLOUTS_PREFIX, type RolloutRecord, slotKey } from '../../../src/fleet/rollout/record.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, PATIENCE, useBrowser } from './browser.js';
-import { put, report } from './fleet.js';
-import { PATIENT, signedIn } from './signed-in.js';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
+import { put, writeReports } from './fleet.js';
 
 useBrowser();
 
-describe.skipIf(CHROMIUM === undefined)('whoever may write', () => {
+describe.skipIf(CHROMIUM === undefined)('a user with write permission', () => {
   let daemon: Daemon;
   let web: string;
-  const asRoot = async (...words: readonly string[]) => {
-    const result = await daemon.confetctl(...PATIENT, '--user', 'root:secret', ...words);
+  const asRoot = async (...args: readonly string[]) => {
+    const result = await daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', ...args);
     expect(result).toMatchObject({ code: 0 });
   };
-  const open = (at = '') => signedIn(daemon, 'root', 'secret', at);
+  const open = (fragment = '') => openSignedIn(daemon, 'root', 'secret', fragment);
   beforeAll(async () => {
     const directory = scratch();
     web = `${directory}/web.conf`;
@@ -30,17 +29,17 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     // The only reports are those of the test.
     daemon = await Daemon.start({ args: ['--confdir', directory, '--report=false'] });
     await put(daemon, '/web/port', '80');
-    await report(daemon, [
+    await writeReports(daemon, [
       { name: 'default', files: [web] },
       { name: 'fra-1', files: [web], revision: 1 },
       { name: 'fra-2', files: ['/etc/other.conf'], revision: 1 },
     ]);
-    for (const words of [
+    for (const args of [
       ['user', 'add', 'root:secret'],
       ['user', 'grant-role', 'root', 'root'],
       ['auth', 'enable'],
     ])
-      expect(await daemon.confetctl(...PATIENT, ...words)).toMatchObject({ code: 0 });
+      expect(await daemon.confetctl(...LONG_TIMEOUT_FLAGS, ...args)).toMatchObject({ code: 0 });
   });
   afterAll(() => daemon.stop());
 
@@ -58,7 +57,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await page.locator('pre.value').filter({ hasText: '<i>81</i>' }).waitFor();
     // The template requires the key.
     await page.getByRole('button', { name: 'Delete…' }).click();
-    await page.getByRole('heading', { name: 'No file can take this' }).waitFor();
+    await page.getByRole('heading', { name: 'No file can be updated with this change' }).waitFor();
     await page.getByText('can’t be rendered: ').waitFor();
     await page.getByRole('button', { name: 'Cancel' }).click();
   });
@@ -70,13 +69,13 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     const row = page.getByRole('row').filter({ hasText: '/web/name' }).first();
     await row.getByRole('button', { name: 'Undo…' }).click();
     const dialog = page.getByRole('dialog');
-    await dialog.getByText('/web/name is removed again').waitFor();
+    await dialog.getByText('/web/name will be deleted').waitFor();
     await dialog.getByRole('heading', { name: 'This changes 1 file on 2 hosts' }).waitFor();
-    // Somebody else is faster.
+    // Another client writes first.
     await asRoot('put', '/web/name', 'new shop');
     await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
     await dialog.getByRole('alert').filter({ hasText: '/web/name is now new shop' }).waitFor();
-    await dialog.getByText('although it was changed again since').waitFor();
+    await dialog.getByText('although it has been modified since').waitFor();
     await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
     await dialog.waitFor({ state: 'detached' });
     await page.getByRole('row').filter({ hasText: 'deleted, was new shop' }).waitFor();
@@ -105,9 +104,14 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await rollout.getByText('an operator has aborted it').waitFor();
     await opened.page.setViewportSize({ width: 380, height: 800 });
     expect(await opened.page.evaluate('document.documentElement.scrollWidth')).toBe(380);
-    await expect.poll(() => rollout.getByRole('button').allTextContents(), PATIENCE).toEqual(['Resume']);
+    await expect.poll(() => rollout.getByRole('button').allTextContents(), POLL_OPTIONS).toEqual(['Resume']);
     expect(
-      (await daemon.confetctl(...PATIENT, '--user', 'root:secret', 'rollout', 'status')).stdout,
+      (await daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', 'rollout', 'status')).stdout,
     ).toContain('HALTED');
+
+    const halted: RolloutRecord = { ...record, state: 'halted', failed: 'fra-1', reason: 'fra-1: exit 1' };
+    await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(halted));
+    await rollout.getByText('Rollout of nginx halted at fra-1').waitFor();
+    await rollout.getByText('exit 1', { exact: true }).waitFor();
   });
 });

@@ -1,12 +1,12 @@
 import type { ChangeSummary } from '../../../fleet/index.js';
-import { encoded } from '../../model/bytes.js';
+import { encodeUtf8 } from '../../model/bytes.js';
 import { changes } from '../../state.js';
 import { KeyLink } from '../key-link.js';
-import { Author, Time } from '../time.js';
+import { Time } from '../time.js';
 
-/** When and by which change something was caused. */
+/** Shows which change caused a problem, and when. */
 export function Cause({ cause }: { readonly cause: ChangeSummary }) {
-  const at = cause.at || recent(cause)?.at;
+  const at = cause.at || findRecentChange(cause)?.at;
   return (
     <small>
       {at !== undefined && (
@@ -14,15 +14,15 @@ export function Cause({ cause }: { readonly cause: ChangeSummary }) {
           <Time at={at} relative />,{' '}
         </>
       )}
-      <AfterChange cause={cause} />
+      <ChangeAttribution cause={cause} />
     </small>
   );
 }
 
 /** Names the change, its author and its key. */
-export function AfterChange({ cause }: { readonly cause: Omit<ChangeSummary, 'at'> }) {
-  const author = cause.author || recent(cause)?.author || '';
-  const link = <KeyLink name={encoded(cause.key)} />;
+export function ChangeAttribution({ cause }: { readonly cause: Omit<ChangeSummary, 'at'> }) {
+  const author = cause.author || findRecentChange(cause)?.author || '';
+  const link = <KeyLink name={encodeUtf8(cause.key)} />;
   if (author.endsWith('(lease ended)')) return <>after the lease of {link} ended</>;
   if (author === '' || author.startsWith('anonymous ')) return <>after a change of {link}</>;
   return (
@@ -32,7 +32,14 @@ export function AfterChange({ cause }: { readonly cause: Omit<ChangeSummary, 'at
   );
 }
 
-/** A host that reads the keys of a remote store doesn't know who has changed them, and when. */
-function recent({ revision }: Pick<ChangeSummary, 'revision'>) {
+/**
+ * A host that reads a remote store can't report the author and the time of a change, so the page looks them up itself.
+ */
+function findRecentChange({ revision }: Pick<ChangeSummary, 'revision'>) {
   return changes.value?.find((change) => change.revision === revision);
+}
+
+/** Shows an author such as "alice through m1" as "alice". The member rarely matters, so it is only in the tooltip. */
+export function Author({ name }: { readonly name: string }) {
+  return <span title={name}>{name.replace(/ through [^ ]+$/, '')}</span>;
 }

@@ -1,8 +1,8 @@
-import { shownOutput } from '../../model/bytes.js';
-import { few } from '../../model/problems.js';
+import { displayOutput } from '../../model/bytes.js';
+import { formatList } from '../../model/text.js';
 
 interface CommandsProps {
-  /** What they are for, in the imperative, such as "Try again". */
+  /** The purpose of the commands in the imperative, such as "Try again". */
   readonly purpose: string;
   readonly hosts: readonly string[];
   /** Shell text, with its arguments already quoted. */
@@ -11,11 +11,11 @@ interface CommandsProps {
 
 /** Commands to paste into a shell on other hosts, which the page can't call. */
 export function Commands({ purpose, hosts, commands }: CommandsProps) {
-  const caption = `${purpose} on ${few(hosts)}:`;
+  const caption = `${purpose} on ${formatList(hosts)}:`;
   return (
     <figure class="commands">
-      <figcaption class="soft">{caption}</figcaption>
-      <pre class="out">{shownOutput(commands.join('\n'))}</pre>
+      <figcaption class="muted">{caption}</figcaption>
+      <pre class="output">{displayOutput(commands.join('\n'))}</pre>
     </figure>
   );
 }

@@ -1,26 +1,26 @@
 import { useSignal } from '@preact/signals';
 import { shellOperand } from '../../../lib/text/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
-import { type FileDetails, fileDetails } from '../../api/files.js';
-import { number } from '../../api/messages.js';
-import { decoded, shownOutput } from '../../model/bytes.js';
-import { linesOf } from '../../model/diff.js';
+import { toNumber } from '../../api/gateway.js';
+import { type FileDetails, fetchFileDetails } from '../../api/render.js';
+import { BADGE_LABELS } from '../../model/badges.js';
+import { decodeUtf8, displayOutput } from '../../model/bytes.js';
+import { parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
-import { WORDS } from '../../model/marks.js';
-import { capital } from '../../model/problems.js';
+import { capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, isServingHost, problems } from '../../state.js';
+import { BadgeIcon, StatusBadge } from '../badge.js';
 import { Diff } from '../diff.js';
-import { PRIVATE, SENSITIVE } from '../keys/effect.js';
-import { useLoaded } from '../loaded.js';
-import { Marked, Sign } from '../mark.js';
+import { useAsync } from '../hooks.js';
+import { PRIVATE_DIFF_NOTICE, SENSITIVE_DIFF_NOTICE } from '../keys/preview.js';
 import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
 import { Cause } from './cause.js';
 import { Commands } from './commands.js';
-import { MadeFrom } from './made-from.js';
-import { Passes } from './passes.js';
-import { Remedy } from './remedy.js';
+import { FileDependencies } from './dependencies.js';
+import { FileHistory } from './history.js';
+import { RemediationPanel } from './remediation.js';
 
 interface FileProps {
   /** The host's name. */
@@ -28,27 +28,27 @@ interface FileProps {
   readonly dest: string;
 }
 
-/** One file on one host: its state, its last change, what it is made from, and its history. */
-export function File({ name, dest }: FileProps) {
+/** One file on one host: its state, its last change, its dependencies and its history. */
+export function FilePage({ name, dest }: FileProps) {
   const view = hosts.value.find(({ host }) => host.name === name);
-  if (view === undefined) return <h1>No host is called {name}</h1>;
+  if (view === undefined) return <h1>There is no host named {name}</h1>;
   return (
     <>
       <section>
-        <p class="soft">
+        <p class="muted">
           <a href="#hosts">Hosts</a> › <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         </p>
         <h1>
           {dest} on {name}
         </h1>
-        <Others name={name} dest={dest} />
+        <OtherHosts name={name} dest={dest} />
       </section>
       {!view.host.isAlive ? (
-        <p>{name} has stopped reporting, so nobody knows what this file is now.</p>
+        <p>{name} has stopped reporting, so the state of this file is unknown.</p>
       ) : isServingHost(name) ? (
-        <Details view={view} dest={dest} />
+        <LocalFile view={view} dest={dest} />
       ) : (
-        <Reported view={view} dest={dest} />
+        <RemoteFile view={view} dest={dest} />
       )}
     </>
   );
@@ -58,40 +58,40 @@ export function File({ name, dest }: FileProps) {
 const MAX_HOSTS = 16;
 
 /** The same file on other hosts, those with a problem first. */
-function Others({ name, dest }: FileProps) {
+function OtherHosts({ name, dest }: FileProps) {
   const all = hosts.value
-    .filter(({ host, marks }) => host.files.includes(dest) || marks.has(dest))
+    .filter(({ host, badges }) => host.files.includes(dest) || badges.has(dest))
     .map(
-      ({ host, marks }) =>
-        ({ host: host.name, mark: host.isAlive ? (marks.get(dest) ?? 'ok') : 'gone' }) as const,
+      ({ host, badges }) =>
+        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'ok') : 'gone' }) as const,
     );
   if (all.length < 2) return null;
   const chosen = new Set(
     all
-      .toSorted((a, b) => urgency(a) - urgency(b))
+      .toSorted((a, b) => rank(a) - rank(b))
       .slice(0, MAX_HOSTS)
       .map(({ host }) => host),
   );
-  function urgency({ host, mark }: (typeof all)[number]): number {
-    return host === name ? 0 : mark === 'ok' ? 2 : 1;
+  function rank({ host, badge }: (typeof all)[number]): number {
+    return host === name ? 0 : badge === 'ok' ? 2 : 1;
   }
   return (
     <nav class="hosts" aria-label="The same file on other hosts">
       {all
         .filter(({ host }) => chosen.has(host))
-        .map(({ host, mark }) => (
+        .map(({ host, badge }) => (
           <a
             key={host}
             {...linkTo({ view: 'file', host, dest })}
-            class={`mark ${mark}`}
+            class={`badge ${badge}`}
             aria-current={host === name ? 'page' : undefined}
           >
-            <Sign mark={mark} />
+            <BadgeIcon badge={badge} />
             {host}
-            <span class="vh">{WORDS[mark]}</span>
+            <span class="sr-only">{BADGE_LABELS[badge]}</span>
           </a>
         ))}
-      {all.length > MAX_HOSTS && <span class="soft">and {all.length - MAX_HOSTS} more</span>}
+      {all.length > MAX_HOSTS && <span class="muted">and {all.length - MAX_HOSTS} more</span>}
     </nav>
   );
 }
@@ -101,19 +101,19 @@ interface HostFileProps {
   readonly dest: string;
 }
 
-/** A file of another host: what that host has reported, and the command that tells the rest. */
-function Reported({ view: { host, marks }, dest }: HostFileProps) {
+/** A file of another host: its reported state, and the command that shows its details there. */
+function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
   const { name, report, files } = host;
-  // A report has room for only so many files, so one that it doesn't mention may not be in sync.
+  // A report lists a limited number of files. If it is truncated, a file that it omits isn't necessarily in sync.
   const isComplete =
     report !== undefined && report.troubled + report.pending <= report.files.length + report.waiting.length;
-  const isKnown = marks.has(dest) || (isComplete && files.includes(dest));
+  const isKnown = badges.has(dest) || (isComplete && files.includes(dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
   return (
-    <div class="cols">
+    <div class="columns">
       <div>
         {isKnown ? (
-          <State name={name} dest={dest} waiting={waiting} />
+          <FileState name={name} dest={dest} waiting={waiting} />
         ) : (
           <p>The report of {name} doesn’t say what state this file is in.</p>
         )}
@@ -121,7 +121,7 @@ function Reported({ view: { host, marks }, dest }: HostFileProps) {
       <aside>
         <section>
           <h2>Details</h2>
-          <p>Only {name} knows which keys and templates the file is made from, and its history.</p>
+          <p>The file’s dependencies and history are available only on {name}.</p>
           <Commands purpose="Run" hosts={[name]} commands={[`confetctl render why ${shellOperand(dest)}`]} />
         </section>
       </aside>
@@ -129,125 +129,128 @@ function Reported({ view: { host, marks }, dest }: HostFileProps) {
   );
 }
 
-/** A file of the serving host, which is asked about it. */
-function Details({ view, dest }: HostFileProps) {
+/** A file of the serving host, whose details the page can fetch. */
+function LocalFile({ view, dest }: HostFileProps) {
   const { name, report } = view.host;
-  const attempts = useSignal(0);
-  // Asked again when the host has done something, not for each revision.
+  const refreshCount = useSignal(0);
+  // The details are fetched again when the host's state changes, not for every revision.
   const newest =
-    changes.value?.find(({ key }) => inKeyRanges(report?.subtrees ?? [], decoded(key) ?? ''))?.revision ?? 0;
+    changes.value?.find(({ key }) => inKeyRanges(report?.subtrees ?? [], decodeUtf8(key) ?? ''))?.revision ??
+    0;
   const hasApplied = (report?.revision ?? 0) >= newest;
-  const trouble = JSON.stringify(report?.files.find((file) => file.dest === dest));
+  const problemKey = JSON.stringify(report?.files.find((file) => file.dest === dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
-  const inputs = [newest, hasApplied, trouble, waiting, attempts.value];
-  const { value: details, failure } = useLoaded(() => fileDetails(dest), inputs);
-  const again = () => {
-    attempts.value++;
+  const inputs = [newest, hasApplied, problemKey, waiting, refreshCount.value];
+  const { value: details, error } = useAsync(() => fetchFileDetails(dest), inputs);
+  const refresh = () => {
+    refreshCount.value++;
   };
   return (
-    <div class="cols">
+    <div class="columns">
       <div>
-        <State name={name} dest={dest} details={details} waiting={waiting} again={again} />
-        {failure !== '' && (
-          <p class="note" role="alert">
-            No details: {failure}{' '}
-            <button type="button" class="text" onClick={again}>
-              Ask again
+        <FileState name={name} dest={dest} details={details} waiting={waiting} refresh={refresh} />
+        {error !== '' && (
+          <p class="alert" role="alert">
+            The details couldn’t be loaded: {error}{' '}
+            <button type="button" class="text" onClick={refresh}>
+              Reload
             </button>
           </p>
         )}
-        {details === undefined && failure === '' && <p class="soft">Asking {name} …</p>}
+        {details === undefined && error === '' && <p class="muted">Loading …</p>}
         {details !== undefined && <LastChange details={details} />}
       </div>
       {details !== undefined && (
         <aside>
-          <MadeFrom details={details} />
-          <Passes name={name} list={details.passes ?? []} />
+          <FileDependencies details={details} />
+          <FileHistory name={name} list={details.passes ?? []} />
         </aside>
       )}
     </div>
   );
 }
 
-interface StateProps extends FileProps {
+interface FileStateProps extends FileProps {
   readonly details?: FileDetails | undefined;
   /** Why the file waits, if its host has reported that. */
   readonly waiting: string | undefined;
-  readonly again?: () => void;
+  readonly refresh?: () => void;
 }
 
-function State({ name, dest, details, waiting, again }: StateProps) {
-  const problem = problems.value.find((one) => one.hosts.includes(name) && one.dests.includes(dest));
+function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
+  const problem = problems.value.find(
+    (candidate) => candidate.hosts.includes(name) && candidate.dests.includes(dest),
+  );
   const { state, pending, applied_revision: revision, service } = details?.status ?? {};
   if (problem === undefined) {
-    const mark = waiting !== undefined || state === 'pending' ? 'wait' : 'ok';
+    const badge = waiting !== undefined || state === 'pending' ? 'wait' : 'ok';
     return (
       <section>
         <h2>
-          <Marked mark={mark}>{mark === 'ok' ? 'In sync' : 'Waiting'}</Marked>{' '}
-          {details !== undefined && <small>revision {number(revision).toLocaleString('en')}</small>}
+          <StatusBadge badge={badge}>{badge === 'ok' ? 'In sync' : 'Waiting'}</StatusBadge>{' '}
+          {details !== undefined && <small>revision {toNumber(revision).toLocaleString('en')}</small>}
         </h2>
-        {waiting !== undefined && <p>{capital(waiting)}</p>}
-        {waiting === undefined && pending && <p>To do: {pending}</p>}
+        {waiting !== undefined && <p>{capitalize(waiting)}</p>}
+        {waiting === undefined && pending && <p>Pending: {pending}</p>}
       </section>
     );
   }
-  const { mark, step, output, cause } = problem;
-  const said = service?.output ?? '';
+  const { badge, step, output, cause } = problem;
+  const serviceOutput = service?.output ?? '';
   const [last] = details?.passes ?? [];
   return (
     <section>
       <h2>
-        <Marked mark={mark}>{capital(WORDS[mark])}</Marked>{' '}
+        <StatusBadge badge={badge}>{capitalize(BADGE_LABELS[badge])}</StatusBadge>{' '}
         {cause !== undefined ? (
           <Cause cause={cause} />
         ) : (
           last !== undefined && (
             <small>
-              <Time at={number(last.at)} relative />
+              <Time at={toNumber(last.at)} relative />
             </small>
           )
         )}
       </h2>
-      <pre class="out">
+      <pre class="output">
         {step !== '' && <i>{`${step}\n`}</i>}
-        {shownOutput(output)}
+        {displayOutput(output)}
       </pre>
-      {said !== '' && !output.includes(said) && (
+      {serviceOutput !== '' && !output.includes(serviceOutput) && (
         <>
-          <p class="soft">{service?.name} has written:</p>
-          <pre class="out">{shownOutput(said)}</pre>
+          <p class="muted">Output of {service?.name}:</p>
+          <pre class="output">{displayOutput(serviceOutput)}</pre>
         </>
       )}
-      <Remedy problem={problem} of={{ dests: [dest], hosts: [name] }} done={again} />
+      <RemediationPanel problem={problem} scope={{ dests: [dest], hosts: [name] }} onDone={refresh} />
     </section>
   );
 }
 
 function LastChange({ details }: { readonly details: FileDetails }) {
   const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, passes = [] } = details;
-  const isRefused = status?.state === 'failed' || status?.state === 'held';
-  const title = isRefused ? 'What the change would do' : 'The last change';
+  const isUnapplied = status?.state === 'failed' || status?.state === 'held';
+  const title = isUnapplied ? 'Unapplied change' : 'Last change';
   const written = passes.find(({ outcome }) => outcome === 'written');
   return (
     <section>
       <h2>
         {title}{' '}
-        {!isRefused && written !== undefined && (
-          <small>revision {number(written.revision).toLocaleString('en')}</small>
+        {!isUnapplied && written !== undefined && (
+          <small>revision {toNumber(written.revision).toLocaleString('en')}</small>
         )}
       </h2>
       {diff !== '' ? (
         <MaskedDiff subtrees={subtrees}>
-          <Diff lines={linesOf(diff)} label={title} />
+          <Diff lines={parseUnifiedDiff(diff)} label={title} />
         </MaskedDiff>
       ) : (
-        <p class="soft">
+        <p class="muted">
           {sensitive
-            ? SENSITIVE
+            ? SENSITIVE_DIFF_NOTICE
             : isDiffPrivate
-              ? PRIVATE
-              : 'There was none since the host’s confetd was started, or it is too long.'}
+              ? PRIVATE_DIFF_NOTICE
+              : 'The file hasn’t changed since confetd was started, or the diff is too long.'}
         </p>
       )}
     </section>

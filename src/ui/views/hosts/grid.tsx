@@ -1,44 +1,47 @@
 import { useSignal } from '@preact/signals';
-import { type Cell, type Column, columnsOf, countsOf, type Row, rowsOf } from '../../model/grid.js';
-import { type HostView, revisionOf } from '../../model/host.js';
-import { BY_URGENCY, WORDS } from '../../model/marks.js';
+import { BADGE_LABELS, BADGES_BY_SEVERITY } from '../../model/badges.js';
+import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
+import { displayedRevision, type HostView } from '../../model/host.js';
 import { linkTo } from '../../route.js';
 import { changes, cluster } from '../../state.js';
-import { hasModifier, Toggle } from '../action.js';
-import { Marked, Sign } from '../mark.js';
-import { Search } from '../search.js';
+import { BadgeIcon, StatusBadge } from '../badge.js';
+import { hasModifier, Search, Toggle } from '../controls.js';
 
 /** All files on all hosts. */
 export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
   const search = useSignal('');
   const showsAll = useSignal(false);
-  const wanted = search.value.trim().toLowerCase();
-  const byHost = hosts.filter(({ host }) => host.name.toLowerCase().includes(wanted));
-  const columns = columnsOf(hosts).filter(
-    ({ files }) => byHost.length > 0 || files.some((file) => file.toLowerCase().includes(wanted)),
+  const query = search.value.trim().toLowerCase();
+  const matchingHosts = hosts.filter(({ host }) => host.name.toLowerCase().includes(query));
+  const columns = gridColumns(hosts).filter(
+    ({ files }) => matchingHosts.length > 0 || files.some((file) => file.toLowerCase().includes(query)),
   );
-  const rows = rowsOf(byHost.length > 0 ? byHost : hosts, columns, showsAll.value || wanted !== '');
-  const isShort = rowsOf(hosts, columns, false).length < hosts.length;
+  const rows = gridRows(
+    matchingHosts.length > 0 ? matchingHosts : hosts,
+    columns,
+    showsAll.value || query !== '',
+  );
+  const hasMergedRows = gridRows(hosts, columns, false).length < hosts.length;
   return (
     <section aria-labelledby="files">
-      <div class="head">
+      <div class="section-header">
         <h2 id="files">Files on each host</h2>
         <Legend hosts={hosts} />
-        {isShort && (
+        {hasMergedRows && (
           <Toggle isOpen={showsAll}>
-            {showsAll.value ? 'Show only what is not in sync' : `Show all ${hosts.length} hosts`}
+            {showsAll.value ? 'Group identical hosts' : `Show all ${hosts.length} hosts`}
           </Toggle>
         )}
         <Search label="Find a host or file" text={search} />
       </div>
       {columns.length === 0 ? (
-        <p class="soft">No host or file is called “{search.value}”.</p>
+        <p class="muted">No host or file matches “{search.value}”.</p>
       ) : (
-        <table class="grid" onKeyDown={walk}>
-          <Heading columns={columns} />
+        <table class="grid" onKeyDown={moveFocus}>
+          <GridHeader columns={columns} />
           <tbody>
             {rows.map((row) => (
-              <Line key={row.hosts[0]?.host.name} row={row} columns={columns} />
+              <GridRow key={row.hosts[0]?.host.name} row={row} columns={columns} />
             ))}
           </tbody>
         </table>
@@ -48,20 +51,20 @@ export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
 }
 
 function Legend({ hosts }: { readonly hosts: readonly HostView[] }) {
-  const counts = countsOf(hosts);
-  const shown = BY_URGENCY.toReversed().filter((mark) => mark === 'ok' || counts[mark] > 0);
+  const counts = countBadges(hosts);
+  const shown = BADGES_BY_SEVERITY.toReversed().filter((badge) => badge === 'ok' || counts[badge] > 0);
   return (
     <div class="legend">
-      {shown.map((mark) => (
-        <Marked key={mark} mark={mark}>
-          {counts[mark].toLocaleString('en')} {mark === 'gone' ? 'unknown' : WORDS[mark]}
-        </Marked>
+      {shown.map((badge) => (
+        <StatusBadge key={badge} badge={badge}>
+          {counts[badge].toLocaleString('en')} {badge === 'gone' ? 'unknown' : BADGE_LABELS[badge]}
+        </StatusBadge>
       ))}
     </div>
   );
 }
 
-function Heading({ columns }: { readonly columns: readonly Column[] }) {
+function GridHeader({ columns }: { readonly columns: readonly Column[] }) {
   const groups: { readonly name: string; count: number }[] = [];
   for (const { group } of columns) {
     const last = groups.at(-1);
@@ -72,7 +75,7 @@ function Heading({ columns }: { readonly columns: readonly Column[] }) {
     <thead>
       <tr>
         <td />
-        <td class="rev" />
+        <td class="revision" />
         {groups.map(({ name, count }) => (
           <th key={name} scope="colgroup" colSpan={count}>
             {name}
@@ -81,7 +84,7 @@ function Heading({ columns }: { readonly columns: readonly Column[] }) {
       </tr>
       <tr>
         <th scope="col">Host</th>
-        <th scope="col" class="rev">
+        <th scope="col" class="revision">
           Revision
         </th>
         {columns.map(({ group, name, files }) => (
@@ -94,72 +97,76 @@ function Heading({ columns }: { readonly columns: readonly Column[] }) {
   );
 }
 
-function Line({ row, columns }: { readonly row: Row; readonly columns: readonly Column[] }) {
+function GridRow({ row, columns }: { readonly row: Row; readonly columns: readonly Column[] }) {
   const isOpen = useSignal(false);
   const [first] = row.hosts;
   if (first === undefined) return null;
   const { name, report } = first.host;
-  const calm = (report?.total ?? 0) - first.marks.size;
+  const inSyncCount = (report?.total ?? 0) - first.badges.size;
   const isMember = cluster.value?.members.includes(name);
   return (
-    <tr class={isOpen.value ? 'all' : ''}>
+    <tr class={isOpen.value ? 'expanded' : ''}>
       <th scope="row">
         {row.hosts.length > 1 ? (
           <span title={row.hosts.map(({ host }) => host.name).join(', ')}>{row.hosts.length} hosts </span>
         ) : (
           <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         )}{' '}
-        <small>{noteOf(row, isMember ? name : undefined)}</small>
-        {row.mark !== 'gone' && calm > 0 && (
+        <small>{hostNote(row, isMember ? name : undefined)}</small>
+        {row.badge !== 'gone' && inSyncCount > 0 && (
           <Toggle isOpen={isOpen} class="more">
-            {calm} in sync
+            {inSyncCount} in sync
           </Toggle>
         )}
       </th>
-      <td class="rev soft">{report && revisionOf(first, changes.value ?? []).toLocaleString('en')}</td>
-      {row.mark === 'gone' ? (
+      <td class="revision muted">
+        {report && displayedRevision(first, changes.value ?? []).toLocaleString('en')}
+      </td>
+      {row.badge === 'gone' ? (
         <td colSpan={columns.length}>
-          <Marked mark="gone">no report</Marked>
+          <StatusBadge badge="gone">no report</StatusBadge>
         </td>
       ) : (
-        row.cells.map((cell, at) => (
-          <td key={at}>{cell && <State cell={cell} host={name} name={columns[at]?.name ?? ''} />}</td>
+        row.cells.map((cell, index) => (
+          <td key={index}>
+            {cell && <GridCell cell={cell} host={name} name={columns[index]?.name ?? ''} />}
+          </td>
         ))
       )}
     </tr>
   );
 }
 
-/** What there is to say about a host beside its name. */
-function noteOf({ hosts, mark }: Row, member: string | undefined): string {
-  if (mark === 'wait') return 'waiting';
-  if (hosts.length > 1) return 'alike';
-  if (mark === 'bad') return 'error';
+/** Returns the note beside a host's name. `member` is the host's name if it is a member of the cluster. */
+function hostNote({ hosts, badge }: Row, member: string | undefined): string {
+  if (badge === 'wait') return 'waiting';
+  if (hosts.length > 1) return 'identical';
+  if (badge === 'bad') return 'error';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';
 }
 
-interface StateProps {
+interface GridCellProps {
   readonly cell: Cell;
   readonly host: string;
   readonly name: string;
 }
 
-function State({ cell: { mark, count, files }, host, name }: StateProps) {
+function GridCell({ cell: { badge, count, files }, host, name }: GridCellProps) {
   const [file = ''] = files;
-  const to =
+  const target =
     files.length === 1 ? ({ view: 'file', host, dest: file } as const) : ({ view: 'host', host } as const);
-  const word = mark === 'hand' && files.length > 1 ? 'edited' : WORDS[mark];
+  const label = badge === 'hand' && files.length > 1 ? 'edited' : BADGE_LABELS[badge];
   return (
-    // Tab stops only at exceptions; the arrow keys reach the others.
-    <a {...linkTo(to)} class={`mark ${mark}`} tabIndex={mark === 'ok' ? -1 : 0}>
-      <Sign mark={mark} />
-      <b>{name}</b> <span>{files.length > 1 && mark !== 'ok' ? `${count} ${word}` : word}</span>
+    // Tab stops only at files that aren't in sync; the arrow keys reach all files.
+    <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'ok' ? -1 : 0}>
+      <BadgeIcon badge={badge} />
+      <b>{name}</b> <span>{files.length > 1 && badge !== 'ok' ? `${count} ${label}` : label}</span>
     </a>
   );
 }
 
-const STEPS: Readonly<Record<string, readonly [number, number]>> = {
+const ARROW_STEPS: Readonly<Record<string, readonly [number, number]>> = {
   ArrowLeft: [-1, 0],
   ArrowRight: [1, 0],
   ArrowUp: [0, -1],
@@ -167,19 +174,19 @@ const STEPS: Readonly<Record<string, readonly [number, number]>> = {
 };
 
 /** Moves the focus between the cells of the table. */
-function walk(event: KeyboardEvent): void {
-  const step = STEPS[event.key];
+function moveFocus(event: KeyboardEvent): void {
+  const step = ARROW_STEPS[event.key];
   const cell =
     event.target instanceof Element ? event.target.closest<HTMLTableCellElement>('.grid td, .grid th') : null;
   const table = cell?.closest('table');
   if (step === undefined || cell === null || !table || hasModifier(event)) return;
   event.preventDefault();
   let column = cell.cellIndex;
-  let line = (cell.parentNode as HTMLTableRowElement).rowIndex;
+  let row = (cell.parentNode as HTMLTableRowElement).rowIndex;
   for (;;) {
     column += step[0];
-    line += step[1];
-    const next = table.rows[line]?.cells[column];
+    row += step[1];
+    const next = table.rows[row]?.cells[column];
     if (next === undefined) return;
     const link = next.querySelector('a');
     if (!link?.checkVisibility()) continue;

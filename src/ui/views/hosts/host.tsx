@@ -1,49 +1,49 @@
-import { revisionOf } from '../../model/host.js';
-import { WORDS, worst } from '../../model/marks.js';
+import { BADGE_LABELS, mostSevere } from '../../model/badges.js';
+import { displayedRevision } from '../../model/host.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, problems } from '../../state.js';
-import { Marked } from '../mark.js';
+import { StatusBadge } from '../badge.js';
 import { Problems } from './problems.js';
 
 /** One host: its problems and its files. */
-export function Host({ name }: { readonly name: string }) {
+export function HostPage({ name }: { readonly name: string }) {
   const view = hosts.value.find(({ host }) => host.name === name);
-  if (view === undefined) return <h1>No host is called {name}</h1>;
-  const { host, marks } = view;
-  const own = problems.value.filter((problem) => problem.hosts.includes(name));
-  const files = [...new Set([...marks.keys(), ...host.files])];
-  const missing = (host.report?.total ?? files.length) - files.length;
+  if (view === undefined) return <h1>There is no host named {name}</h1>;
+  const { host, badges } = view;
+  const hostProblems = problems.value.filter((problem) => problem.hosts.includes(name));
+  const files = [...new Set([...badges.keys(), ...host.files])];
+  const unlistedCount = (host.report?.total ?? files.length) - files.length;
   const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason]));
-  const state = host.isAlive ? worst(marks.values()) : 'gone';
+  const state = host.isAlive ? mostSevere(badges.values()) : 'gone';
   return (
     <>
       <section>
-        <p class="soft">
+        <p class="muted">
           <a href="#hosts">Hosts</a>
         </p>
         <h1>{name}</h1>
-        <p class="soft">
+        <p class="muted">
           {host.report === undefined
-            ? 'Its report is in the format of a newer version.'
-            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${revisionOf(view, changes.value ?? []).toLocaleString('en')}`}
+            ? 'The host’s report has the format of a newer version of confetd.'
+            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${displayedRevision(view, changes.value ?? []).toLocaleString('en')}`}
         </p>
-        <Problems problems={own} silent={state === 'gone' ? [view] : []} />
+        <Problems problems={hostProblems} silent={state === 'gone' ? [view] : []} />
       </section>
       <section>
-        <h2>Its files</h2>
+        <h2>Files</h2>
         <ul class="list">
           {files.map((file) => {
-            const mark = marks.get(file) ?? 'ok';
+            const badge = badges.get(file) ?? 'ok';
             return (
               <li key={file}>
                 <a {...linkTo({ view: 'file', host: name, dest: file })}>
                   <code>{file}</code>
                 </a>
-                <Marked mark={mark}>{reasons.get(file) ?? WORDS[mark]}</Marked>
+                <StatusBadge badge={badge}>{reasons.get(file) ?? BADGE_LABELS[badge]}</StatusBadge>
               </li>
             );
           })}
-          {missing > 0 && <li class="soft">and {missing} more</li>}
+          {unlistedCount > 0 && <li class="muted">and {unlistedCount} more</li>}
         </ul>
       </section>
     </>

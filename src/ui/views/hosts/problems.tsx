@@ -1,23 +1,24 @@
 import { ALIVE_PREFIX } from '../../../fleet/index.js';
 import { shellOperand } from '../../../lib/text/index.js';
-import { fileDetails } from '../../api/files.js';
-import { changesOf } from '../../api/messages.js';
-import { encoded, shownOutput } from '../../model/bytes.js';
-import { linesOf, reversed } from '../../model/diff.js';
+import { fetchHistory } from '../../api/history.js';
+import { fetchFileDetails } from '../../api/render.js';
+import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
+import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
-import { few, happened, type Problem } from '../../model/problems.js';
+import { type Problem, statePredicate } from '../../model/problems.js';
+import { formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { isServingHost } from '../../state.js';
+import { BadgeIcon } from '../badge.js';
 import { Diff } from '../diff.js';
-import { useLoaded } from '../loaded.js';
-import { Sign } from '../mark.js';
+import { useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
 import { Cause } from './cause.js';
-import { Remedy } from './remedy.js';
+import { RemediationPanel } from './remediation.js';
 
-/** More would hide what comes after them. */
-const MAX_SHOWN = 10;
+/** More problems would push the rest of the page out of view. */
+const MAX_PROBLEMS = 10;
 
 interface ProblemsProps {
   readonly problems: readonly Problem[];
@@ -25,21 +26,21 @@ interface ProblemsProps {
 }
 
 export function Problems({ problems, silent }: ProblemsProps) {
-  const rest = problems.length - MAX_SHOWN;
+  const omitted = problems.length - MAX_PROBLEMS;
   if (problems.length + silent.length === 0) return null;
   return (
     <div class="problems">
-      {problems.slice(0, MAX_SHOWN).map((problem) => (
-        <One key={JSON.stringify([problem.dests, problem.hosts, problem.output])} problem={problem} />
+      {problems.slice(0, MAX_PROBLEMS).map((problem) => (
+        <ProblemCard key={JSON.stringify([problem.dests, problem.hosts, problem.output])} problem={problem} />
       ))}
-      {rest > 0 && <p class="value soft">and {rest} more: see each host below</p>}
-      {silent.length > 0 && <Silent views={silent} />}
+      {omitted > 0 && <p class="value muted">and {omitted} more: see each host below</p>}
+      {silent.length > 0 && <SilentHostsCard views={silent} />}
     </div>
   );
 }
 
-function One({ problem }: { readonly problem: Problem }) {
-  const { mark, dests, hosts: names, step, output, cause } = problem;
+function ProblemCard({ problem }: { readonly problem: Problem }) {
+  const { badge, dests, hosts: names, step, output, cause } = problem;
   const [dest] = dests;
   const [host] = names;
   const file =
@@ -49,7 +50,7 @@ function One({ problem }: { readonly problem: Problem }) {
   return (
     <article class="problem">
       <h3>
-        <Sign mark={mark} colored />
+        <BadgeIcon badge={badge} colored />
         <span>
           {file === undefined ? (
             dests.length > 1 ? (
@@ -60,67 +61,68 @@ function One({ problem }: { readonly problem: Problem }) {
           ) : (
             <a {...linkTo({ view: 'file', ...file })}>{dest}</a>
           )}
-          {dest !== undefined && ` ${happened(mark, dests.length)}`} on <Hosts names={names} />{' '}
+          {dest !== undefined && ` ${statePredicate(badge, dests.length)}`} on <HostNames names={names} />{' '}
           {cause !== undefined && <Cause cause={cause} />}
         </span>
       </h3>
       <div>
-        {mark === 'hand' && file !== undefined && isServingHost(file.host) ? (
-          <Edit {...file} reason={output} />
+        {badge === 'hand' && file !== undefined && isServingHost(file.host) ? (
+          <ManualEditDiff dest={file.dest} reason={output} />
         ) : (
-          <pre class="out">
+          <pre class="output">
             {step !== '' && <i>{`${step}\n`}</i>}
-            {shownOutput(output)}
+            {displayOutput(output)}
           </pre>
         )}
         {dests.length > 1 && (
           <details class="value">
             <summary>The {dests.length} files</summary>
-            <p class="out">{dests.join('\n')}</p>
+            <p class="output">{dests.join('\n')}</p>
           </details>
         )}
       </div>
-      <div class="do">
-        <Remedy problem={problem} />
+      <div class="remediation">
+        <RemediationPanel problem={problem} />
       </div>
     </article>
   );
 }
 
-/** What somebody has changed by hand in a file of the serving host; the reported reason if there is no diff. */
-function Edit({ host, dest, reason }: { readonly [Name in 'host' | 'dest' | 'reason']: string }) {
-  const { value: details, failure } = useLoaded(() => fileDetails(dest, 0), [reason]);
-  if (details === undefined && failure === '') return <p class="soft">Asking {host} …</p>;
-  if (details?.status?.state !== 'held' || !details.diff) return <pre class="out">{shownOutput(reason)}</pre>;
+/** Shows the manual edit of one of the serving host's files; the reported reason if there is no diff. */
+function ManualEditDiff({ dest, reason }: { readonly dest: string; readonly reason: string }) {
+  const { value: details, error } = useAsync(() => fetchFileDetails(dest, 0), [reason]);
+  if (details === undefined && error === '') return <p class="muted">Loading …</p>;
+  if (details?.status?.state !== 'held' || !details.diff)
+    return <pre class="output">{displayOutput(reason)}</pre>;
   return (
     <MaskedDiff subtrees={details.subtrees}>
-      <Diff label="The edit" lines={reversed(linesOf(details.diff))} />
+      <Diff label="Manual edit" lines={invertDiff(parseUnifiedDiff(details.diff))} />
     </MaskedDiff>
   );
 }
 
-function Hosts({ names }: { readonly names: readonly string[] }) {
+function HostNames({ names }: { readonly names: readonly string[] }) {
   const [host] = names;
-  if (names.length !== 1 || host === undefined) return few(names);
+  if (names.length !== 1 || host === undefined) return formatList(names);
   return <a {...linkTo({ view: 'host', host })}>{host}</a>;
 }
 
-function Silent({ views }: { readonly views: readonly HostView[] }) {
+function SilentHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const names = views.map(({ host }) => host.name);
-  const [one] = views;
-  const report = views.length === 1 ? one?.host.report : undefined;
-  // The lease of its sign of life has ended then.
-  const { value } = useLoaded(
-    () => changesOf({ key: encoded(ALIVE_PREFIX + names[0]), end: '' }, 1),
+  const [first] = views;
+  const report = views.length === 1 ? first?.host.report : undefined;
+  // The last change of the host's liveness key is the expiry of its lease.
+  const { value } = useAsync(
+    () => fetchHistory({ key: encodeUtf8(ALIVE_PREFIX + names[0]), end: '' }, 1),
     [names[0]],
   );
   const since = value?.changes[0]?.at;
   return (
     <article class="problem">
       <h3>
-        <Sign mark="gone" colored />
+        <BadgeIcon badge="gone" colored />
         <span>
-          <Hosts names={names} /> {names.length === 1 ? 'has' : 'have'} stopped reporting{' '}
+          <HostNames names={names} /> {names.length === 1 ? 'has' : 'have'} stopped reporting{' '}
           {names.length === 1 && since !== undefined && (
             <small>
               <Time at={since} relative />
@@ -130,13 +132,13 @@ function Silent({ views }: { readonly views: readonly HostView[] }) {
       </h3>
       <p>
         {report === undefined
-          ? 'What their files are now isn’t known.'
+          ? 'The current state of the files is unknown.'
           : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.troubled - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
       </p>
-      <div class="do">
+      <div class="remediation">
         <p>
-          See whether the {names.length === 1 ? 'host and its' : 'hosts and their'} confetd run. To remove a
-          host that no longer exists, run confetctl fleet forget{' '}
+          Check that the {names.length === 1 ? 'host is' : 'hosts are'} up and that confetd is running. To
+          remove a host that no longer exists, run confetctl fleet forget{' '}
           {names.length === 1 ? shellOperand(names[0] ?? '') : 'HOST'}.
         </p>
       </div>

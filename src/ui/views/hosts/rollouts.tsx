@@ -1,42 +1,46 @@
 import { ROLLOUTS_PREFIX, type RolloutAction } from '../../../fleet/index.js';
-import { order } from '../../api/rollouts.js';
-import { encoded, shownOutput } from '../../model/bytes.js';
-import { capital, few } from '../../model/problems.js';
-import { type Course, coursesOf } from '../../model/rollouts.js';
+import { sendRolloutAction } from '../../api/rollouts.js';
+import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
+import { activeRollouts, type RolloutProgress } from '../../model/rollouts.js';
+import { capitalize, formatList } from '../../model/text.js';
 import { hosts, rollouts, session } from '../../state.js';
-import { useAction } from '../action.js';
+import { useAction } from '../hooks.js';
 
-/** The rollouts that are running, or that an operator should know about. */
+/** The rollouts that are running, paused or halted. */
 export function Rollouts() {
   return (
     <>
-      {coursesOf(rollouts.value, hosts.value).map((course) => (
-        <One key={course.rollout.name} course={course} />
+      {activeRollouts(rollouts.value, hosts.value).map((progress) => (
+        <RolloutStatus key={progress.rollout.name} progress={progress} />
       ))}
     </>
   );
 }
 
-const ORDERS: Readonly<Record<string, readonly RolloutAction[]>> = {
+const ACTIONS_BY_STATE: Readonly<Record<string, readonly RolloutAction[]>> = {
   running: ['pause', 'abort'],
   paused: ['resume', 'abort'],
   halted: ['resume'],
 };
 
-function One({ course: { rollout, hosts: count, done } }: { readonly course: Course }) {
-  const { name, state, reason, holders } = rollout;
-  const { isBusy, refusal, run } = useAction((what: RolloutAction) => order(name, what));
-  const mayWrite = session.value?.rights.allows('write', encoded(ROLLOUTS_PREFIX + name)) === true;
-  // The reason begins with the host that has refused the change; an operator has none.
-  const [, host, failure = reason] = /^([^\s:]+): ([\s\S]+)$/.exec(reason) ?? [];
+function RolloutStatus({
+  progress: { rollout, hosts: count, done },
+}: {
+  readonly progress: RolloutProgress;
+}) {
+  const { name, state, reason, failed, holders } = rollout;
+  const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(name, action));
+  const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
+  // The summary already names the host that failed.
+  const output = reason.startsWith(`${failed}: `) ? reason.slice(failed.length + 2) : reason;
   return (
     <section class="rollout" aria-label={`Rollout of ${name}`}>
       {state === 'halted' ? (
         <details>
           <summary class="bad">
-            Rollout of {name} halted{host !== undefined && ` at ${host}`}
+            Rollout of {name} halted{failed !== '' && ` at ${failed}`}
           </summary>
-          <p class="out">{shownOutput(failure)}</p>
+          <p class="output">{displayOutput(output)}</p>
         </details>
       ) : (
         <>
@@ -46,19 +50,19 @@ function One({ course: { rollout, hosts: count, done } }: { readonly course: Cou
           </span>
           <progress max={count} value={done} aria-label="Hosts done" />
           <span>
-            {done} of {count} hosts{holders.length > 0 && `, now ${few(holders)}`}
+            {done} of {count} hosts{holders.length > 0 && `, now ${formatList(holders)}`}
           </span>
         </>
       )}
-      {mayWrite &&
-        ORDERS[state]?.map((what) => (
-          <button key={what} type="button" disabled={isBusy} onClick={() => run(what)}>
-            {capital(what)}
+      {canWrite &&
+        ACTIONS_BY_STATE[state]?.map((action) => (
+          <button key={action} type="button" disabled={isBusy} onClick={() => run(action)}>
+            {capitalize(action)}
           </button>
         ))}
-      {refusal !== '' && (
+      {error !== '' && (
         <span class="bad" role="alert">
-          {refusal}
+          {error}
         </span>
       )}
     </section>

@@ -1,37 +1,41 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
-import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
+import { type Change, fetchHistory } from '../../api/history.js';
+import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
-import { decoded, inLine, inLines, isEditable } from '../../model/bytes.js';
+import { decodeUtf8, displayLine, displayMultiline, isEditable } from '../../model/bytes.js';
 import { linkTo } from '../../route.js';
-import { changes, cluster, local, session } from '../../state.js';
-import { ChangeTable, Older } from '../changes.js';
-import { useLoaded } from '../loaded.js';
+import { changes, cluster, localStatus, session } from '../../state.js';
+import { ChangeTable, LoadOlderButton } from '../changes.js';
+import { useAsync } from '../hooks.js';
 import { MaskedKey } from '../masked.js';
-import { Edit } from './edit.js';
+import { KeyEditor } from './editor.js';
 
 /** A change that the user is about to make. */
-interface Proposal {
-  readonly known: KeyValue | undefined;
+interface PendingEdit {
+  readonly base: KeyValue | undefined;
   /** Undefined to delete the key. */
   readonly text: string | undefined;
 }
 
-/** Longer values are cut, since a browser takes seconds to lay out megabytes. */
+/** Longer values are truncated, because a browser takes seconds to lay out megabytes. */
 const MAX_BYTES = 20_000;
 
 /** One key: its value, the files that may use it, and its history. */
-export function Key({ name }: { readonly name: ByteString }) {
-  const proposal = useSignal<Proposal | undefined>(undefined);
-  // Read again after each change of any key: the list of changes may lack those of a busy second.
+export function KeyDetails({ name }: { readonly name: ByteString }) {
+  const pendingEdit = useSignal<PendingEdit | undefined>(undefined);
+  // The key is read again after a change of any key, because the list of recent changes can miss some under heavy load.
   const newest = changes.value?.[0]?.revision;
-  const saved = useSignal(0);
-  const { value: found, failure } = useLoaded(() => rangeOf({ key: name, end: '' }), [newest, saved.value]);
-  const pair = found?.pairs[0];
-  const mayWrite = found !== undefined && session.value?.rights.allows('write', name) === true;
-  const propose = (text: string | undefined) => {
-    proposal.value = { known: pair, text };
+  const saveCount = useSignal(0);
+  const { value: result, error } = useAsync(
+    () => readRange({ key: name, end: '' }),
+    [newest, saveCount.value],
+  );
+  const pair = result?.pairs[0];
+  const canWrite = result !== undefined && session.value?.access.allows('write', name) === true;
+  const startEdit = (text: string | undefined) => {
+    pendingEdit.value = { base: pair, text };
   };
   return (
     <>
@@ -40,43 +44,43 @@ export function Key({ name }: { readonly name: ByteString }) {
           All keys
         </a>
         <h1>
-          <code title={inLine(name, 2_000)}>{inLine(name)}</code>
+          <code title={displayLine(name, 2_000)}>{displayLine(name)}</code>
         </h1>
         <UsedIn name={name} />
-        {failure !== '' && <p class="bad">{failure}</p>}
-        {proposal.value !== undefined ? (
-          <Edit
+        {error !== '' && <p class="bad">{error}</p>}
+        {pendingEdit.value !== undefined ? (
+          <KeyEditor
             name={name}
-            {...proposal.value}
+            {...pendingEdit.value}
             close={() => {
-              proposal.value = undefined;
-              saved.value++;
+              pendingEdit.value = undefined;
+              saveCount.value++;
             }}
           />
         ) : (
-          found !== undefined && <Value pair={pair} propose={mayWrite ? propose : undefined} />
+          result !== undefined && <KeyValueView pair={pair} startEdit={canWrite ? startEdit : undefined} />
         )}
       </div>
-      <History name={name} revision={pair?.modRevision} propose={mayWrite ? propose : undefined} />
+      <KeyHistory name={name} revision={pair?.modRevision} startEdit={canWrite ? startEdit : undefined} />
     </>
   );
 }
 
 function UsedIn({ name }: { readonly name: ByteString }) {
-  const key = decoded(name);
-  const files = (local.value?.resources ?? []).filter(
+  const key = decodeUtf8(name);
+  const files = (localStatus.value?.resources ?? []).filter(
     ({ subtrees }) => key !== undefined && inKeyRanges(subtrees, key),
   );
   if (files.length === 0) return null;
   const host = cluster.value?.name ?? '';
   return (
-    <p class="soft">
+    <p class="muted">
       May be used in{' '}
       {files.length > 3
         ? `${files.length} files`
-        : files.map(({ dest }, at) => (
+        : files.map(({ dest }, index) => (
             <>
-              {at > 0 && ', '}
+              {index > 0 && ', '}
               <a {...linkTo({ view: 'file', host, dest })}>{dest}</a>
             </>
           ))}
@@ -85,22 +89,29 @@ function UsedIn({ name }: { readonly name: ByteString }) {
   );
 }
 
-/** Undefined if the user may not write the key. */
-type Propose = ((text: string | undefined) => void) | undefined;
+/**
+ * Opens the editor with a text, or with undefined to delete the key. It is itself undefined without write permission.
+ */
+type StartEdit = ((text: string | undefined) => void) | undefined;
 
-/** Whether the value fits into a field for text and back. */
 function canEdit(value: ByteString): boolean {
   return value.length <= MAX_BYTES && isEditable(value);
 }
 
-function Value({ pair, propose }: { readonly pair: KeyValue | undefined; readonly propose: Propose }) {
+function KeyValueView({
+  pair,
+  startEdit,
+}: {
+  readonly pair: KeyValue | undefined;
+  readonly startEdit: StartEdit;
+}) {
   if (pair === undefined)
     return (
       <>
         <p class="value">There is no such key.</p>
-        {propose !== undefined && (
+        {startEdit !== undefined && (
           <p class="row">
-            <button type="button" onClick={() => propose('')}>
+            <button type="button" onClick={() => startEdit('')}>
               Create
             </button>
           </p>
@@ -108,12 +119,14 @@ function Value({ pair, propose }: { readonly pair: KeyValue | undefined; readonl
       </>
     );
   const { key, value } = pair;
-  const rest = value.length - MAX_BYTES;
+  const omittedBytes = value.length - MAX_BYTES;
   return (
     <div>
       <MaskedKey name={key}>
-        <pre class="out value">{value === '' ? <i>(empty)</i> : inLines(value, MAX_BYTES)}</pre>
-        {rest > 0 && <p class="soft">and {rest.toLocaleString('en')} more bytes: see confetctl get</p>}
+        <pre class="output value">{value === '' ? <i>(empty)</i> : displayMultiline(value, MAX_BYTES)}</pre>
+        {omittedBytes > 0 && (
+          <p class="muted">and {omittedBytes.toLocaleString('en')} more bytes: see confetctl get</p>
+        )}
         {isSensitive(key) && (
           <p class="value">
             <button type="button" class="text" onClick={() => setMasked(key, true)}>
@@ -122,16 +135,16 @@ function Value({ pair, propose }: { readonly pair: KeyValue | undefined; readonl
           </p>
         )}
       </MaskedKey>
-      {propose !== undefined && (
+      {startEdit !== undefined && (
         <p class="row">
           {canEdit(value) ? (
-            <button type="button" onClick={() => propose(decoded(value))}>
+            <button type="button" onClick={() => startEdit(decodeUtf8(value))}>
               Edit
             </button>
           ) : (
-            <span class="soft">This value can only be changed with confetctl put.</span>
+            <span class="muted">This value can only be changed with confetctl put.</span>
           )}
-          <button type="button" onClick={() => propose(undefined)}>
+          <button type="button" onClick={() => startEdit(undefined)}>
             Delete…
           </button>
         </p>
@@ -141,59 +154,65 @@ function Value({ pair, propose }: { readonly pair: KeyValue | undefined; readonl
 }
 
 /** Changes to read with one request. */
-const PAGE = 20;
+const PAGE_SIZE = 20;
 
-interface HistoryProps {
+interface KeyHistoryProps {
   readonly name: ByteString;
-  /** That of the last change; undefined if the key doesn't exist. */
+  /** The key's modification revision; undefined if the key doesn't exist. */
   readonly revision: number | undefined;
-  readonly propose: Propose;
+  readonly startEdit: StartEdit;
 }
 
-function History({ name, revision, propose }: HistoryProps) {
+function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
   const range = { key: name, end: '' };
   const older = useSignal<readonly Change[]>([]);
-  const next = useSignal<object | undefined>(undefined);
-  const { value: first, failure } = useLoaded(async () => {
-    const page = await changesOf(range, PAGE);
+  const cursor = useSignal<object | undefined>(undefined);
+  const { value: firstPage, error } = useAsync(async () => {
+    const page = await fetchHistory(range, PAGE_SIZE);
     older.value = [];
-    next.value = page.next;
+    cursor.value = page.cursor;
     return page;
   }, [revision]);
-  if (first === undefined) return failure === '' ? null : <p class="bad">{failure}</p>;
+  if (firstPage === undefined) return error === '' ? null : <p class="bad">{error}</p>;
   const load = async () => {
-    const page = await changesOf(range, PAGE, next.value);
+    const page = await fetchHistory(range, PAGE_SIZE, cursor.value);
     older.value = [...older.value, ...page.changes];
-    next.value = page.next;
+    cursor.value = page.cursor;
     return true;
   };
   return (
     <div>
       <h2>History</h2>
       <ChangeTable
-        list={[...first.changes, ...older.value]}
+        list={[...firstPage.changes, ...older.value]}
         action={(change) =>
           change.revision === revision ? (
-            <span>now</span>
+            <span>current</span>
           ) : (
-            <UseAgain value={change.value} propose={propose} />
+            <RestoreButton value={change.value} startEdit={startEdit} />
           )
         }
       />
-      {next.value !== undefined ? (
-        <Older load={load} />
+      {cursor.value !== undefined ? (
+        <LoadOlderButton load={load} />
       ) : (
-        first.isCompacted && <p class="value soft">Older changes were compacted.</p>
+        firstPage.isCompacted && <p class="value muted">Older changes were compacted.</p>
       )}
     </div>
   );
 }
 
-function UseAgain({ value, propose }: { readonly value: ByteString | undefined; readonly propose: Propose }) {
-  if (propose === undefined || value === undefined || !canEdit(value)) return null;
+function RestoreButton({
+  value,
+  startEdit,
+}: {
+  readonly value: ByteString | undefined;
+  readonly startEdit: StartEdit;
+}) {
+  if (startEdit === undefined || value === undefined || !canEdit(value)) return null;
   return (
-    <button type="button" class="text" onClick={() => propose(decoded(value))}>
-      Use again…
+    <button type="button" class="text" onClick={() => startEdit(decodeUtf8(value))}>
+      Restore…
     </button>
   );
 }

@@ -1,87 +1,88 @@
 import { useSignal } from '@preact/signals';
-import type { ByteString, KeyRange } from '../../../lib/index.js';
-import { isInRange, RESERVED, withoutReserved } from '../../../lib/index.js';
-import { type Entry, findKeys, inside, listFolder } from '../../folders.js';
+import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
+import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.js';
 import { isMasked } from '../../masking.js';
-import { encoded, inLine } from '../../model/bytes.js';
+import { displayLine, encodeUtf8 } from '../../model/bytes.js';
 import { linkTo, selectedKey } from '../../route.js';
 import { changes, session } from '../../state.js';
-import { useLoaded } from '../loaded.js';
+import { Search } from '../controls.js';
+import { useAsync } from '../hooks.js';
 import { MASK } from '../masked.js';
-import { Search } from '../search.js';
-import { Key } from './key.js';
+import { KeyDetails } from './key.js';
 
 /** All keys, and the selected one. */
-export function Keys() {
+export function KeysPage() {
   const { value: selected } = selectedKey;
   const search = useSignal('');
-  const { readable = [] } = session.value?.rights ?? {};
+  const { readable = [] } = session.value?.access ?? {};
   const ranges = readable.filter((range) => !isInRange(range, RESERVED));
   return (
-    <div class={selected === undefined ? 'keys' : 'keys one'}>
+    <div class={selected === undefined ? 'keys' : 'keys has-selection'}>
       <section aria-label="All keys" id="all-keys">
         <Search label="Find a key or value" text={search} />
         <div class="tree">
           {search.value === '' ? (
-            ranges.map((range) => <Level key={JSON.stringify(range)} folder="" range={range} />)
+            ranges.map((range) => <DirectoryListing key={JSON.stringify(range)} directory="" range={range} />)
           ) : (
-            <Matches text={search.value} ranges={ranges.flatMap(withoutReserved)} />
+            <SearchResults text={search.value} ranges={ranges.flatMap(withoutReserved)} />
           )}
           {ranges.length === 0 && <p>You may not read any keys.</p>}
         </div>
       </section>
       <section>
         {selected === undefined ? (
-          <p class="soft">Select a key to see its value and its history.</p>
+          <p class="muted">Select a key to see its value and its history.</p>
         ) : (
-          <Key key={selected} name={selected} />
+          <KeyDetails key={selected} name={selected} />
         )}
       </section>
     </div>
   );
 }
 
-interface LevelProps {
-  readonly folder: ByteString;
+interface DirectoryListingProps {
+  readonly directory: ByteString;
   readonly range: KeyRange;
-  /** The first key to list; by default, that of the range. */
+  /** The first key to list; by default, the start of the range. */
   readonly start?: ByteString;
 }
 
-/** What is directly in a folder: as much as is shown at once, and the rest when the user asks for it. */
-function Level({ folder, range, start }: LevelProps) {
-  const rest = useSignal<ByteString | undefined>(undefined);
-  const newest = changes.value?.find(({ key }) => key.startsWith(folder))?.revision;
-  const { value: listing, failure } = useLoaded(() => listFolder(folder, range, start), [newest]);
-  if (listing === undefined && failure === '') return <p class="soft">Loading …</p>;
+/** One page of a directory's children, followed by the next page once the user requests it. */
+function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
+  const nextPageStart = useSignal<ByteString | undefined>(undefined);
+  const newest = changes.value?.find(({ key }) => key.startsWith(directory))?.revision;
+  const { value: listing, error } = useAsync(() => listDirectory(directory, range, start), [newest]);
+  if (listing === undefined && error === '') return <p class="muted">Loading …</p>;
   const { entries = [], next } = listing ?? {};
-  const showRest = () => {
-    rest.value = next;
+  const showNextPage = () => {
+    nextPageStart.value = next;
   };
   return (
     <>
-      {failure !== '' ? (
-        <p class="bad">{failure}</p>
+      {error !== '' ? (
+        <p class="bad">{error}</p>
       ) : (
         <ul>
           {entries.map((entry) =>
-            // Most keys begin with a slash, which makes no folder of its own.
-            entry.isFolder && entry.path === '/' ? (
+            // Most keys begin with a slash, so the directory `/` is shown inline.
+            entry.isDirectory && entry.path === '/' ? (
               <li key={entry.path}>
-                <Level folder={entry.path} range={inside(entry.path, range)} />
+                <DirectoryListing directory={entry.path} range={clampToDirectory(entry.path, range)} />
               </li>
-            ) : entry.isFolder ? (
-              <Folder key={entry.path} entry={entry} parent={folder} range={range} />
+            ) : entry.isDirectory ? (
+              <Directory key={entry.path} entry={entry} parent={directory} range={range} />
             ) : (
-              <Leaf key={entry.path} entry={entry} parent={folder} />
+              <Leaf key={entry.path} entry={entry} parent={directory} />
             ),
           )}
-          {entries.length === 0 && <li class="soft">No keys</li>}
+          {entries.length === 0 && <li class="muted">No keys</li>}
         </ul>
       )}
-      {rest.value !== undefined && <Level folder={folder} range={range} start={rest.value} />}
-      {rest.value === undefined && next !== undefined && failure === '' && (
-        <button type="button" class="text" onClick={showRest}>
+      {nextPageStart.value !== undefined && (
+        <DirectoryListing directory={directory} range={range} start={nextPageStart.value} />
+      )}
+      {nextPageStart.value === undefined && next !== undefined && error === '' && (
+        <button type="button" class="text" onClick={showNextPage}>
           More keys
         </button>
       )}
@@ -89,17 +90,21 @@ function Level({ folder, range, start }: LevelProps) {
   );
 }
 
-/** Below the top, names don't repeat their folder. */
-function nameOf(path: ByteString, parent: ByteString): string {
-  return inLine(parent === '/' ? path : path.slice(parent.length)) || '(empty name)';
+/** Returns a path relative to its parent directory. Children of `/` keep their slash. */
+function displayName(path: ByteString, parent: ByteString): string {
+  return displayLine(parent === '/' ? path : path.slice(parent.length)) || '(empty name)';
 }
 
 interface EntryProps {
-  readonly entry: Entry;
+  readonly entry: TreeEntry;
   readonly parent: ByteString;
 }
 
-function Folder({ entry: { path, count = 0 }, parent, range }: EntryProps & Pick<LevelProps, 'range'>) {
+function Directory({
+  entry: { path, count = 0 },
+  parent,
+  range,
+}: EntryProps & Pick<DirectoryListingProps, 'range'>) {
   const isOpen = useSignal(selectedKey.value?.startsWith(path) ?? false);
   return (
     <li>
@@ -110,17 +115,17 @@ function Folder({ entry: { path, count = 0 }, parent, range }: EntryProps & Pick
         }}
       >
         <summary>
-          <span>{nameOf(path, parent)}</span>
+          <span>{displayName(path, parent)}</span>
           <small>{count.toLocaleString('en')}</small>
         </summary>
-        {isOpen.value && <Level folder={path} range={inside(path, range)} />}
+        {isOpen.value && <DirectoryListing directory={path} range={clampToDirectory(path, range)} />}
       </details>
     </li>
   );
 }
 
 /** Longer values don't fit beside the names. */
-const MAX_VALUE = 50;
+const MAX_VALUE_BYTES = 50;
 
 function Leaf({ entry: { path, value = '' }, parent }: EntryProps) {
   return (
@@ -129,28 +134,27 @@ function Leaf({ entry: { path, value = '' }, parent }: EntryProps) {
         {...linkTo({ view: 'keys', key: path })}
         aria-current={path === selectedKey.value ? 'true' : undefined}
       >
-        {nameOf(path, parent)}
-        <span>{isMasked(path) ? MASK : inLine(value, MAX_VALUE)}</span>
+        {displayName(path, parent)}
+        <span>{isMasked(path) ? MASK : displayLine(value, MAX_VALUE_BYTES)}</span>
       </a>
     </li>
   );
 }
 
-/** Time without typing after which the search begins. */
-const TYPING_MS = 250;
+const DEBOUNCE_MS = 250;
 
-function Matches({ text, ranges }: { readonly text: string; readonly ranges: readonly KeyRange[] }) {
-  const { value: found, failure } = useLoaded(
-    (signal) => findKeys(encoded(text), ranges, signal),
+function SearchResults({ text, ranges }: { readonly text: string; readonly ranges: readonly KeyRange[] }) {
+  const { value: result, error } = useAsync(
+    (signal) => searchKeys(encodeUtf8(text), ranges, signal),
     [text],
-    TYPING_MS,
+    DEBOUNCE_MS,
   );
-  if (failure !== '') return <p class="bad">{failure}</p>;
-  if (found === undefined) return <p class="soft">Searching …</p>;
-  const { entries, searched, isComplete } = found;
+  if (error !== '') return <p class="bad">{error}</p>;
+  if (result === undefined) return <p class="muted">Searching …</p>;
+  const { entries, searched, isComplete } = result;
   return (
     <>
-      <p class="soft" role="status">
+      <p class="muted" role="status">
         {isComplete ? '' : 'The first '}
         {entries.length} of {searched.toLocaleString('en')} keys
       </p>

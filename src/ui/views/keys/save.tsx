@@ -1,39 +1,39 @@
 import { useSignal } from '@preact/signals';
-import type { KeyValue } from '../../api/messages.js';
-import { previewOf } from '../../api/preview.js';
-import { type KeyWrite, write } from '../../api/write.js';
-import { inLine } from '../../model/bytes.js';
+import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
+import { fetchPreview } from '../../api/render.js';
+import { displayLine } from '../../model/bytes.js';
 import { connection } from '../../state.js';
-import { Refusal, useAction } from '../action.js';
-import { useLoaded } from '../loaded.js';
+import { ErrorAlert } from '../controls.js';
+import { useAction, useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
-import { Effect, hostsWith } from './effect.js';
+import { ChangePreview, hostsWithFiles } from './preview.js';
 
-interface SaveProps {
-  /** What the user wants to write, and the keys as he has seen them. */
+interface SaveFormProps {
+  /** The pending writes, each with the version of the key that it is based on. */
   readonly writes: readonly KeyWrite[];
-  /** What the button says, such as "Save". */
+  /** The label of the submit button, such as "Save". */
   readonly label: string;
-  /** Called when somebody else was faster, with the keys as they are now. */
+  /** Called after a conflicting write by another client, with the current versions of the keys. */
   readonly onConflict: (current: readonly (KeyValue | undefined)[]) => void;
   readonly close: () => void;
 }
 
-/** Time without typing after which a preview is requested. */
-const TYPING_MS = 300;
+const DEBOUNCE_MS = 300;
 
-/** Shows which files some writes would change, and makes them if nobody else has changed the keys. */
-export function Save({ writes, label, onConflict, close }: SaveProps) {
-  const changed = useSignal<readonly (KeyValue | undefined)[] | undefined>(undefined);
-  // A value that somebody else has saved is another base for the preview.
-  const look = useLoaded(() => previewOf(writes), [JSON.stringify(writes)], TYPING_MS);
-  const { isBusy, refusal, run } = useAction(async () => {
-    const current = await write(writes);
+/** Previews how writes would change the files, and commits them with a compare-and-swap. */
+export function SaveForm({ writes, label, onConflict, close }: SaveFormProps) {
+  const conflict = useSignal<readonly (KeyValue | undefined)[] | undefined>(undefined);
+  // The inputs include each key's base, so the preview is refreshed after a conflict.
+  const result = useAsync(() => fetchPreview(writes), [JSON.stringify(writes)], DEBOUNCE_MS);
+  const { isBusy, error, run } = useAction(async () => {
+    const current = await compareAndSwap(writes);
     if (current === undefined) return close();
-    changed.value = current;
+    conflict.value = current;
     onConflict(current);
   });
-  const { length: hosts } = hostsWith((look.isCurrent && look.failure === '' && look.value?.files) || []);
+  const { length: hostCount } = hostsWithFiles(
+    (result.isCurrent && result.error === '' && result.value?.files) || [],
+  );
   return (
     <form
       class="save"
@@ -42,45 +42,46 @@ export function Save({ writes, label, onConflict, close }: SaveProps) {
         run();
       }}
     >
-      {changed.value !== undefined && <Conflict writes={writes} current={changed.value} />}
-      <Refusal text={refusal} />
-      <Effect look={look} writes={writes} />
+      {conflict.value !== undefined && <ConflictAlert writes={writes} current={conflict.value} />}
+      <ErrorAlert text={error} />
+      <ChangePreview result={result} writes={writes} />
       <p class="row">
         <button
           type="submit"
-          class="main"
-          disabled={!look.isCurrent || isBusy || connection.value.state !== 'live'}
+          class="primary"
+          disabled={!result.isCurrent || isBusy || connection.value.state !== 'live'}
         >
           {label}
-          {hosts > 1 && ` and change ${hosts} hosts`}
+          {hostCount > 1 && ` and change ${hostCount} hosts`}
         </button>
         <button type="button" onClick={close}>
           Cancel
         </button>
         <small>
-          Saves only if nobody else has changed the {writes.length > 1 ? 'keys' : 'key'} meanwhile
+          Saves only if no one else has changed the {writes.length > 1 ? 'keys' : 'key'} in the meantime
         </small>
       </p>
     </form>
   );
 }
 
-function Conflict({
+function ConflictAlert({
   writes,
   current,
-}: { readonly current: readonly (KeyValue | undefined)[] } & Pick<SaveProps, 'writes'>) {
+}: { readonly current: readonly (KeyValue | undefined)[] } & Pick<SaveFormProps, 'writes'>) {
   return (
-    <div class="note" role="alert">
-      <b>Not saved: somebody else has changed {writes.length > 1 ? 'a key' : 'this key'} meanwhile.</b> Look
-      at the preview again, and save if it is still right.
-      {writes.map(({ key }, at) => {
-        const now = current[at];
+    <div class="alert" role="alert">
+      <b>Not saved: someone else has changed {writes.length > 1 ? 'a key' : 'this key'} in the meantime.</b>{' '}
+      Review the updated preview before saving again.
+      {writes.map(({ key }, index) => {
+        const latest = current[index];
         return (
           <p key={key}>
-            <code>{inLine(key)}</code> {now === undefined ? "doesn't exist now" : 'is now '}
-            {now !== undefined && (
+            <code>{displayLine(key)}</code> {latest === undefined ? 'no longer exists' : 'is now '}
+            {latest !== undefined && (
               <>
-                <ShortValue name={key} value={now.value} />, revision {now.modRevision.toLocaleString('en')}
+                <ShortValue name={key} value={latest.value} />, revision{' '}
+                {latest.modRevision.toLocaleString('en')}
               </>
             )}
           </p>

@@ -1,35 +1,35 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ByteString } from '../../../lib/index.js';
-import { withoutReserved } from '../../../lib/index.js';
-import { CallError, CODE } from '../../api/gateway.js';
-import { type Change, changesOf, type KeyValue, rangeOf } from '../../api/messages.js';
-import { inLine } from '../../model/bytes.js';
+import { type ByteString, withoutReserved } from '../../../lib/index.js';
+import { GRPC_CODE, RpcError } from '../../api/gateway.js';
+import { type Change, fetchHistory } from '../../api/history.js';
+import { type KeyValue, readRange } from '../../api/kv.js';
+import { displayLine } from '../../model/bytes.js';
 import { connection, hosts, session } from '../../state.js';
-import { useLoaded } from '../loaded.js';
+import { useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
 import { Time } from '../time.js';
-import { Save } from './save.js';
+import { SaveForm } from './save.js';
 
 /** The revision whose changes the user wants to undo. */
-const undoing = signal<number | undefined>(undefined);
+const undoRevision = signal<number | undefined>(undefined);
 
 interface UndoButtonProps {
   readonly change: { readonly key: ByteString; readonly revision: number };
-  /** Whether the button stands in a table. */
+  /** Styles the button as a link, for use in a table. */
   readonly isPlain?: boolean;
 }
 
-/** Nothing for whoever may not write the key. */
+/** Opens the undo dialog. Renders nothing if the user may not write the key. */
 export function UndoButton({ change: { key, revision }, isPlain = false }: UndoButtonProps) {
-  if (session.value?.rights.allows('write', key) !== true) return null;
+  if (session.value?.access.allows('write', key) !== true) return null;
   return (
     <button
       type="button"
       class={isPlain ? 'text' : undefined}
       disabled={connection.value.state !== 'live'}
       onClick={() => {
-        undoing.value = revision;
+        undoRevision.value = revision;
       }}
     >
       {isPlain || hosts.value.length < 2 ? 'Undo…' : 'Undo on all hosts…'}
@@ -38,17 +38,17 @@ export function UndoButton({ change: { key, revision }, isPlain = false }: UndoB
 }
 
 export function UndoDialog() {
-  const { value: revision } = undoing;
-  return revision === undefined ? null : <Dialog key={revision} revision={revision} />;
+  const { value: revision } = undoRevision;
+  return revision === undefined ? null : <RevisionDialog key={revision} revision={revision} />;
 }
 
-function Dialog({ revision }: { readonly revision: number }) {
+function RevisionDialog({ revision }: { readonly revision: number }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
-  const { value: found, failure } = useLoaded(() => load(revision), []);
-  const at = found?.changes[0]?.at;
+  const { value: undoable, error } = useAsync(() => loadUndoable(revision), []);
+  const at = undoable?.changes[0]?.at;
   const close = () => {
-    undoing.value = undefined;
+    undoRevision.value = undefined;
   };
   return (
     <dialog ref={dialog} aria-labelledby="undo" onClose={close}>
@@ -63,11 +63,11 @@ function Dialog({ revision }: { readonly revision: number }) {
         )}
         ?
       </h2>
-      {failure !== '' && <p class="bad">{failure}</p>}
-      {found !== undefined && <Undo {...found} revision={revision} close={close} />}
-      {found === undefined && (
+      {error !== '' && <p class="bad">{error}</p>}
+      {undoable !== undefined && <UndoForm {...undoable} revision={revision} close={close} />}
+      {undoable === undefined && (
         <p class="row">
-          {failure === '' && <span class="soft">Loading …</span>}
+          {error === '' && <span class="muted">Loading …</span>}
           <button type="button" onClick={close}>
             Cancel
           </button>
@@ -77,61 +77,68 @@ function Dialog({ revision }: { readonly revision: number }) {
   );
 }
 
-/** As many keys as etcd changes in one transaction, unless it is configured otherwise. */
+/** etcd's default for the number of operations in a transaction (--max-txn-ops). */
 const MAX_KEYS = 128;
 
 interface Undoable {
-  /** Everything that the revision has changed, as far as the user may read it. */
+  /** The revision's changes that the user may read. */
   readonly changes: readonly Change[];
-  /** The keys as they are now, in the same order. */
+  /** The current versions of the changed keys, in the same order. */
   readonly current: readonly (KeyValue | undefined)[];
 }
 
-/** Fails if the page can't undo it. */
-async function load(revision: number): Promise<Undoable> {
-  const rights = session.value?.rights;
-  const ranges = (rights?.readable ?? []).flatMap(withoutReserved);
-  const pages = await Promise.all(ranges.map((range) => changesOf(range, MAX_KEYS + 1, undefined, revision)));
+/** @throws {RpcError} If the revision was compacted, or changed too many keys or one that the user may not write. */
+async function loadUndoable(revision: number): Promise<Undoable> {
+  const access = session.value?.access;
+  const ranges = (access?.readable ?? []).flatMap(withoutReserved);
+  const pages = await Promise.all(
+    ranges.map((range) => fetchHistory(range, MAX_KEYS + 1, undefined, revision)),
+  );
   const changes = pages.flatMap((page) => page.changes).filter((change) => change.revision === revision);
-  const foreign = changes.find(({ key }) => rights?.allows('write', key) !== true);
-  const obstacle =
+  const unwritable = changes.find(({ key }) => access?.allows('write', key) !== true);
+  const problem =
     changes.length === 0
       ? 'the history of this revision was compacted'
       : changes.length > MAX_KEYS
         ? `it has changed more than ${MAX_KEYS} keys: use confetctl rollback`
-        : foreign && `it has also changed ${inLine(foreign.key)}, which you may not write`;
-  if (obstacle !== undefined) throw new CallError(CODE.cancelled, obstacle);
-  const found = await Promise.all(changes.map(({ key }) => rangeOf({ key, end: '' })));
-  return { changes, current: found.map(({ pairs }) => pairs[0]) };
+        : unwritable && `it has also changed ${displayLine(unwritable.key)}, which you may not write`;
+  if (problem !== undefined) throw new RpcError(GRPC_CODE.cancelled, problem);
+  const results = await Promise.all(changes.map(({ key }) => readRange({ key, end: '' })));
+  return { changes, current: results.map(({ pairs }) => pairs[0]) };
 }
 
-interface UndoProps extends Undoable {
+interface UndoFormProps extends Undoable {
   readonly revision: number;
   readonly close: () => void;
 }
 
-function Undo({ changes, current, revision, close }: UndoProps) {
+function UndoForm({ changes, current, revision, close }: UndoFormProps) {
   const bases = useSignal(current);
   return (
     <>
       <ul>
-        {changes.map(({ key, value, previous }, at) => {
-          const now = bases.value[at];
-          const isNewer = value === undefined ? now !== undefined : now?.modRevision !== revision;
+        {changes.map(({ key, value, previous }, index) => {
+          const latest = bases.value[index];
+          const isNewer = value === undefined ? latest !== undefined : latest?.modRevision !== revision;
           return (
             <li key={key}>
-              <code>{inLine(key)}</code> {previous === undefined ? 'is removed again' : 'goes back to '}
+              <code>{displayLine(key)}</code>{' '}
+              {previous === undefined ? 'will be deleted' : 'will be restored to '}
               {previous !== undefined && <ShortValue name={key} value={previous} />}
-              {isNewer && <b class="bad"> although it was changed again since</b>}
+              {isNewer && <b class="bad"> although it has been modified since</b>}
             </li>
           );
         })}
       </ul>
-      <Save
-        writes={changes.map(({ key, previous }, at) => ({ key, value: previous, known: bases.value[at] }))}
+      <SaveForm
+        writes={changes.map(({ key, previous }, index) => ({
+          key,
+          value: previous,
+          base: bases.value[index],
+        }))}
         label="Undo"
-        onConflict={(now) => {
-          bases.value = now;
+        onConflict={(latest) => {
+          bases.value = latest;
         }}
         close={close}
       />

@@ -1,0 +1,79 @@
+import type { ByteString, KeyRange } from '../../lib/index.js';
+import { authorText } from '../../lib/text/index.js';
+import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';
+import { fromBase64 } from '../model/bytes.js';
+import { call, type GatewayJson, toNumber } from './gateway.js';
+import { rangeRequest } from './kv.js';
+
+/** One change of one key. */
+export interface Change {
+  readonly key: ByteString;
+  readonly revision: number;
+  readonly kind: 'put' | 'deleted' | 'lease ended';
+  /** Undefined for a deletion. */
+  readonly value: ByteString | undefined;
+  /** Undefined if the key didn't exist. */
+  readonly previous: ByteString | undefined;
+  /** Unix time in milliseconds by the clock of the member that made the change; undefined if it isn't known. */
+  readonly at: number | undefined;
+  readonly author: string;
+}
+
+/** One page of the history of a key range. `cursor` fetches the next, older page; it is undefined on the last page. */
+export interface HistoryPage {
+  readonly changes: readonly Change[];
+  readonly cursor: object | undefined;
+  /** Whether older changes were compacted. */
+  readonly isCompacted: boolean;
+}
+
+/**
+ * Fetches up to `limit` changes of a range, newest first. Starts at `cursor` if given, otherwise at `revision` (0 for
+ * the current one).
+ */
+export async function fetchHistory(
+  range: KeyRange,
+  limit: number,
+  cursor?: object,
+  revision = 0,
+): Promise<HistoryPage> {
+  const request = {
+    ...rangeRequest(range),
+    limit,
+    revision,
+    ...(cursor === undefined ? {} : { next: cursor }),
+  };
+  const response = await call<ChangesResponse>('/history/changes', request);
+  return {
+    changes: (response.changes ?? []).map(toChange),
+    cursor: response.next,
+    isCompacted: toNumber(response.compact_revision) > 0,
+  };
+}
+
+const KINDS = { PUT: 'put', DELETE: 'deleted', LEASE_END: 'lease ended' } as const;
+
+function toChange({
+  kind = 'PUT',
+  key,
+  revision,
+  value,
+  previous_value,
+  origin,
+}: GatewayJson<KeyChange>): Change {
+  return {
+    kind: KINDS[kind as keyof typeof KINDS],
+    key: fromBase64(key),
+    revision: toNumber(revision),
+    value: value === undefined ? undefined : fromBase64(value),
+    previous: previous_value === undefined ? undefined : fromBase64(previous_value),
+    at: origin?.time_ms === undefined ? undefined : toNumber(origin.time_ms),
+    author: formatAuthor(origin),
+  };
+}
+
+function formatAuthor(origin: GatewayJson<ChangeOrigin> | undefined): string {
+  if (origin === undefined) return '';
+  const { user = '', certificate = '', member_name, by_member: byMember = false } = origin;
+  return authorText({ user, certificate, byMember, member: member_name ?? 'a former member' });
+}

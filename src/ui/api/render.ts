@@ -1,0 +1,117 @@
+import type { ReportedStatus } from '../../fleet/index.js';
+import type {
+  ChangedKey,
+  PreviewedFile as PreviewedFileMessage,
+  RenderPass,
+  RenderPreviewResponse,
+  RenderStatusResponse,
+  RenderWhyResponse,
+} from '../../proto/generated/render.js';
+import { toBase64 } from '../model/bytes.js';
+import { call, type GatewayJson, toNumber } from './gateway.js';
+import type { KeyWrite } from './kv.js';
+
+/** The status of the serving host's renderer. */
+export interface LocalStatus extends ReportedStatus {
+  readonly revision: number;
+  /** The name under which the host writes its reports; '' if it writes none. */
+  readonly reportedAs: string;
+}
+
+export async function fetchRenderStatus(): Promise<LocalStatus> {
+  const status = await call<RenderStatusResponse>('/render/status');
+  return {
+    revision: toNumber(status.source_revision),
+    reportedAs: status.reported_as ?? '',
+    sourceError: status.source_error ?? '',
+    configErrors: [...(status.config_errors ?? [])],
+    sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
+    resources: (status.resources ?? []).map((resource) => ({
+      dest: resource.dest ?? '',
+      state: resource.state ?? '',
+      appliedRevision: toNumber(resource.applied_revision),
+      lastError: resource.last_error ?? '',
+      waiting: resource.waiting ?? '',
+      subtrees: [...(resource.subtrees ?? [])],
+      cause: resource.cause && {
+        revision: toNumber(resource.cause.revision),
+        at: 0,
+        count: 0,
+        keys: (resource.cause.keys ?? []).map(toChangedKey),
+      },
+    })),
+  };
+}
+
+export function toChangedKey({
+  key,
+  revision,
+  deleted,
+  author,
+  changed_at,
+}: GatewayJson<ChangedKey>): ChangedKey {
+  return {
+    key: key ?? '',
+    revision: toNumber(revision),
+    deleted: deleted === true,
+    author: author ?? '',
+    changedAt: toNumber(changed_at),
+  };
+}
+
+/** One entry of a file's history: an attempt to bring the file up to date, and its outcome. */
+export type FileHistoryEntry = GatewayJson<RenderPass>;
+
+/** The state, dependencies, last diff and history of a file, as `confetctl render why` shows them. */
+export type FileDetails = GatewayJson<RenderWhyResponse>;
+
+/** Maximum number of entries in each list of a file's dependencies. */
+const MAX_LISTED = 20;
+
+/** Fetches the details of one of the serving host's files. */
+export function fetchFileDetails(dest: string, limit = MAX_LISTED): Promise<FileDetails> {
+  return call<RenderWhyResponse>('/render/why', { dest, limit });
+}
+
+/** The renderer's methods that can fix a file that isn't in sync. */
+export type FileAction = 'retry' | 'accept' | 'resume';
+
+const POLL_INTERVAL_MS = 700;
+const MAX_POLLS = 20;
+
+/**
+ * Runs an action on the serving host, and polls for its outcome. Resolves with the file's new history entry; undefined
+ * if there is none after about 14 seconds.
+ */
+export async function runFileAction(
+  dest: string,
+  action: FileAction,
+  allFiles = false,
+): Promise<FileHistoryEntry | undefined> {
+  const [previous] = (await fetchFileDetails(dest, 0)).passes ?? [];
+  await call(`/render/${action}`, { dest: allFiles ? '' : dest });
+  for (let poll = 1; poll <= MAX_POLLS; poll++) {
+    const { passes = [], status } = await fetchFileDetails(dest, 0);
+    const [latest] = passes;
+    if (latest !== undefined && latest.at !== previous?.at && !status?.pending?.startsWith('render'))
+      return latest;
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+  }
+  return undefined;
+}
+
+/** A file that would change, or that couldn't be rendered. */
+export type PreviewedFile = GatewayJson<PreviewedFileMessage>;
+
+export type Preview = GatewayJson<RenderPreviewResponse>;
+
+/** Longer than the serving host's own timeout for a preview. */
+const PREVIEW_TIMEOUT_MS = 35_000;
+
+/**
+ * Fetches how the writes would change the serving host's files or, given a revision, how that revision did change them.
+ */
+export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision = 0): Promise<Preview> {
+  const keys = writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
+  return call<RenderPreviewResponse>('/render/preview', { keys, revision }, PREVIEW_TIMEOUT_MS);
+}

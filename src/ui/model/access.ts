@@ -1,0 +1,42 @@
+import { ALL_KEYS, type ByteString, isInRange, type KeyRange } from '../../lib/index.js';
+
+export interface Permission extends KeyRange {
+  readonly read: boolean;
+  readonly write: boolean;
+}
+
+/**
+ * A user's effective permissions. They only decide which controls the page shows; the daemon authorizes every request.
+ */
+export interface Access {
+  allows(mode: 'read' | 'write', key: ByteString): boolean;
+  /** Whether there is any key that may be written. */
+  readonly canWrite: boolean;
+  /** The readable ranges, except those that another one contains. */
+  readonly readable: readonly KeyRange[];
+}
+
+export const FULL_ACCESS: Access = { allows: () => true, canWrite: true, readable: [ALL_KEYS] };
+/** Without authentication the page is read-only, so that it makes no anonymous changes. */
+export const READ_ONLY_ACCESS: Access = {
+  allows: (mode) => mode === 'read',
+  canWrite: false,
+  readable: [ALL_KEYS],
+};
+
+export function accessFromPermissions(permissions: readonly Permission[]): Access {
+  const readable = permissions.filter(({ read }) => read);
+  const isCovered = (range: KeyRange, index: number) =>
+    readable.some(
+      (other, otherIndex) =>
+        otherIndex !== index && isInRange(range, other) && (otherIndex < index || !isInRange(other, range)),
+    );
+  return {
+    allows: (mode, key) =>
+      permissions.some((permission) => permission[mode] && isInRange({ key, end: '' }, permission)),
+    canWrite: permissions.some(({ write }) => write),
+    readable: readable
+      .filter((range, index) => !isCovered(range, index))
+      .map(({ key, end }) => ({ key, end })),
+  };
+}

@@ -1,0 +1,61 @@
+import type { HostReport } from '../../fleet/index.js';
+import { inKeyRanges } from '../../render/backends/index.js';
+import type { Change } from '../api/history.js';
+import type { LocalStatus } from '../api/render.js';
+import { decodeUtf8 } from './bytes.js';
+import type { HostView } from './host.js';
+
+/** How far a change has propagated to the hosts. */
+export interface Propagation {
+  /** The files of the serving host that may use the key. */
+  readonly files: readonly string[];
+  /** Number of live hosts that have these files or, if there are none, that may use the key. */
+  readonly hosts: number;
+  /** How many of those hosts have applied the change. */
+  readonly done: number;
+  /** Hosts on which a file failed to apply the change. */
+  readonly failed: readonly string[];
+}
+
+export function changePropagation(
+  { key: bytes, revision }: Pick<Change, 'key' | 'revision'>,
+  { resources }: Pick<LocalStatus, 'resources'>,
+  views: readonly HostView[],
+): Propagation {
+  const key = decodeUtf8(bytes);
+  const mayUseKey = ({ subtrees }: { readonly subtrees: readonly string[] }) =>
+    key !== undefined && inKeyRanges(subtrees, key);
+  const files = resources.filter(mayUseKey).map(({ dest }) => dest);
+  // Many hosts share the same array of files, so each array is searched only once.
+  const hasFileByList = new Map<readonly string[], boolean>();
+  const hasFile = (list: readonly string[]) => {
+    const cached = hasFileByList.get(list) ?? list.some((file) => files.includes(file));
+    hasFileByList.set(list, cached);
+    return cached;
+  };
+  const affectedHosts = views.filter(
+    ({ host }) =>
+      host.isAlive &&
+      host.report !== undefined &&
+      (files.length > 0 ? hasFile(host.files) : mayUseKey(host.report)),
+  );
+  // A file whose applied revision is at least the change's has applied it, even if the file is failing now.
+  const outdatedFiles = ({ host: { report } }: HostView) =>
+    (report?.files ?? []).filter((file) => file.revision < revision && mayUseKey(file));
+  // A file that began to fail after the change also has an older revision if its template doesn't read the key. So a
+  // failure counts only if its cause isn't newer than the change.
+  const failed = affectedHosts.filter((view) =>
+    outdatedFiles(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
+  );
+  const hasApplied = (report: HostReport) =>
+    (report.revision >= revision || !mayUseKey(report)) &&
+    !report.waiting.some((file) => file.revision < revision && files.includes(file.dest));
+  const isDone = (view: HostView) =>
+    outdatedFiles(view).length === 0 && view.host.report && hasApplied(view.host.report);
+  return {
+    files,
+    hosts: affectedHosts.length,
+    done: affectedHosts.filter(isDone).length,
+    failed: failed.map(({ host }) => host.name),
+  };
+}

@@ -1,0 +1,46 @@
+import type { ComponentChildren } from 'preact';
+import type { Badge } from '../model/badges.js';
+
+const STROKED = { fill: 'none', stroke: 'currentColor', 'stroke-width': 1.6 } as const;
+const FILLED = { fill: 'currentColor', 'fill-rule': 'evenodd' } as const;
+
+const ICON_PATHS = {
+  ok: { ...STROKED, d: 'M3.5 8.5l3 3 6-7' },
+  wait: { ...STROKED, d: 'M13.2 8a5.2 5.2 0 1 1-10.4 0 5.2 5.2 0 1 1 10.4 0', 'stroke-dasharray': '2.6 1.5' },
+  bad: {
+    ...FILLED,
+    d: 'M1 1h14v14H1zM4.2 5.6L6.6 8l-2.4 2.4 1.4 1.4L8 9.4l2.4 2.4 1.4-1.4L9.4 8l2.4-2.4-1.4-1.4L8 6.6 5.6 4.2z',
+  },
+  hand: {
+    ...STROKED,
+    d: 'M2.5 13.5l.8-3.3 7.6-7.6 2.5 2.5-7.6 7.6zM9 4.5L11.5 7',
+    'stroke-linejoin': 'round',
+  },
+  gone: { ...STROKED, d: 'M5.2 6a2.8 2.8 0 1 1 4.2 2.4C8.4 9 8 9.4 8 10.5M8 12.4v1.6' },
+  held: { ...FILLED, d: 'M4 3h2.8v10H4zM9.2 3H12v10H9.2z' },
+} as const;
+
+/** The icon of a badge, without a label. */
+export function BadgeIcon({ badge, colored = false }: { readonly badge: Badge; readonly colored?: boolean }) {
+  return (
+    <svg class={colored ? badge : undefined} viewBox="0 0 16 16" aria-hidden="true">
+      <path {...ICON_PATHS[badge]} />
+    </svg>
+  );
+}
+
+/** A badge: its icon, followed by a label. */
+export function StatusBadge({
+  badge,
+  children,
+}: {
+  readonly badge: Badge;
+  readonly children: ComponentChildren;
+}) {
+  return (
+    <span class={`badge ${badge}`}>
+      <BadgeIcon badge={badge} />
+      {children}
+    </span>
+  );
+}

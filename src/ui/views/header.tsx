@@ -1,0 +1,190 @@
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { signOut } from '../api/session.js';
+import { reconnect } from '../live.js';
+import { BADGE_LABELS, type Badge } from '../model/badges.js';
+import { clockTime } from '../model/time.js';
+import { route } from '../route.js';
+import { cluster, connection, hosts, problems, session } from '../state.js';
+import { StatusBadge } from './badge.js';
+import { hasModifier } from './controls.js';
+import { Rollouts } from './hosts/rollouts.js';
+
+/** The navigation, the current user and the help button. */
+export function Header() {
+  const { view } = route.value;
+  const { size: failed } = new Set(
+    problems.value.flatMap(({ badge, dests }) => (badge === 'bad' ? dests : [])),
+  );
+  return (
+    <header>
+      <b>confetd</b>
+      <nav aria-label="Pages">
+        <a href="#hosts" aria-current={view === 'keys' ? undefined : 'page'}>
+          Hosts
+          {failed > 0 && (
+            <StatusBadge badge="bad">
+              {failed}
+              <span class="sr-only">failed</span>
+            </StatusBadge>
+          )}
+        </a>
+        <a href="#keys" aria-current={view === 'keys' ? 'page' : undefined}>
+          Keys
+        </a>
+      </nav>
+      <span class="align-end row">
+        <CurrentUser />
+        <Help />
+      </span>
+    </header>
+  );
+}
+
+function CurrentUser() {
+  const { value: currentSession } = session;
+  if (currentSession === undefined || (currentSession.isAuthEnabled && currentSession.user === undefined))
+    return null;
+  if (!currentSession.isAuthEnabled) return <span class="current-user muted">Read-only</span>;
+  return (
+    <>
+      <span class="current-user muted">{currentSession.user || 'signed in by certificate'}</span>
+      {currentSession.user !== '' && (
+        <button
+          type="button"
+          onClick={() => {
+            signOut();
+            reconnect();
+          }}
+        >
+          Sign out
+        </button>
+      )}
+    </>
+  );
+}
+
+/** The line below the header: the cluster's status and rollouts, or a warning that the connection is lost. */
+export function StatusLine() {
+  const { state } = connection.value;
+  if (state === 'lost') return <ConnectionLost />;
+  const { value: status } = cluster;
+  if (status === undefined) return null;
+  const { length: count } = status.members;
+  const silent = hosts.value.filter(({ host }) => !host.isAlive && status.members.includes(host.name)).length;
+  const entries = [
+    ['Served by', status.name],
+    ['Leader', status.leader === '' ? 'none' : status.leader],
+    ['Members', silent === 0 ? String(count) : `${count - silent} of ${count}`],
+    ['Revision', status.revision.toLocaleString('en')],
+  ] as const;
+  return (
+    <div class="status">
+      <div>
+        <dl>
+          {entries.map(([name, value]) => (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd class={name === 'Leader' && status.leader === '' ? 'bad' : undefined}>{value}</dd>
+            </div>
+          ))}
+        </dl>
+        <Rollouts />
+      </div>
+    </div>
+  );
+}
+
+function ConnectionLost() {
+  const { since, retryAt } = connection.value;
+  const time = useSignal(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => {
+      time.value = Date.now();
+    }, 1_000);
+    return () => clearInterval(timer);
+  }, []);
+  const seconds = Math.ceil((retryAt - time.value) / 1_000);
+  const host = cluster.value?.name || location.host;
+  return (
+    <div class="status lost" role="alert">
+      <div>
+        <span>
+          <b>
+            No connection to {host} since {clockTime(since, time.value)}.
+          </b>{' '}
+          This page may be out of date. Hosts keep their current files.
+        </span>
+        <span class="align-end row">
+          <span class="muted">{seconds > 0 ? `Retrying in ${seconds} s` : 'Reconnecting …'}</span>
+          <button type="button" onClick={reconnect}>
+            Retry now
+          </button>
+        </span>
+      </div>
+    </div>
+  );
+}
+
+const BADGE_DESCRIPTIONS: readonly (readonly [Badge, string])[] = [
+  ['ok', 'The file matches its keys'],
+  ['wait', 'A new version is waiting for a rollout slot, a check or a reload'],
+  ['bad', 'The new version could not be applied'],
+  ['hand', 'The file was modified on the host'],
+  ['gone', 'The host has stopped reporting, so the state of its files is unknown'],
+  ['held', 'A safety check or an operator is keeping the file unchanged'],
+];
+
+function Help() {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      const isTyping = event.target instanceof Element && event.target.matches('input, textarea');
+      if (isTyping || hasModifier(event) || document.querySelector('dialog[open]')) return;
+      if (event.key === '?') dialog.current?.showModal();
+      if (event.key !== '/') return;
+      event.preventDefault();
+      document.querySelector<HTMLInputElement>('input[type=search]')?.focus();
+    };
+    document.addEventListener('keydown', onKeyDown);
+    return () => document.removeEventListener('keydown', onKeyDown);
+  }, []);
+  return (
+    <>
+      <button
+        type="button"
+        aria-label="Help"
+        aria-keyshortcuts="?"
+        onClick={() => dialog.current?.showModal()}
+      >
+        ?
+      </button>
+      <dialog ref={dialog} aria-labelledby="help">
+        <h2 id="help">Keyboard shortcuts and states</h2>
+        <div class="help">
+          <kbd>/</kbd>
+          <span>Search this page</span>
+          <kbd>Tab</kbd>
+          <span>Move to the next problem</span>
+          <span>
+            <kbd>←</kbd> <kbd>→</kbd> <kbd>↑</kbd> <kbd>↓</kbd>
+          </span>
+          <span>
+            Move between the files of all hosts; <kbd>Enter</kbd> opens one
+          </span>
+          <kbd>?</kbd>
+          <span>Show this help</span>
+          {BADGE_DESCRIPTIONS.map(([badge, description]) => (
+            <>
+              <StatusBadge badge={badge}>{BADGE_LABELS[badge]}</StatusBadge>
+              <span>{description}</span>
+            </>
+          ))}
+        </div>
+        <form method="dialog">
+          <button type="submit">Close</button>
+        </form>
+      </dialog>
+    </>
+  );
+}

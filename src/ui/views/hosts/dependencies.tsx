@@ -1,0 +1,91 @@
+import type { ComponentChild } from 'preact';
+import { toNumber } from '../../api/gateway.js';
+import { fetchHistory } from '../../api/history.js';
+import type { FileDetails } from '../../api/render.js';
+import { displayLine, encodeUtf8 } from '../../model/bytes.js';
+import { useAsync } from '../hooks.js';
+import { KeyLink } from '../key-link.js';
+import { Time } from '../time.js';
+
+/** The inputs of a file: its keys, lookups and templates, and the resource that declares it. */
+export function FileDependencies({ details }: { readonly details: FileDetails }) {
+  const { keys, globs, directories, others, template_files: templates = [], file = '', line = 0 } = details;
+  const causes = (details.cause?.keys ?? []).map(({ key }) => key);
+  const hasFailed = details.status?.state === 'failed';
+  const noteUnlessCause = (name: string, note: ComponentChild) =>
+    hasFailed && causes.includes(name) ? <span class="bad">this change</span> : note;
+  const groups = [keys, globs, directories, others];
+  const unlistedCount = groups.reduce(
+    (sum, group) => sum + toNumber(group?.count) - (group?.list?.length ?? 0),
+    0,
+  );
+  return (
+    <section>
+      <h2>Dependencies</h2>
+      <ul class="list">
+        {keys?.list?.map(({ key = '', exists }) => (
+          <li key={key}>
+            <KeyLink name={encodeUtf8(key)} />
+            {noteUnlessCause(
+              key,
+              exists ? <LastChangeTime key={causes.join()} name={key} /> : <small>doesn’t exist</small>,
+            )}
+          </li>
+        ))}
+        {globs?.list?.map(({ glob = '', matches, revision }) => (
+          <li key={glob}>
+            <code>{displayLine(encodeUtf8(glob))}</code>
+            {noteUnlessCause(
+              glob,
+              <small>{formatCount(matches, 'key') + revisionSuffix(toNumber(revision))}</small>,
+            )}
+          </li>
+        ))}
+        {directories?.list?.map(({ directory = '', names }) => (
+          <li key={directory}>
+            <code>{displayLine(encodeUtf8(directory))}</code>
+            {noteUnlessCause(directory, <small>{formatCount(names, 'name')}</small>)}
+          </li>
+        ))}
+        {others?.list?.map(({ kind = '', name = '', state }) => (
+          <li key={kind + name}>
+            <span>{`${kind.replace('-exists', '')} ${name}`}</span>
+            <small>{state}</small>
+          </li>
+        ))}
+        {unlistedCount > 0 && (
+          <li class="muted">and {unlistedCount.toLocaleString('en')} more: see confetctl render why</li>
+        )}
+        {templates.map((template, index) => (
+          <li key={template}>
+            <span>{index === 0 ? 'Template' : 'Included'}</span>
+            <code>{template}</code>
+          </li>
+        ))}
+        <li>
+          <span>Declared in</span>
+          <code>{`${file}:${line}`}</code>
+        </li>
+      </ul>
+    </section>
+  );
+}
+
+function formatCount(count: string | undefined, noun: string): string {
+  return `${toNumber(count).toLocaleString('en')} ${noun}${toNumber(count) === 1 ? '' : 's'}`;
+}
+
+function revisionSuffix(revision: number): string {
+  return revision > 0 ? `, revision ${revision.toLocaleString('en')}` : '';
+}
+
+function LastChangeTime({ name }: { readonly name: string }) {
+  const { value } = useAsync(() => fetchHistory({ key: encodeUtf8(name), end: '' }, 1), []);
+  const [change] = value?.changes ?? [];
+  if (change?.at === undefined) return null;
+  return (
+    <small title={change.author}>
+      <Time at={change.at} />
+    </small>
+  );
+}

@@ -1,0 +1,66 @@
+import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
+import { withoutHaltedRollouts } from '../../model/problems.js';
+import { changes, cluster, heading, hosts, problems, session } from '../../state.js';
+import { Changes } from '../changes.js';
+import { Grid } from './grid.js';
+import { Problems } from './problems.js';
+
+/** The default view: problems, all files on all hosts, and recent changes. */
+export function OverviewPage() {
+  const { value: views } = hosts;
+  const hasFiles = views.some(({ host }) => (host.report?.total ?? 0) > 0);
+  const canRead = (keys: KeyRange) =>
+    session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
+  if (!hasFiles && problems.value.length === 0 && canRead(ALL_KEYS)) return <GettingStarted />;
+  return (
+    <>
+      <section>
+        <h1>
+          {hasFiles || problems.value.length > 0 ? heading.value : 'No file uses the keys that you can read'}
+        </h1>
+        {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (
+          <p class="muted">
+            You see only the files of {cluster.value?.name}. All hosts are shown to users with the permission{' '}
+            <code>read {RESERVED.key} --prefix</code>.
+          </p>
+        )}
+        <Problems
+          problems={withoutHaltedRollouts(problems.value)}
+          silent={views.filter(({ host }) => !host.isAlive)}
+        />
+      </section>
+      {hasFiles && <Grid hosts={views} />}
+      {changes.value !== undefined && changes.value.length > 0 && <Changes list={changes.value} />}
+    </>
+  );
+}
+
+function GettingStarted() {
+  return (
+    <section>
+      <h1>No files yet</h1>
+      <p class="muted">
+        confetd renders each file from a template and keys. Follow these steps on this host to create your
+        first file.
+      </p>
+      <ol class="steps">
+        <li>
+          <h2>Declare the file in conf.d/motd.toml</h2>
+          <pre class="output">{'[template]\nsrc = "motd.hbs"\ndest = "/etc/motd"\nkeys = ["/motd"]'}</pre>
+          <p class="muted">
+            conf.d and templates are in /etc/confetd, or in the directory named by --confdir.
+          </p>
+        </li>
+        <li>
+          <h2>Write its template, templates/motd.hbs</h2>
+          <pre class="output">{'Welcome. {{getv "/motd"}}'}</pre>
+        </li>
+        <li>
+          <h2>Set the key</h2>
+          <pre class="output">{"confetctl put --wait /motd 'Be kind to this host.'"}</pre>
+          <p class="muted">The command returns as soon as the file is in place.</p>
+        </li>
+      </ol>
+    </section>
+  );
+}

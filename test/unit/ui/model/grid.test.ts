@@ -1,0 +1,44 @@
+import { describe, expect, test } from 'vitest';
+import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
+import { failed, host, waitingHost } from './support.js';
+
+describe('the grid', () => {
+  test('has a column for each file, or for each directory if there are many', () => {
+    const names = (files: readonly string[]) =>
+      gridColumns([host('a', files)]).map(({ group, name }) => [group, name]);
+    expect(names(['/etc/nginx/sites/a', '/etc/motd'])).toEqual([
+      ['/etc', 'motd'],
+      ['/etc/nginx', 'sites/a'],
+    ]);
+    const many = Array.from({ length: 20 }, (_, at) => `/etc/nginx/sites/${at}`);
+    expect(names([...many, '/etc/motd'])).toEqual([
+      ['/etc', 'motd'],
+      ['/etc/nginx', 'sites/'],
+    ]);
+    const wide = Array.from({ length: 20 }, (_, at) => `/srv/${at}/conf/a`);
+    const columns = gridColumns([host('a', wide, [failed('/srv/9/conf/a')])]);
+    expect(columns).toHaveLength(8);
+    expect(columns.map(({ name }) => name)).toContain('conf/a');
+    expect(columns.some(({ group }) => group === '/srv/9')).toBe(true);
+    expect(columns.flatMap(({ files }) => files).sort()).toEqual(wide.sort());
+  });
+
+  test('has one row for hosts in the same state, if there are many', () => {
+    const views = Array.from({ length: 50 }, (_, at) =>
+      host(`h${at}`, ['/x'], at === 7 ? [failed('/x')] : []),
+    );
+    const columns = gridColumns(views);
+    expect(gridRows(views, columns, false).map((row) => row.hosts.length)).toEqual([1, 49]);
+    expect(gridRows(views, columns, true)).toHaveLength(50);
+    expect(countBadges(views)).toMatchObject({ ok: 49, bad: 1 });
+  });
+});
+
+test('a host that waits for a rollout slot counts the files that its truncated report omits', () => {
+  expect(countBadges([waitingHost('a', 3)])).toMatchObject({ ok: 1, wait: 3 });
+});
+
+test('a host that waits for a rollout slot shares a row with other waiting hosts', () => {
+  const views = Array.from({ length: 50 }, (_, at) => waitingHost(`h${at}`));
+  expect(gridRows(views, gridColumns(views), false)).toMatchObject([{ badge: 'wait' }]);
+});

@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest';
+import {
+  findProblems,
+  problemAdvice,
+  summarizeFleet,
+  withoutHaltedRollouts,
+} from '../../../../src/ui/model/problems.js';
+import { failed, host, waitingHost } from './support.js';
+
+const edited = (dest: string) => ({
+  ...failed(dest, 'edited by hand, and left unchanged'),
+  state: 'held' as const,
+});
+
+const headingFor = (...views: ReturnType<typeof host>[]) => summarizeFleet(views, findProblems(views));
+
+test.each([
+  ['All 3 files are in sync on 2 hosts', [host('a', ['/x', '/y']), host('b', ['/x'])]],
+  ['The file is in sync on a', [host('a', ['/x'])]],
+  ['No files yet', [host('a', [])]],
+  ['1 file failed on b', [host('a', ['/x']), host('b', ['/x'], [failed('/x')])]],
+  [
+    '2 files failed on 2 hosts, 1 was edited by hand on a',
+    [host('a', ['/x', '/y'], [failed('/x'), edited('/y')]), host('b', ['/x', '/y'], [failed('/y')])],
+  ],
+  ['Host b is silent', [host('a', ['/x']), host('b', ['/x'], [], { isAlive: false })]],
+])('the heading summarizes all hosts: %s', (heading, views) => {
+  expect(headingFor(...views)).toBe(heading);
+});
+
+test('files aren’t in sync while a host holds a rollout slot, although no report says so yet', () => {
+  expect(summarizeFleet([host('a', ['/x'])], [], true)).toBe('A change is being applied on a');
+});
+
+test('the advice depends on whether other hosts have the problem', () => {
+  const reason = 'Config check failed: exit 1: no such file\nsecond line';
+  const [problem] = findProblems([host('a', ['/x']), host('b', ['/x'], [failed('/x', reason)])]);
+  if (problem === undefined) throw new Error('no problem');
+  expect(problem).toMatchObject({
+    step: 'Config check failed: exit 1',
+    output: 'no such file\nsecond line',
+    updatedHosts: ['a'],
+  });
+  expect(problemAdvice(problem)).toContain(
+    '1 other host has applied this change, so check what is different on b.',
+  );
+  const [all] = findProblems(['a', 'b'].map((name) => host(name, ['/x'], [failed('/x', reason)])));
+  expect(all && problemAdvice(all)).toContain('No host has applied this change');
+});
+
+test('files that fail with the same error are one problem although nginx prints its time and process ID', () => {
+  const files = [
+    failed('/x', '04:36:46 [emerg] 47#47: bad /x'),
+    failed('/y', '04:36:47 [emerg] 48#48: bad /y'),
+  ];
+  expect(findProblems([host('a', ['/x', '/y'], files)])).toMatchObject([{ dests: ['/x', '/y'] }]);
+});
+
+describe('a rollout that was halted', () => {
+  const held = (dest: string) => ({
+    ...failed(dest, 'the rollout was halted at c; `confetctl rollout resume web` continues it'),
+    state: 'held' as const,
+  });
+  const views = [
+    host('a', ['/x']),
+    host('b', ['/x']),
+    host('c', ['/x'], [failed('/x', 'refused')]),
+    host('d', ['/x'], [held('/x')]),
+    host('e', ['/x'], [held('/x')]),
+  ];
+
+  test('is one problem, which says who has the new file and who the previous one', () => {
+    const problems = findProblems(views);
+    const [problem, ...others] = withoutHaltedRollouts(problems);
+    expect(others).toEqual([]);
+    expect(problem).toMatchObject({ hosts: ['c'], updatedHosts: ['a', 'b'], heldHosts: ['d', 'e'] });
+    expect(problem && problemAdvice(problem)).toBe(
+      'a and b have the new file; c, d and e have the previous one. Check what is different on c, or undo the change.',
+    );
+    expect(summarizeFleet(views, problems)).toBe('1 file failed on c and stopped the rollout');
+  });
+
+  test('at the first host has changed nothing', () => {
+    const [problem] = findProblems(views.slice(2));
+    expect(problem && problemAdvice(problem)).toBe(
+      'No host has the new file. Fix the error in the output, or undo the change.',
+    );
+  });
+
+  test('is still a problem of the hosts that keep their files, also if the host that failed is gone', () => {
+    const [gone] = withoutHaltedRollouts(findProblems(views.filter(({ host: { name } }) => name !== 'c')));
+    expect(gone).toMatchObject({ badge: 'held', hosts: ['d', 'e'] });
+    expect(gone && problemAdvice(gone)).toBe(
+      'd and e keep the previous file. Undo or correct the change, or resume the rollout.',
+    );
+  });
+});
+
+test('a host that waits for a rollout slot shows the reported files as waiting, and has no problem', () => {
+  expect([...waitingHost('a').badges]).toEqual([['/web.conf', 'wait']]);
+  expect(findProblems([waitingHost('a')])).toEqual([]);
+  expect(headingFor(waitingHost('a'))).toBe('A change is being applied on a');
+});

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import type { PendingFile } from '../../../../src/fleet/report.js';
+import type { Rollout } from '../../../../src/fleet/rollout/record.js';
+import type { HostView } from '../../../../src/ui/model/host.js';
+import { activeRollouts } from '../../../../src/ui/model/rollouts.js';
+
+const host = (
+  name: string,
+  revision: number,
+  isBehind = false,
+  isAlive = true,
+  waiting: readonly PendingFile[] = [],
+): HostView => ({
+  host: {
+    name,
+    isAlive,
+    report: {
+      revision,
+      total: 1,
+      subtrees: [''],
+      files: [],
+      troubled: 0,
+      waiting,
+      pending: waiting.length,
+      errors: [],
+    },
+    files: [],
+  },
+  isBehind,
+  badges: new Map(),
+});
+const rollout = (state: Rollout['state'], holders: readonly string[] = []): Rollout => ({
+  name: 'nginx',
+  revision: 10,
+  state,
+  reason: '',
+  failed: '',
+  turns: 0,
+  holders,
+});
+
+test('a running rollout is shown until all affected hosts have applied it', () => {
+  const views = [host('a', 10), host('b', 9, true), host('c', 9), host('d', 1, false, false)];
+  expect(activeRollouts([rollout('running')], views)).toMatchObject([{ hosts: 3, done: 1 }]);
+  expect(activeRollouts([rollout('running', ['c'])], [host('c', 9)])).toMatchObject([{ hosts: 1, done: 0 }]);
+  expect(activeRollouts([rollout('running')], [host('a', 10), host('c', 9)])).toEqual([]);
+});
+
+test('a rollout that was resumed is shown as long as hosts wait for a slot', () => {
+  const waits = (reason: string) => [
+    host('a', 10),
+    host('b', 10, true, true, [{ dest: '/x', revision: 3, reason }]),
+  ];
+  const running = [rollout('running')];
+  expect(activeRollouts(running, waits('waits for a slot in the rollout of nginx'))).toMatchObject([
+    { done: 1 },
+  ]);
+  expect(activeRollouts(running, waits('waits for min_reload_interval'))).toEqual([]);
+});
+
+test('a rollout that an operator has to release stays on the page', () => {
+  const views = [host('a', 10)];
+  expect(activeRollouts([rollout('halted'), rollout('paused'), rollout('open')], views)).toHaveLength(2);
+});

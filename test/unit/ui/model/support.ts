@@ -1,0 +1,42 @@
+import type { HostReport, ProblemFile } from '../../../../src/fleet/report.js';
+import { toHostView } from '../../../../src/ui/model/host.js';
+
+/** Creates the view of a live host that has reported revision 7. */
+export const host = (
+  name: string,
+  files: readonly string[],
+  troubled: readonly ProblemFile[] = [],
+  overrides: object = {},
+) =>
+  toHostView({
+    name,
+    isAlive: true,
+    files,
+    report: {
+      revision: 7,
+      total: files.length,
+      subtrees: [''],
+      files: troubled,
+      troubled: troubled.length,
+      waiting: [],
+      pending: 0,
+      errors: [],
+    },
+    ...overrides,
+  });
+
+/** Creates the report of a file that has failed and is at revision 3. */
+export const failed = (dest: string, reason = 'broken') => ({
+  dest,
+  state: 'failed' as const,
+  revision: 3,
+  reason,
+  subtrees: [''],
+});
+
+/** Creates a host whose file /web.conf waits for a rollout slot. */
+export const waitingHost = (name: string, pending = 1) => {
+  const view = host(name, ['/a', '/b', '/db.conf', '/web.conf']);
+  const waiting = [{ dest: '/web.conf', revision: 3, reason: 'waits for a slot in the rollout of web' }];
+  return toHostView({ ...view.host, report: { ...view.host.report, waiting, pending } as HostReport });
+};
