@@ -1,9 +1,9 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Template, TemplateEngine } from './types.js';
 
-/** What a renderer's thread starts with. */
+/** The state that the main thread passes to a new renderer thread. */
 export interface QuarantineData {
-  /** The memory of a {@link CurrentTemplate}. */
+  /** The shared buffer of a {@link CurrentTemplate}. */
   readonly current: SharedArrayBuffer;
   /** Paths of the templates that were running when an earlier thread ran out of memory. */
   readonly templates: readonly string[];
@@ -33,12 +33,16 @@ export class CurrentTemplate {
 }
 
 /**
- * Keeps a template that has ended the renderer's thread from ending the next one too, which would stop all other files.
- * This is for memory that a library allocates within one call, where the render's own budget can't be checked.
+ * Prevents a template that has crashed the renderer thread from crashing its replacement too, which would stop all
+ * other files. This covers memory that a library allocates within one call, where the render's own budget can't be
+ * checked.
  */
 export class Quarantine {
   readonly #current: CurrentTemplate;
-  /** By path: whether this thread has compiled the template. It is compiled again only if it has been edited. */
+  /**
+   * The quarantined paths, each with whether this thread has compiled it. A second compilation means that the template
+   * was edited, and releases it.
+   */
   readonly #templates: Map<string, boolean>;
   readonly #onRelease: (path: string) => void;
 
@@ -84,7 +88,7 @@ export class Quarantine {
         try {
           return template.render(context);
         } finally {
-          // A thread that is out of memory ends without running this.
+          // A thread that runs out of memory is terminated before this line, so the path stays set.
           this.#current.path = '';
         }
       },

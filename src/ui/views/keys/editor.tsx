@@ -54,7 +54,7 @@ export function KeyEditor({ name, base: initialBase, text: initialText, close }:
         </p>
       ) : (
         <>
-          {/* For a single line, the preview of the files is diff enough. */}
+          {/* A single-line value needs no diff of its own: the preview of the files shows the change. */}
           {!isMasked(name) && `${current?.value}${value}`.includes('\n') && (
             <Diff label="The change" lines={diffTexts(displayValue(current?.value), displayValue(value))} />
           )}
