@@ -44,46 +44,46 @@ test('a host reports a new state at most once a second, and nothing if nothing h
   await clock.advance(3_000);
   expect(reported('web1')).toMatchObject({ revision: 5, total: 1, files: [] });
   const { revision } = store;
-  for (let at = 0; at < 100; at++) {
-    reporter.changed(6 + at);
+  for (let index = 0; index < 100; index++) {
+    reporter.changed(6 + index);
     await clock.advance(100);
   }
   await clock.advance(2_000);
   expect(reported('web1')).toMatchObject({ revision: 105 });
   expect(store.revision - revision).toBeLessThanOrEqual(12);
-  const settled = store.revision;
+  const finalRevision = store.revision;
   reporter.changed();
   await clock.advance(60_000);
-  expect(store.revision).toBe(settled);
+  expect(store.revision).toBe(finalRevision);
   await clock.until(reporter.close());
 });
 
-test('a file that waits is reported after a second, and again only for another reason', async () => {
+test('a pending file is reported after a second, and again only if its reason changes', async () => {
   const reporter = start('web1');
   reporter.changed(5);
   await clock.advance(8_000);
-  const waits = (waiting: string, appliedRevision = 5) => {
+  const setPending = (waiting: string, appliedRevision = 5) => {
     status = RenderStatusResponse.fromPartial({
       resources: [{ dest: '/a', state: 'pending', waiting, appliedRevision }],
     });
   };
   const { revision } = store;
-  waits('for quiet');
+  setPending('for quiet');
   reporter.expectChange();
   await clock.advance(900);
   expect(store.revision).toBe(revision);
   await clock.advance(600);
   expect(reported('web1').waiting).toEqual([{ dest: '/a', revision: 5, reason: 'for quiet' }]);
-  waits('for quiet', 6);
+  setPending('for quiet', 6);
   await clock.advance(60_000);
   expect(store.revision).toBe(revision + 1);
-  waits('for its turn');
+  setPending('for a rollout slot');
   await clock.advance(1_500);
-  expect(reported('web1').waiting).toMatchObject([{ reason: 'for its turn' }]);
+  expect(reported('web1').waiting).toMatchObject([{ reason: 'for a rollout slot' }]);
   await clock.until(reporter.close());
 });
 
-test('a failure that repeats is reported once, unless it is another one', async () => {
+test('a repeated failure is reported once, and a different one again', async () => {
   const failed = async (lastError: string): Promise<string> => {
     status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', state: 'failed', lastError }] });
     reporter.changed();
@@ -103,7 +103,7 @@ test('a failure that repeats is reported once, unless it is another one', async 
   await clock.until(reporter.close());
 });
 
-test('the report outlives the host, its sign of life doesn’t', async () => {
+test('the report outlives the host, but its alive key doesn’t', async () => {
   const reporter = start('web1');
   reporter.changed(5);
   await clock.advance(7_000);
@@ -145,11 +145,11 @@ test('hosts of the same name are shown with a number', async () => {
   await clock.until(Promise.all([first, second, third].map((reporter) => reporter.close())));
 });
 
-test('a host that was cut off reports when the store is back', async () => {
+test('a partitioned host reports when the store is reachable again', async () => {
   const reporter = start('web1');
   reporter.changed(5);
   await clock.advance(7_000);
-  store.condition = 'cut off';
+  store.condition = 'partitioned';
   reporter.changed(6);
   await clock.advance(120_000);
   store.condition = 'up';
@@ -159,11 +159,11 @@ test('a host that was cut off reports when the store is back', async () => {
   await clock.until(reporter.close());
 });
 
-test('a host that was forgotten while it was cut off reports again', async () => {
+test('a host that was forgotten during a partition reports again', async () => {
   const reporter = start('web1');
   reporter.changed(5);
   await clock.advance(7_000);
-  store.condition = 'cut off';
+  store.condition = 'partitioned';
   await clock.advance(120_000);
   store.delete('/_confetd/hosts/web1');
   store.condition = 'up';
@@ -172,7 +172,7 @@ test('a host that was forgotten while it was cut off reports again', async () =>
   await clock.until(reporter.close());
 });
 
-test('a host that has crashed and was started again isn’t taken for another one', async () => {
+test('a host that restarts after a crash doesn’t see a name collision with itself', async () => {
   store.addLease(1n, 15);
   store.set('/_confetd/alive/web1', 'before the crash', 1n);
   const reporter = start('web1');

@@ -6,20 +6,20 @@ import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
 interface State {
   readonly keys: Map<string, StoredKey>;
   /** The TTL of each lease, and when it expires. */
-  readonly leases: Map<bigint, { readonly ttl: number; readonly endMs: number }>;
+  readonly leases: Map<bigint, { readonly ttl: number; readonly expiresAtMs: number }>;
 }
 
-/** How long a request without an answer takes. */
+/** How long a request takes to time out. */
 const TIMEOUT_MS = 2_000;
 
 /** A cluster with etcd's rules for leases, in virtual time. */
 export class SimulatedStore implements RegistrationStore {
   readonly #clock: Clock;
   /**
-   * `cut off`: only the registration can't reach the cluster. `no quorum`: nobody can, and no lease expires. `mute`: the
-   * answers are lost. In the last two cases some requests are applied nevertheless.
+   * `partitioned`: only the registration can't reach the cluster. `no quorum`: no client can, and no lease expires.
+   * `responses lost`: requests arrive, but time out. In the last two conditions, some requests are still applied.
    */
-  #condition: 'up' | 'cut off' | 'no quorum' | 'mute' = 'up';
+  #condition: 'up' | 'partitioned' | 'no quorum' | 'responses lost' = 'up';
   readonly #isApplied: () => boolean;
   #state: State = { keys: new Map(), leases: new Map() };
   #backup: State = { keys: new Map(), leases: new Map() };
@@ -27,7 +27,7 @@ export class SimulatedStore implements RegistrationStore {
   /** Names of the requests so far. */
   readonly requests: string[] = [];
 
-  /** `isApplied` decides whether a request without an answer is applied. */
+  /** `isApplied` decides whether a request that times out is applied. */
   constructor(clock: Clock, isApplied: () => boolean = () => false) {
     this.#clock = clock;
     this.#isApplied = isApplied;
@@ -48,7 +48,7 @@ export class SimulatedStore implements RegistrationStore {
     return this.#state.keys.get(key);
   }
 
-  /** What an operator does. */
+  /** Puts a key directly, as an operator would. */
   set(key: string, value: string, lease = 0n): void {
     this.#state.keys.set(key, { value: Buffer.from(value), lease, modRevision: ++this.revision });
   }
@@ -58,11 +58,11 @@ export class SimulatedStore implements RegistrationStore {
   }
 
   addLease(lease: bigint, ttl: number): void {
-    this.#state.leases.set(lease, { ttl, endMs: this.#clock.monotonicMs() + ttl * 1_000 });
+    this.#state.leases.set(lease, { ttl, expiresAtMs: this.#clock.monotonicMs() + ttl * 1_000 });
   }
 
-  endLeases(): void {
-    for (const lease of [...this.#state.leases.keys()]) this.#end(lease);
+  revokeAllLeases(): void {
+    for (const lease of [...this.#state.leases.keys()]) this.#deleteLease(lease);
   }
 
   backUp(): void {
@@ -98,7 +98,7 @@ export class SimulatedStore implements RegistrationStore {
   revoke(lease: bigint): Promise<number> {
     return this.#request('revoke', () => {
       if (!this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
-      this.#end(lease);
+      this.#deleteLease(lease);
       return this.revision;
     });
   }
@@ -119,12 +119,12 @@ export class SimulatedStore implements RegistrationStore {
       this.#expire();
       return apply();
     }
-    if (this.#condition !== 'cut off' && this.#isApplied()) {
+    if (this.#condition !== 'partitioned' && this.#isApplied()) {
       this.#expire();
       try {
         apply();
       } catch {
-        // Its answer is lost as well.
+        // The error response is lost too.
       }
     }
     await sleep(this.#clock, TIMEOUT_MS);
@@ -138,10 +138,11 @@ export class SimulatedStore implements RegistrationStore {
   #expire(): void {
     if (this.#condition === 'no quorum') return;
     const nowMs = this.#clock.monotonicMs();
-    for (const [lease, { endMs }] of [...this.#state.leases]) if (endMs <= nowMs) this.#end(lease);
+    for (const [lease, { expiresAtMs }] of [...this.#state.leases])
+      if (expiresAtMs <= nowMs) this.#deleteLease(lease);
   }
 
-  #end(lease: bigint): void {
+  #deleteLease(lease: bigint): void {
     this.#state.leases.delete(lease);
     for (const [key, stored] of [...this.#state.keys]) if (stored.lease === lease) this.delete(key);
   }

@@ -3,7 +3,7 @@ import { currentProcess, ProcessLeases } from '../../../../src/fleet/registratio
 
 const MAX_INT64 = 2n ** 63n - 1n;
 
-it('makes different positive IDs that tell which process holds them', () => {
+it('generates distinct positive lease IDs that identify their holder', () => {
   const running = new Set([4_194_303, 12]);
   const isRunning = (pid: number): boolean => running.has(pid);
   const own = new ProcessLeases({ pid: 4_194_303, host: 0xffffff, isRunning }, 2 ** 32 - 1);
@@ -19,7 +19,7 @@ it('makes different positive IDs that tell which process holds them', () => {
   expect(elsewhere.holder(ids[0] as bigint)).toBe('another host or program');
 });
 
-it('knows which processes run here', () => {
+it('detects which processes of this host are running', () => {
   const { pid, host, isRunning } = currentProcess();
   expect([pid, isRunning(pid), isRunning(4_194_304)]).toEqual([process.pid, true, false]);
   expect(host).toBe(currentProcess().host);

@@ -61,10 +61,10 @@ test('a new conf.d removes, replaces and adds keys, and leaves unchanged ones al
 });
 
 test('after a restart of the daemon, the keys are still there', async () => {
-  const former = start(1);
-  former.set([register('/a', '1')]);
+  const previous = start(1);
+  previous.set([register('/a', '1')]);
   await clock.advance(3_000);
-  await clock.until(former.close('detach'));
+  await clock.until(previous.close('detach'));
   await clock.advance(9_900);
   const next = start(2);
   next.set([register('/a', '1')]);
@@ -75,23 +75,23 @@ test('after a restart of the daemon, the keys are still there', async () => {
   expect(next.states()).toEqual([{ key: '/a', status: 'registered', reason: '' }]);
 });
 
-test('a store that does not answer delays neither new registrations nor the end for long', async () => {
+test('an unreachable store delays neither new registrations nor closing for long', async () => {
   const set = start(1);
   set.set([register('/a', '1')]);
   await clock.advance(1_000);
-  store.condition = 'cut off';
+  store.condition = 'partitioned';
   set.set([register('/b', '1')]);
   await clock.advance(6_000);
   store.condition = 'up';
   await clock.advance(3_100);
   expect(store.get('/b')).toBeDefined();
-  store.condition = 'cut off';
+  store.condition = 'partitioned';
   const startMs = clock.monotonicMs();
   await clock.until(set.close('detach'));
   expect(clock.monotonicMs() - startMs).toBeLessThanOrEqual(1_000);
 });
 
-test('services that end with the daemon are removed from the store at once', async () => {
+test('services that exit with the daemon are removed from the store at once', async () => {
   const set = start(1);
   set.set([register('/a', '1'), register('/b', '1')]);
   await clock.advance(3_000);

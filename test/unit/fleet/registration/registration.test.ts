@@ -48,14 +48,14 @@ function register(
 
 const value = (): string | undefined => store.get(KEY)?.value.toString();
 
-/** A service whose check succeeds or fails as told. */
-function service(fault?: string) {
-  const self = { fault, check: async (): Promise<string | undefined> => self.fault };
+/** A service whose check succeeds or fails as the test sets it. */
+function service(error?: string) {
+  const self = { error, check: async (): Promise<string | undefined> => self.error };
   return self;
 }
 
 describe('a registration', () => {
-  it('puts the key with a lease, keeps it for longer than the TTL, and removes it at the end', async () => {
+  it('puts the key with a lease, keeps it beyond the TTL, and removes it on closing', async () => {
     const registration = register();
     await clock.advance(50);
     expect(store.get(KEY)).toEqual({ value: Buffer.from(VALUE), lease: expect.any(BigInt), modRevision: 2 });
@@ -68,7 +68,7 @@ describe('a registration', () => {
     expect(value()).toBeUndefined();
   });
 
-  it('leaves nothing to do after its end', async () => {
+  it('sends no requests after it is closed', async () => {
     const registration = register({ check: service().check });
     await clock.advance(1_000);
     await clock.until(registration.remove(5_000));
@@ -77,32 +77,32 @@ describe('a registration', () => {
     expect(store.requests.length).toBe(length);
   });
 
-  it('begins when the check succeeds, ends after 3 failures, and returns with the next success', async () => {
+  it('registers when the check succeeds, deregisters after 3 failures, and returns with the next success', async () => {
     const web = service('connection refused');
     const registration = register({ check: web.check });
     await clock.advance(5_000);
     expect(value()).toBeUndefined();
     expect(registration.state).toEqual({ status: 'starting', reason: 'connection refused' });
-    web.fault = undefined;
+    web.error = undefined;
     await clock.advance(1_100);
     expect(value()).toBe(VALUE);
-    web.fault = 'HTTP 500';
+    web.error = 'HTTP 500';
     await clock.advance(3_000);
     expect(value()).toBe(VALUE);
     await clock.advance(1_100);
     expect(value()).toBeUndefined();
     expect(registration.state).toEqual({ status: 'unhealthy', reason: 'HTTP 500' });
-    web.fault = undefined;
+    web.error = undefined;
     await clock.advance(1_100);
     expect(value()).toBe(VALUE);
   });
 
-  it('is called removed only when it is, and until then its state says that the key remains', async () => {
+  it('reports that the key remains until the store has actually removed it', async () => {
     const web = service();
     const registration = register({ check: web.check });
     await clock.advance(100);
     store.condition = 'no quorum';
-    web.fault = 'HTTP 500';
+    web.error = 'HTTP 500';
     await clock.advance(20_000);
     const kept =
       /^its probe fails, but the key remains .*: HTTP 500; 10\.0\.0\.1:2379 did not respond within 2s$/;
@@ -112,31 +112,31 @@ describe('a registration', () => {
     expect([value(), registration.state.status]).toEqual([undefined, 'unhealthy']);
   });
 
-  it('reports a fault once, however it is worded, and its state has the newest wording', async () => {
-    const told: string[] = [];
+  it('reports a failing check once however it is worded, and keeps the newest wording in its state', async () => {
+    const reported: string[] = [];
     const web = service('port 1001');
-    const registration = register({ check: web.check }, { onChange: ({ status }) => told.push(status) });
+    const registration = register({ check: web.check }, { onChange: ({ status }) => reported.push(status) });
     const fail = async (): Promise<void> => {
       for (let port = 1002; port < 1010; port++) {
-        web.fault = `port ${port}`;
+        web.error = `port ${port}`;
         await clock.advance(1_000);
       }
       expect(registration.state.reason).toBe('port 1009');
     };
     await fail();
-    web.fault = undefined;
+    web.error = undefined;
     await clock.advance(3_000);
     await fail();
-    expect(told).toEqual(['starting', 'registered', 'unhealthy']);
+    expect(reported).toEqual(['starting', 'registered', 'unhealthy']);
   });
 
   it('survives a single failed check', async () => {
     const web = service();
     register({ check: web.check });
     await clock.advance(100);
-    web.fault = 'busy';
+    web.error = 'busy';
     await clock.advance(2_500);
-    web.fault = undefined;
+    web.error = undefined;
     await clock.advance(20_000);
     expect(store.get(KEY)?.modRevision).toBe(2);
   });
@@ -153,7 +153,7 @@ describe('a registration', () => {
     store.condition = 'up';
     await clock.advance(3_100);
     expect([value(), registration.state.status]).toEqual([VALUE, 'registered']);
-    store.condition = 'cut off';
+    store.condition = 'partitioned';
     await clock.advance(300_000);
     expect(value()).toBeUndefined();
     store.condition = 'up';
@@ -161,7 +161,7 @@ describe('a registration', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('asks a store that does not answer no more than once a second, and no less', async () => {
+  it('retries an unreachable store about once a second', async () => {
     store.condition = 'no quorum';
     register();
     await clock.advance(300_000);
@@ -172,26 +172,26 @@ describe('a registration', () => {
   it('puts the key again if it is deleted, its lease revoked or the cluster restored from a backup', async () => {
     store.backUp();
     register();
-    const repairs = async (harm: () => void): Promise<void> => {
+    const repairs = async (damage: () => void): Promise<void> => {
       await clock.advance(5_000);
-      harm();
+      damage();
       await clock.advance((TTL * 1_000) / 3 + 100);
       expect(value()).toBe(VALUE);
     };
     await repairs(() => store.delete(KEY));
-    await repairs(() => store.endLeases());
+    await repairs(() => store.revokeAllLeases());
     await repairs(() => store.restore());
     store.backUp();
-    await repairs(() => store.endLeases());
+    await repairs(() => store.revokeAllLeases());
     await repairs(() => store.restore());
-    // The restored key had an earlier lease, which ends now.
+    // The restored key had an earlier lease, which expires now.
     for (let ms = 0; ms < 2 * TTL * 1_000; ms += 100) {
       await clock.advance(100);
       expect(value()).toBe(VALUE);
     }
   });
 
-  it('has removed nothing if the store has never let it put the key', async () => {
+  it('reports no removal if the store has rejected every put', async () => {
     store.put = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
     const registration = register();
     await clock.advance(1_000);
@@ -199,14 +199,14 @@ describe('a registration', () => {
     expect(await clock.until(registration.remove(5_000))).toBe(0);
   });
 
-  it('may have put the key if the store has not answered', async () => {
-    store.put = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no answer'));
+  it('assumes that the key may exist if the put has timed out', async () => {
+    store.put = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no response'));
     const registration = register();
     await clock.advance(1_000);
     expect(await clock.until(registration.remove(5_000))).toBeGreaterThan(0);
   });
 
-  it('says at its end why the key remains', async () => {
+  it('explains on closing why the key remains', async () => {
     const registration = register();
     await clock.advance(100);
     store.revoke = () =>
@@ -217,10 +217,10 @@ describe('a registration', () => {
     );
   });
 
-  it('gives up the removal in time if the store does not answer; the key then expires', async () => {
+  it('gives up the removal at the timeout if the store is unreachable; the key then expires', async () => {
     const registration = register();
     await clock.advance(100);
-    store.condition = 'cut off';
+    store.condition = 'partitioned';
     expect(await clock.until(registration.remove(5_000))).toBeUndefined();
     await clock.advance(2_000);
     const { length } = store.requests;
@@ -230,7 +230,7 @@ describe('a registration', () => {
 });
 
 describe('a key that exists already', () => {
-  it("belongs to another host: it is left alone, the state says whose it is, and it follows when it's free", async () => {
+  it('is left alone if another host owns it, with the owner in the state, and is taken over once it is free', async () => {
     store.addLease(5n, 3);
     store.set(KEY, '10.0.0.6:8001', 5n);
     const registration = register();
@@ -244,38 +244,38 @@ describe('a key that exists already', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('belongs to a process of this host: taken over at once if that has ended, even with another value', async () => {
-    const former = register({ value: '10.0.0.5:8000' }, { leases: leasesOf(200) });
+  it('is taken over at once, even with another value, if its owner on this host has exited', async () => {
+    const previous = register({ value: '10.0.0.5:8000' }, { leases: leasesOf(200) });
     await clock.advance(100);
     const next = register();
     await clock.advance(20_000);
     expect(value()).toBe('10.0.0.5:8000');
     expect(next.state.reason).toContain('process 200 on this host');
-    await clock.until(former.detach(1_000));
+    await clock.until(previous.detach(1_000));
     running.delete(200);
     await clock.advance(1_100);
     expect(value()).toBe(VALUE);
   });
 
-  it('has the same value, as after a crash of another container: taken over at once', async () => {
-    const former = register({}, { leases: leasesOf(200, 8) });
+  it('is taken over at once if it has the same value, as after a crash of another container', async () => {
+    const previous = register({}, { leases: leasesOf(200, 8) });
     await clock.advance(100);
     const next = register();
     await clock.advance(100);
     expect(next.state.status).toBe('registered');
-    // The former is still there after all. Only one of them keeps the key.
+    // The previous registration turns out to be alive. Only one of them keeps the key.
     await clock.advance(60_000);
-    expect([former.state.status, next.state.status, store.get(KEY)?.modRevision]).toEqual([
+    expect([previous.state.status, next.state.status, store.get(KEY)?.modRevision]).toEqual([
       'conflict',
       'registered',
       3,
     ]);
     await clock.until(next.remove(1_000));
     await clock.advance(1_100);
-    expect([value(), former.state.status]).toEqual([VALUE, 'registered']);
+    expect([value(), previous.state.status]).toEqual([VALUE, 'registered']);
   });
 
-  it('was put by hand: the same value gets a lease, any other one stays', async () => {
+  it('gets a lease if it was put by hand with the same value, and stays as it is otherwise', async () => {
     store.set(KEY, 'maintenance');
     const registration = register();
     await clock.advance(60_000);
@@ -286,10 +286,10 @@ describe('a key that exists already', () => {
     expect(store.get(KEY)?.lease).toBeGreaterThan(0n);
   });
 
-  it('stays when its registration is left to a successor, which takes it over without a gap', async () => {
-    const former = register();
+  it('stays when its registration detaches, and a successor takes it over without a gap', async () => {
+    const previous = register();
     await clock.advance(3_000);
-    await clock.until(former.detach(1_000));
+    await clock.until(previous.detach(1_000));
     await clock.advance(9_000);
     expect(value()).toBe(VALUE);
     register({ value: '10.0.0.5:8002' });
@@ -299,11 +299,11 @@ describe('a key that exists already', () => {
     expect(value()).toBe('10.0.0.5:8002');
   });
 
-  it('is removed when the registration of an unhealthy service is left', async () => {
+  it('is removed when the registration of an unhealthy service detaches', async () => {
     const web = service();
     const registration = register({ check: web.check });
     await clock.advance(100);
-    web.fault = 'down';
+    web.error = 'down';
     store.condition = 'no quorum';
     await clock.advance(10_000);
     store.condition = 'up';
@@ -313,13 +313,13 @@ describe('a key that exists already', () => {
 });
 
 const EVENTS = [
-  ...['well', 'sick', 'up', 'up', 'up', 'cut off', 'no quorum', 'mute'],
+  ...['healthy', 'unhealthy', 'up', 'up', 'up', 'partitioned', 'no quorum', 'responses lost'],
   ...['delete', 'revoke', 'back up', 'restore'],
 ] as const;
 type Event = (typeof EVENTS)[number];
 
 describe('in any history', () => {
-  it('the key is there exactly if the service is well and the store reachable, at latest TTL + 1 s after', async () => {
+  it('within TTL + 1 s, the key exists if and only if the service is healthy and the store reachable', async () => {
     const step = fc.tuple(fc.constantFrom(...EVENTS), fc.integer({ min: 0, max: 30_000 }));
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), fc.integer(), async (steps, seed) => {
@@ -335,9 +335,9 @@ describe('in any history', () => {
             await clock.advance(Math.min(left, 250));
             if (store.get(KEY)?.lease === 0n) throw new Error('a key without a lease');
             if (clock.monotonicMs() - sinceMs <= TTL * 1_000 + 1_000) continue;
-            // Without a quorum nothing changes, and without answers nobody knows.
-            if (store.condition === 'no quorum' || store.condition === 'mute') continue;
-            expect(value()).toBe(web.fault === undefined && store.condition === 'up' ? VALUE : undefined);
+            // Without a quorum nothing changes, and without responses the outcome is unknown.
+            if (store.condition === 'no quorum' || store.condition === 'responses lost') continue;
+            expect(value()).toBe(web.error === undefined && store.condition === 'up' ? VALUE : undefined);
           }
         }
         store.condition = 'up';
@@ -350,10 +350,10 @@ describe('in any history', () => {
     );
   });
 
-  function apply(event: Event, web: { fault: string | undefined }): void {
-    if (event === 'well' || event === 'sick') web.fault = event === 'well' ? undefined : 'down';
+  function apply(event: Event, web: { error: string | undefined }): void {
+    if (event === 'healthy' || event === 'unhealthy') web.error = event === 'healthy' ? undefined : 'down';
     else if (event === 'delete') store.delete(KEY);
-    else if (event === 'revoke') store.endLeases();
+    else if (event === 'revoke') store.revokeAllLeases();
     else if (event === 'back up') store.backUp();
     else if (event === 'restore') store.restore();
     else store.condition = event;

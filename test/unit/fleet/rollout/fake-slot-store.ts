@@ -2,14 +2,14 @@ import type { KnownKeys, SlotStore } from '../../../../src/fleet/rollout/slot-st
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { SimulatedStore } from '../registration/fake-store.js';
 
-/** Also tells of changes, and knows when the keys that hosts render have changed. */
-export class SimulatedTurnStore extends SimulatedStore implements SlotStore {
+/** Adds watches, and a record of the revisions at which the keys of the rendered files changed. */
+export class SimulatedSlotStore extends SimulatedStore implements SlotStore {
   /** Revisions that changed a key of the hosts. */
   readonly changes: number[] = [];
   compacted = 0;
   readonly #watches = new Set<{
     readonly prefix: string;
-    readonly changed: (key: string, value: string) => void;
+    readonly onChange: (key: string, value: string) => void;
   }>();
 
   get watches(): number {
@@ -19,11 +19,11 @@ export class SimulatedTurnStore extends SimulatedStore implements SlotStore {
   override set(key: string, value: string, lease = 0n): void {
     super.set(key, value, lease);
     if (this.condition !== 'up') return;
-    for (const { prefix, changed } of this.#watches) if (key.startsWith(prefix)) changed(key, value);
+    for (const { prefix, onChange } of this.#watches) if (key.startsWith(prefix)) onChange(key, value);
   }
 
-  watch(prefix: string, changed: (key: string, value: string) => void): { close(): void } {
-    const watch = { prefix, changed };
+  watch(prefix: string, onChange: (key: string, value: string) => void): { close(): void } {
+    const watch = { prefix, onChange };
     this.#watches.add(watch);
     return { close: () => void this.#watches.delete(watch) };
   }

@@ -11,7 +11,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { Prng } from '../../../../src/lib/prng.js';
 import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedTurnStore } from './fake-slot-store.js';
+import { SimulatedSlotStore } from './fake-slot-store.js';
 import { LIMIT_MS, REQUEST } from './slot-request.js';
 
 const RUNNING: RolloutRecord = {
@@ -25,7 +25,7 @@ const RUNNING: RolloutRecord = {
 
 function fleet(parallel = 1) {
   const clock = new VirtualClock();
-  const store = new SimulatedTurnStore(clock);
+  const store = new SimulatedSlotStore(clock);
   const start = (host: string, pid = 1) =>
     new SlotCoordinator(() => host, {
       store,
@@ -33,257 +33,266 @@ function fleet(parallel = 1) {
       leases: new ProcessLeases({ host: 1, isRunning: () => true, pid }, 0),
       random: new Prng(1),
     });
-  const ask = (turns: SlotCoordinator, revision: number) =>
-    clock.until(turns.acquire({ ...REQUEST, revision, parallel }));
-  return { clock, store, start, ask };
+  const acquire = (slots: SlotCoordinator, revision: number) =>
+    clock.until(slots.acquire({ ...REQUEST, revision, parallel }));
+  return { clock, store, start, acquire };
 }
 
-test('an operator pauses a rollout, continues it, and ends the waiting', async () => {
+test('an operator can pause, resume and open a rollout', async () => {
   const clock = new VirtualClock();
-  const store = new SimulatedTurnStore(clock);
+  const store = new SimulatedSlotStore(clock);
   const leases = new ProcessLeases({ pid: 1, host: 1, isRunning: () => true }, 0);
-  const turns = (host: string) =>
+  const slots = (host: string) =>
     new SlotCoordinator(() => host, { store, clock, leases, random: new Prng(1) });
-  const ask = (host: string, revision = 5) => clock.until(turns(host).acquire({ ...REQUEST, revision }));
+  const acquire = (host: string, revision = 5) => clock.until(slots(host).acquire({ ...REQUEST, revision }));
   const set = (state: 'running' | 'paused' | 'open') =>
     clock.until(updateRollout(store, 'web', (record) => record && { ...record, state }));
 
-  expect(await ask('a')).toMatchObject({ status: 'granted' });
-  expect(await ask('b')).toMatchObject({
+  expect(await acquire('a')).toMatchObject({ status: 'granted' });
+  expect(await acquire('b')).toMatchObject({
     status: 'pending',
     reason: 'waits for a slot in the rollout of web',
   });
   await set('paused');
-  expect(await ask('b')).toMatchObject({
+  expect(await acquire('b')).toMatchObject({
     status: 'blocked',
     reason: expect.stringContaining('rollout resume web'),
   });
   // A newer change doesn't end the pause.
-  expect(await ask('b', 7)).toMatchObject({ status: 'blocked' });
+  expect(await acquire('b', 7)).toMatchObject({ status: 'blocked' });
   await set('open');
-  expect(await ask('b')).toMatchObject({ status: 'granted' });
+  expect(await acquire('b')).toMatchObject({ status: 'granted' });
   await set('running');
   await clock.advance(LIMIT_MS);
-  expect(await ask('b')).toMatchObject({ status: 'granted' });
+  expect(await acquire('b')).toMatchObject({ status: 'granted' });
 });
 
-describe('the files of a host are those of the rollout’s revision', () => {
+describe('a slot is only granted for the keys of the rollout’s revision', () => {
   const at9 = { ...RUNNING, revision: 9 };
 
   async function rollout(changes: readonly number[]) {
     const { clock, store, start } = fleet();
     store.changes.push(...changes);
     await clock.until(updateRollout(store, 'web', () => at9));
-    const turns = start('a');
-    const ask = (more: Partial<SlotRequest>) => clock.until(turns.acquire({ ...REQUEST, ...more }));
+    const slots = start('a');
+    const acquire = (more: Partial<SlotRequest>) => clock.until(slots.acquire({ ...REQUEST, ...more }));
     const record = async () => parseRollout(String(store.get('/_confetd/rollouts/web')?.value));
-    return { clock, store, start, ask, record };
+    return { clock, store, start, acquire, record };
   }
 
-  test('if it has received all changes since then', async () => {
-    const { ask, store } = await rollout([9]);
-    expect(await ask({ watchedSince: 9, observedRevision: 20 })).toEqual({ status: 'granted', revision: 9 });
+  test('a host that has watched all changes since then needs no comparison', async () => {
+    const { acquire, store } = await rollout([9]);
+    expect(await acquire({ watchedSince: 9, observedRevision: 20 })).toEqual({
+      status: 'granted',
+      revision: 9,
+    });
     expect(store.requests).not.toContain('hasSameKeys');
   });
 
-  test('if its last change is older, but nothing has changed for it since', async () => {
-    const { ask } = await rollout([]);
-    expect(await ask({ watchedSince: 1, observedRevision: 6 })).toEqual({ status: 'granted', revision: 9 });
+  test('a host at an older revision gets the slot if its keys haven’t changed since', async () => {
+    const { acquire } = await rollout([]);
+    expect(await acquire({ watchedSince: 1, observedRevision: 6 })).toEqual({
+      status: 'granted',
+      revision: 9,
+    });
   });
 
-  test('only when it has received that revision', async () => {
-    const { ask, record } = await rollout([8]);
-    expect(await ask({ watchedSince: 1, observedRevision: 6 })).toMatchObject({
+  test('a host that lacks a change waits for it', async () => {
+    const { acquire, record } = await rollout([8]);
+    expect(await acquire({ watchedSince: 1, observedRevision: 6 })).toMatchObject({
       status: 'pending',
       reason: 'a newer change is on its way',
     });
     expect(await record()).toEqual(at9);
-    expect(await ask({ watchedSince: 1, observedRevision: 9 })).toMatchObject({ status: 'granted' });
+    expect(await acquire({ watchedSince: 1, observedRevision: 9 })).toMatchObject({ status: 'granted' });
   });
 
-  test('also if it was started later, and nothing has changed in between', async () => {
-    const { ask } = await rollout([9]);
-    expect(await ask({ watchedSince: 12, observedRevision: 12 })).toEqual({ status: 'granted', revision: 9 });
+  test('a host that started later gets the slot if its keys haven’t changed in between', async () => {
+    const { acquire } = await rollout([9]);
+    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toEqual({
+      status: 'granted',
+      revision: 9,
+    });
   });
 
-  test('or else a new rollout begins, here because a key was deleted before the host was started', async () => {
-    const { ask } = await rollout([11]);
-    expect(await ask({ watchedSince: 12, observedRevision: 13 })).toMatchObject({ status: 'pending' });
-    expect(await ask({ watchedSince: 12, observedRevision: 14 })).toEqual({
+  test('a host with newer keys, such as after a deletion before its start, supersedes the rollout', async () => {
+    const { acquire } = await rollout([11]);
+    expect(await acquire({ watchedSince: 12, observedRevision: 13 })).toMatchObject({ status: 'pending' });
+    expect(await acquire({ watchedSince: 12, observedRevision: 14 })).toEqual({
       status: 'granted',
       revision: 13,
     });
   });
 
-  test('which nobody knows any more if it was compacted, so the rollout halts', async () => {
-    const { clock, ask, store, start } = await rollout([]);
+  test('the rollout halts if its revision was compacted', async () => {
+    const { clock, acquire, store, start } = await rollout([]);
     store.compacted = 11;
-    expect(await ask({ watchedSince: 12, observedRevision: 12 })).toMatchObject({ status: 'pending' });
-    const held = {
+    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject({ status: 'pending' });
+    const blocked = {
       status: 'blocked',
       reason:
         'the rollout was halted: its revision 9 was compacted before a had changed, so it can only continue with the newest keys; `confetctl rollout resume web` continues it',
     };
-    expect(await ask({ watchedSince: 12, observedRevision: 12 })).toMatchObject(held);
-    expect(await clock.until(start('b', 2).acquire(REQUEST))).toMatchObject(held);
+    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject(blocked);
+    expect(await clock.until(start('b', 2).acquire(REQUEST))).toMatchObject(blocked);
     await clock.until(controlRollout(store, 'web', 'resume'));
-    expect(await ask({ watchedSince: 12, observedRevision: 12 })).toEqual({
+    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toEqual({
       status: 'granted',
       revision: 12,
     });
   });
 
-  test('which doesn’t matter if only the host’s own configuration has changed', async () => {
-    const { ask, store } = await rollout([]);
+  test('compaction doesn’t matter if only the host’s own configuration has changed', async () => {
+    const { acquire, store } = await rollout([]);
     store.compacted = 11;
     const request = { watchedSince: 12, observedRevision: 12, hasKeyChange: false };
-    expect(await ask(request)).toMatchObject({ status: 'pending' });
-    expect(await ask(request)).toEqual({ status: 'granted', revision: 12 });
+    expect(await acquire(request)).toMatchObject({ status: 'pending' });
+    expect(await acquire(request)).toEqual({ status: 'granted', revision: 12 });
   });
 });
 
 describe('a host that waits', () => {
   async function waiting() {
-    const { clock, store, start, ask } = fleet();
+    const { clock, store, start, acquire } = fleet();
     const [a, b] = [start('a'), start('b', 2)];
-    const told: string[] = [];
-    b.onAvailable((rollout) => told.push(rollout));
-    expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
-    // The first answer may have missed something.
-    await ask(b, 5);
-    const answer = await ask(b, 5);
-    return { clock, store, ask, a, b, told, answer };
+    const notified: string[] = [];
+    b.onAvailable((rollout) => notified.push(rollout));
+    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
+    // The first request starts the watch, and so gets a short retry delay.
+    await acquire(b, 5);
+    const decision = await acquire(b, 5);
+    return { clock, store, acquire, a, b, notified, decision };
   }
 
-  test('is told when it may be its turn, and rarely asks', async () => {
-    const { clock, store, a, b, told, answer } = await waiting();
-    expect(answer).toMatchObject({
+  test('is notified when a slot may be available, and rarely retries', async () => {
+    const { clock, store, a, b, notified, decision } = await waiting();
+    expect(decision).toMatchObject({
       status: 'pending',
       retryMs: expect.toSatisfy((ms: number) => ms >= 15_000),
     });
     await clock.advance(20_000);
-    expect(told).toEqual([]);
+    expect(notified).toEqual([]);
     await clock.until(a.release('web', ''));
     await clock.advance(500);
-    expect(told).toEqual(['web']);
+    expect(notified).toEqual(['web']);
     expect(store.watches).toBe(2);
     await clock.until(Promise.all([a.close(), b.close()]));
     expect(store.watches).toBe(0);
   });
 
-  test('is told that the rollout was halted', async () => {
-    const { clock, ask, a, b, told } = await waiting();
-    await clock.until(a.release('web', 'refused'));
+  test('is notified when the rollout halts', async () => {
+    const { clock, acquire, a, b, notified } = await waiting();
+    await clock.until(a.release('web', 'rejected'));
     await clock.advance(500);
-    expect(told).toEqual(['web']);
-    expect(await ask(b, 5)).toMatchObject({ status: 'blocked' });
+    expect(notified).toEqual(['web']);
+    expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
   });
 
-  test('isn’t told if another one was faster', async () => {
-    const { clock, store, a, told } = await waiting();
+  test('isn’t notified if another host was faster', async () => {
+    const { clock, store, a, notified } = await waiting();
     await clock.until(a.release('web', ''));
     await clock.until(updateRollout(store, 'web', (record) => record && { ...record, holders: ['c'] }));
     await clock.advance(500);
-    expect(told).toEqual([]);
+    expect(notified).toEqual([]);
   });
 });
 
-test('a host that died in its turn and asks again isn’t overlooked by another one', async () => {
-  const { clock, store, start, ask } = fleet();
-  // Its turn is over, but nobody has changed the record since.
+test('only one host gets the slot if a former holder, whose slot has expired, competes for it', async () => {
+  const { clock, store, start, acquire } = fleet();
+  // Its slot has expired, but nobody has changed the record since.
   await clock.until(updateRollout(store, 'web', () => ({ ...RUNNING, holders: ['b'] })));
-  const answers = await Promise.all([ask(start('a'), 5), ask(start('b', 2), 5)]);
-  expect(answers.filter(({ status }) => status === 'granted')).toHaveLength(1);
+  const decisions = await Promise.all([acquire(start('a'), 5), acquire(start('b', 2), 5)]);
+  expect(decisions.filter(({ status }) => status === 'granted')).toHaveLength(1);
 });
 
-test('a newer change begins when the hosts that change to the previous one are ready', async () => {
-  const { clock, start, ask } = fleet(2);
+test('a newer change starts when all slots of the previous one have been released', async () => {
+  const { clock, start, acquire } = fleet(2);
   const a = start('a');
-  expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
-  expect(await ask(start('b', 2), 6)).toMatchObject({
+  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
+  expect(await acquire(start('b', 2), 6)).toMatchObject({
     status: 'pending',
     reason: 'waits for a slot in the rollout of web',
   });
   await clock.until(a.release('web', ''));
-  expect(await ask(start('b', 2), 6)).toMatchObject({ status: 'granted' });
-  expect(await ask(start('c', 3), 6)).toMatchObject({ status: 'granted' });
+  expect(await acquire(start('b', 2), 6)).toMatchObject({ status: 'granted' });
+  expect(await acquire(start('c', 3), 6)).toMatchObject({ status: 'granted' });
 });
 
-test('the host that has failed tries again with a corrected template, and the rollout continues', async () => {
-  const { clock, start, ask } = fleet();
+test('the failed host may retry with a corrected template, and the rollout then continues', async () => {
+  const { clock, start, acquire } = fleet();
   const a = start('a');
   const b = start('b', 2);
-  expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
-  await clock.until(a.release('web', 'refused'));
-  expect(await ask(b, 5)).toMatchObject({ status: 'blocked' });
-  expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
+  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
+  await clock.until(a.release('web', 'rejected'));
+  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
+  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
   await clock.until(a.release('web', undefined));
-  expect(await ask(b, 5)).toMatchObject({ status: 'blocked' });
-  expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
-  expect(await ask(b, 5)).toMatchObject({ status: 'blocked' });
+  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
+  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
+  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
   await clock.until(a.release('web', ''));
-  expect(await ask(b, 5)).toMatchObject({ status: 'granted' });
+  expect(await acquire(b, 5)).toMatchObject({ status: 'granted' });
 });
 
-describe('the end of a turn', () => {
-  test('that the store doesn’t know yet doesn’t end the next one', async () => {
-    const { clock, store, start, ask } = fleet();
+describe('the release of a slot', () => {
+  test('that is recorded late doesn’t release the next slot', async () => {
+    const { clock, store, start, acquire } = fleet();
     const [a, b] = [start('a'), start('b', 2)];
-    expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
+    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
     store.condition = 'no quorum';
-    const ended = a.release('web', '');
+    const released = a.release('web', '');
     await clock.advance(2_100);
     store.condition = 'up';
-    // The next change comes before the end of the first turn is repeated.
-    let answer = await ask(a, 6);
-    while (answer.status !== 'granted') {
-      await clock.advance(answer.retryMs);
-      answer = await ask(a, 6);
+    // The next change comes before the release of the first slot is retried.
+    let decision = await acquire(a, 6);
+    while (decision.status !== 'granted') {
+      await clock.advance(decision.retryMs);
+      decision = await acquire(a, 6);
     }
-    await clock.until(ended);
-    expect(await ask(b, 6)).toMatchObject({
+    await clock.until(released);
+    expect(await acquire(b, 6)).toMatchObject({
       status: 'pending',
       reason: 'waits for a slot in the rollout of web',
     });
   });
 
   test('is still recorded when confetd stops', async () => {
-    const { clock, start, ask } = fleet();
+    const { clock, start, acquire } = fleet();
     const a = start('a');
-    expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
+    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
     void a.release('web', '');
     await clock.until(a.close());
-    expect(await ask(start('b', 2), 5)).toMatchObject({ status: 'granted' });
+    expect(await acquire(start('b', 2), 5)).toMatchObject({ status: 'granted' });
   });
 
-  test('is up to the next start if confetd has ended during the turn', async () => {
-    const { clock, start, ask } = fleet();
-    expect(await ask(start('a'), 5)).toMatchObject({ status: 'granted' });
-    await clock.until(start('a', 2).release('web', 'refused'));
-    expect(await ask(start('b', 3), 5)).toMatchObject({
+  test('is done after a restart if confetd exited while it held the slot', async () => {
+    const { clock, start, acquire } = fleet();
+    expect(await acquire(start('a'), 5)).toMatchObject({ status: 'granted' });
+    await clock.until(start('a', 2).release('web', 'rejected'));
+    expect(await acquire(start('b', 3), 5)).toMatchObject({
       status: 'blocked',
       reason: expect.stringContaining('the rollout was halted at a; '),
     });
   });
 
   test('with a failure doesn’t end a pause', async () => {
-    const { clock, store, start, ask } = fleet();
+    const { clock, store, start, acquire } = fleet();
     const a = start('a');
-    expect(await ask(a, 5)).toMatchObject({ status: 'granted' });
+    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
     await clock.until(updateRollout(store, 'web', (record) => record && { ...record, state: 'paused' }));
-    await clock.until(a.release('web', 'refused'));
-    expect(await ask(start('b', 2), 6)).toMatchObject({ status: 'blocked' });
+    await clock.until(a.release('web', 'rejected'));
+    expect(await acquire(start('b', 2), 6)).toMatchObject({ status: 'blocked' });
   });
 });
 
-test('a host that may not use the store’s keys for rollouts says which permission it needs', async () => {
+test('a host that is denied access to the rollout keys says which permission it needs', async () => {
   const clock = new VirtualClock();
-  const store = new SimulatedTurnStore(clock);
+  const store = new SimulatedSlotStore(clock);
   store.read = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
   const leases = new ProcessLeases({ pid: 1, host: 1, isRunning: () => true }, 0);
-  const turns = new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(1) });
+  const slots = new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(1) });
   const request = REQUEST;
-  expect(await clock.until(turns.acquire(request))).toMatchObject({
+  expect(await clock.until(slots.acquire(request))).toMatchObject({
     status: 'pending',
     reason: expect.stringContaining('readwrite /_confetd/ --prefix'),
   });
@@ -292,50 +301,50 @@ test('a host that may not use the store’s keys for rollouts says which permiss
 describe('two hosts of the same name', () => {
   function clones() {
     const clock = new VirtualClock();
-    const store = new SimulatedTurnStore(clock);
+    const store = new SimulatedSlotStore(clock);
     const start = (host: number) => {
       const leases = new ProcessLeases({ pid: 1, host, isRunning: () => true }, 0);
       return {
         leases,
-        turns: new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(host) }),
+        slots: new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(host) }),
       };
     };
-    const [one, other] = [start(1), start(2)];
+    const [first, second] = [start(1), start(2)];
     // The first one reports to the cluster.
-    const alive = one.leases.next();
+    const alive = first.leases.next();
     store.addLease(alive, 1_000);
     store.set('/_confetd/alive/a', '', alive);
-    const ask = ({ turns }: typeof one) => clock.until(turns.acquire({ ...REQUEST, parallel: 2 }));
-    return { clock, store, one, other, ask };
+    const acquire = ({ slots }: typeof first) => clock.until(slots.acquire({ ...REQUEST, parallel: 2 }));
+    return { clock, store, first, second, acquire };
   }
 
-  test('don’t have their turn at the same time', async () => {
-    const { clock, one, other, ask } = clones();
-    expect(await ask(one)).toMatchObject({ status: 'granted' });
-    expect(await ask(other)).toMatchObject({
+  test('don’t hold a slot at the same time', async () => {
+    const { clock, first, second, acquire } = clones();
+    expect(await acquire(first)).toMatchObject({ status: 'granted' });
+    expect(await acquire(second)).toMatchObject({
       status: 'pending',
       reason: expect.stringContaining('another host named a'),
     });
     await clock.advance(LIMIT_MS);
-    expect(await ask(other)).toMatchObject({ status: 'granted' });
+    expect(await acquire(second)).toMatchObject({ status: 'granted' });
   });
 
-  test('don’t try again what the other one has refused', async () => {
-    const { clock, one, other, ask } = clones();
-    expect(await ask(one)).toMatchObject({ status: 'granted' });
-    await clock.until(one.turns.release('web', 'refused'));
-    expect(await ask(other)).toMatchObject({ status: 'blocked' });
-    expect(await ask(one)).toMatchObject({ status: 'granted' });
+  test('don’t retry a change that failed on the other one', async () => {
+    const { clock, first, second, acquire } = clones();
+    expect(await acquire(first)).toMatchObject({ status: 'granted' });
+    await clock.until(first.slots.release('web', 'rejected'));
+    expect(await acquire(second)).toMatchObject({ status: 'blocked' });
+    expect(await acquire(first)).toMatchObject({ status: 'granted' });
   });
 
-  test('don’t end each other’s turn', async () => {
-    const { clock, store, one, other, ask } = clones();
-    expect(await ask(one)).toMatchObject({ status: 'granted' });
-    // Its disk was copied during a turn.
-    const ended = other.turns.release('web', '');
+  test('don’t release each other’s slot', async () => {
+    const { clock, store, first, second, acquire } = clones();
+    expect(await acquire(first)).toMatchObject({ status: 'granted' });
+    // Its disk was copied while it held a slot.
+    const released = second.slots.release('web', '');
     await clock.advance(LIMIT_MS / 2);
     expect(store.get('/_confetd/turns/web/a')).toBeDefined();
     await clock.advance(LIMIT_MS);
-    await ended;
+    await released;
   });
 });

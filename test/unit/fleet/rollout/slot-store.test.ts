@@ -29,7 +29,7 @@ beforeAll(async () => {
   sameKeys = (known, revision) => store.hasSameKeys(['/web'], known, revision);
 });
 
-describe('whether the keys of a host are those of a revision', () => {
+describe('hasSameKeys', () => {
   test.each<[string, KnownKeys, number, boolean]>([
     ['a key was put that is gone by now', { observedRevision: 2, keyCount: 1 }, 3, false],
     ['it was deleted again', { observedRevision: 2, keyCount: 1 }, 4, true],

@@ -9,7 +9,7 @@ import type {
   SourceListener,
 } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { HookSet } from '../../../../src/render/hooks/hook-set.js';
+import { HookSet, toHookBatch } from '../../../../src/render/hooks/hook-set.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 /** A source driven by the test. */
@@ -71,7 +71,7 @@ function setup() {
   return { runs, clock, source, hooks, snapshot, changes };
 }
 
-test('a hook runs for changes of its keys, not for what was there before', async () => {
+test('a hook runs for changes of its keys, but not for the initial snapshot', async () => {
   const { runs, clock, source, hooks, snapshot, changes } = setup();
   await hooks.setHooks([hook('a', '/a'), hook('b', '/b', '/a/x')]);
   expect(source.subtrees).toEqual(['/a', '/b']);
@@ -83,7 +83,7 @@ test('a hook runs for changes of its keys, not for what was there before', async
   expect(runs).toEqual(['a: /a/x', 'b: /a/x /b']);
 });
 
-test('what changed while the source was lost is found in the next snapshot', async () => {
+test('changes during a disconnection are found in the next snapshot', async () => {
   const { runs, clock, hooks, snapshot } = setup();
   await hooks.setHooks([hook('a', '/a')]);
   snapshot(5, pair('/a/1', 'v', 3), pair('/a/2', 'v', 4), pair('/a/3', 'v', 5));
@@ -92,7 +92,7 @@ test('what changed while the source was lost is found in the next snapshot', asy
   expect(runs).toEqual(['a: /a/2 /a/4 /a/3']);
 });
 
-test('another cluster’s snapshot is nobody’s change', async () => {
+test('a snapshot of another cluster triggers no hook', async () => {
   const { runs, clock, source, hooks, snapshot } = setup();
   await hooks.setHooks([hook('a', '/a')]);
   snapshot(5, pair('/a/1', 'v', 3));
@@ -101,7 +101,7 @@ test('another cluster’s snapshot is nobody’s change', async () => {
   expect(runs).toEqual([]);
 });
 
-test('exchanging hooks neither loses a change of a kept one nor replays the past to a new one', async () => {
+test('replacing hooks loses no change for a kept hook, and replays none to a new one', async () => {
   const { runs, clock, hooks, snapshot } = setup();
   await hooks.setHooks([hook('a', '/a')]);
   snapshot(5, pair('/a/1', 'v', 3));
@@ -110,4 +110,19 @@ test('exchanging hooks neither loses a change of a kept one nor replays the past
   snapshot(6, pair('/a/1', 'w', 6), pair('/b/1', 'v', 2));
   await clock.advance(0);
   expect(runs).toEqual(['a: /a/1']);
+});
+
+test('toHookBatch keeps only the changes in the hook’s subtrees', () => {
+  const changes = [
+    { type: 'put', pair: { key: '/a/x', value: '1', modRevision: 5 } },
+    { type: 'put', pair: { key: '/ab', value: '2', modRevision: 5 } },
+    { type: 'delete', key: '/a', modRevision: 6 },
+  ] as const;
+  expect(toHookBatch({ revision: 6, changes, committedAtMs: undefined }, ['/a'])).toEqual({
+    revision: 6,
+    events: [
+      { type: 'put', key: '/a/x', value: '1', modRevision: 5 },
+      { type: 'delete', key: '/a', value: '', modRevision: 6 },
+    ],
+  });
 });

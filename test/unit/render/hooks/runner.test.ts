@@ -5,13 +5,10 @@ import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import type { CommandOptions, CommandResult, RunCommand } from '../../../../src/lib/subprocess/types.js';
-import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
-import { toHookBatch } from '../../../../src/render/hooks/hook-set.js';
-import type { HookEvent, HookInput } from '../../../../src/render/hooks/input.js';
-import { hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.js';
 import { type HookOptions, HookRunner } from '../../../../src/render/hooks/runner.js';
+import { put } from './events.js';
 
-/** Time that passes when told. */
+/** A clock that the test advances. */
 class ManualClock implements Clock {
   #now = 0;
   #timers: { at: number; task: () => void }[] = [];
@@ -28,7 +25,7 @@ class ManualClock implements Clock {
     };
     return { cancel };
   }
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     this.#now += ms;
     const due = this.#timers.filter(({ at }) => at <= this.#now);
     this.#timers = this.#timers.filter(({ at }) => at > this.#now);
@@ -37,8 +34,8 @@ class ManualClock implements Clock {
   }
 }
 
-/** A command whose runs end when told; at most one may be under way. */
-class Runs {
+/** A command that exits when the test says so. Fails the test if two runs overlap. */
+class ManualCommand {
   readonly started: CommandOptions[] = [];
   #end: ((ok: boolean) => void) | undefined;
   readonly run: RunCommand = (_spec, options) => {
@@ -57,7 +54,7 @@ class Runs {
   };
   async end(ok = true): Promise<void> {
     this.#end?.(ok);
-    for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    for (let tick = 0; tick < 10; tick++) await Promise.resolve();
   }
   keys(run: number): string[] {
     return (this.started[run]?.input ?? '')
@@ -67,19 +64,13 @@ class Runs {
   }
 }
 
-const put = (key: string, modRevision = 1, value = 'v'): HookEvent => ({
-  type: 'put',
-  key,
-  value,
-  modRevision,
-});
 const batch = (revision: number, ...keys: string[]) => ({
   revision,
   events: keys.map((key) => put(key, revision)),
 });
 
 function setup(options: Partial<HookOptions> = {}) {
-  const runs = new Runs();
+  const runs = new ManualCommand();
   const clock = new ManualClock();
   const hook = new HookRunner({
     name: 'h',
@@ -95,7 +86,7 @@ function setup(options: Partial<HookOptions> = {}) {
 }
 
 describe('HookRunner', () => {
-  it('runs once at a time; what arrives meanwhile goes to the next run, in order', async () => {
+  it('runs one command at a time, and passes events that arrive meanwhile to the next run, in order', async () => {
     const { runs, hook } = setup();
     hook.push(batch(1, '/a', '/b'));
     hook.push(batch(2, '/a'));
@@ -117,17 +108,17 @@ describe('HookRunner', () => {
     expect(runs.started).toHaveLength(2);
   });
 
-  it('runs a failed batch again, with what is newer, after a growing and bounded delay', async () => {
+  it('retries a failed batch together with newer events, with exponential backoff', async () => {
     const { runs, clock, hook } = setup();
     hook.push(batch(1, '/a'));
     await runs.end(false);
     hook.push(batch(2, '/b'));
     expect(runs.started).toHaveLength(1);
-    await clock.pass(1000);
+    await clock.advance(1000);
     expect(runs.keys(1)).toEqual(['/a', '/b']);
     for (let failures = 0; failures < 8; failures++) {
       await runs.end(false);
-      await clock.pass(60_000);
+      await clock.advance(60_000);
     }
     expect(clock.delays).toEqual([1000, 2000, 4000, 8000, 16_000, 32_000, 60_000, 60_000, 60_000]);
     await runs.end(true);
@@ -137,7 +128,7 @@ describe('HookRunner', () => {
     expect(clock.delays.at(-1)).toBe(1000);
   });
 
-  it('goes on after a failure where it was told never to retry', async () => {
+  it('continues after a failure if retries are disabled', async () => {
     const results: CommandResult[] = [];
     const { runs, hook } = setup({ retry: 'never', onResult: (result) => results.push(result) });
     hook.push(batch(1, '/a'));
@@ -148,14 +139,14 @@ describe('HookRunner', () => {
     expect(results.map(({ outcome }) => outcome)).toEqual(['exit 1', 'exit 0']);
   });
 
-  it('says when changes are merged, and asks to hold back', async () => {
+  it('warns when events are coalesced, and signals backpressure', async () => {
     const warnings: string[] = [];
     const log: Log = { ...silentLog, warn: (_fields, message) => warnings.push(message) };
     const { runs, hook } = setup({ log, limits: { maxEvents: 3, maxBytes: 1 << 20, maxKeys: 100 } });
     hook.push(batch(1, '/first'));
-    const answers = Array.from({ length: 10 }, (_, at) => hook.push(batch(at + 2, `/k${at % 2}`)));
-    expect(answers.slice(0, 3)).toEqual([true, true, true]);
-    expect(answers.slice(3)).not.toContain(true);
+    const accepted = Array.from({ length: 10 }, (_, at) => hook.push(batch(at + 2, `/k${at % 2}`)));
+    expect(accepted.slice(0, 3)).toEqual([true, true, true]);
+    expect(accepted.slice(3)).not.toContain(true);
     expect(warnings).toHaveLength(1);
     await runs.end();
     expect(new Set(runs.keys(1))).toEqual(new Set(['/k0', '/k1']));
@@ -166,7 +157,7 @@ describe('HookRunner', () => {
     });
   });
 
-  it('ends its run when closed, and starts none', async () => {
+  it('terminates its command when closed, and starts no other', async () => {
     const { runs, hook } = setup();
     hook.push(batch(1, '/a'));
     hook.push(batch(2, '/b'));
@@ -177,18 +168,18 @@ describe('HookRunner', () => {
     expect(runs.started).toHaveLength(1);
   });
 
-  it('closes while it waits to try again', async () => {
+  it('closes during a backoff', async () => {
     const { runs, clock, hook } = setup();
     hook.push(batch(1, '/a'));
     await runs.end(false);
     const idle = hook.idle();
     await hook.close();
     await idle;
-    await clock.pass(100_000);
+    await clock.advance(100_000);
     expect(runs.started).toHaveLength(1);
   });
 
-  it('loses no change and repeats none of a success, in any order of arrivals and ends', async () => {
+  it('loses no event and repeats none after a success, in any order of events and exits', async () => {
     const step = fc.constantFrom('push', 'push', 'succeed', 'fail', 'wait');
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
@@ -197,15 +188,15 @@ describe('HookRunner', () => {
           onResult: (result, input) => result.ok && succeeded.push(...input.events.map(({ key }) => key)),
         });
         let pushed = 0;
-        for (const what of steps) {
-          if (what === 'push') hook.push(batch(++pushed, `/k${pushed}`));
-          else if (what === 'wait') await clock.pass(60_000);
-          else await runs.end(what === 'succeed');
+        for (const action of steps) {
+          if (action === 'push') hook.push(batch(++pushed, `/k${pushed}`));
+          else if (action === 'wait') await clock.advance(60_000);
+          else await runs.end(action === 'succeed');
         }
         const done = hook.idle();
         // At most: the run under way, one retry, and the changes that waited for it.
         for (let left = 0; left < 4; left++) {
-          await clock.pass(60_000);
+          await clock.advance(60_000);
           await runs.end();
         }
         await done;
@@ -235,94 +226,5 @@ describe('HookRunner', () => {
         '{"type":"delete","action":"delete","key":"/b c","modRevision":7}\n' +
         'delete /b c=@7\n',
     );
-  });
-});
-
-describe('the environment of a run', () => {
-  const input = (value: string, key = '/k'): HookInput => ({
-    revision: 1,
-    count: 1,
-    dropped: 0,
-    events: [{ ...put(key, 1, value), createRevision: 1 }],
-  });
-
-  it('holds the value as it is, up to 64 KiB', () => {
-    const value = 'é'.repeat(32 * 1024);
-    expect(hookEnvironment(input(value)).ETCD_WATCH_VALUE).toBe(value);
-    expect(hookEnvironment(input(`${value}x`))).not.toHaveProperty('ETCD_WATCH_VALUE');
-    expect(hookEnvironment(input('a\0b'))).not.toHaveProperty('ETCD_WATCH_VALUE');
-    expect(hookEnvironment(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
-  });
-
-  it('leaves what no variable can hold to standard input', () => {
-    expect(JSON.parse(toJsonLines(input('a\0b')))).toEqual({
-      type: 'put',
-      action: 'set',
-      key: '/k',
-      value: 'a\0b',
-      modRevision: 1,
-      createRevision: 1,
-    });
-  });
-});
-
-describe('Pending', () => {
-  const limits = { maxEvents: 4, maxBytes: 10_000, maxKeys: 6 };
-
-  it('always keeps the last change of each key, in order, until there are too many keys', () => {
-    fc.assert(
-      fc.property(
-        fc.array(fc.constantFrom('/a', '/b', '/c', '/d', '/e', '/f'), { minLength: 1, maxLength: 60 }),
-        (keys) => {
-          const pending = new EventQueue(limits);
-          for (const [at, key] of keys.entries()) pending.add({ revision: at, events: [put(key, at)] });
-          const taken = pending.drain();
-          expect([taken?.count, taken?.dropped, taken?.revision]).toEqual([keys.length, 0, keys.length - 1]);
-          const events = taken?.events ?? [];
-          const revisions = events.map(({ modRevision }) => modRevision);
-          expect(revisions).toEqual([...revisions].sort((a, b) => a - b));
-          for (const key of keys) {
-            expect(events.findLast((event) => event.key === key)?.modRevision).toBe(keys.lastIndexOf(key));
-          }
-          if (keys.length <= 4) expect(events).toHaveLength(keys.length);
-          expect(pending.drain()).toBeUndefined();
-        },
-      ),
-    );
-  });
-
-  it('holds a bounded number of keys and bytes, and counts what it dropped', () => {
-    const pending = new EventQueue(limits);
-    for (let at = 0; at < 1000; at++) pending.add({ revision: at, events: [put(`/k${at}`, at)] });
-    const many = pending.drain();
-    expect(many?.events.length).toBeLessThanOrEqual(12);
-    expect(many?.events.at(-1)?.key).toBe('/k999');
-    expect((many?.events.length ?? 0) + (many?.dropped ?? 0)).toBe(1000);
-
-    const large = new EventQueue({ ...limits, maxKeys: 1000 });
-    for (let at = 0; at < 100; at++)
-      large.add({ revision: at, events: [put(`/k${at}`, at, 'x'.repeat(2000))] });
-    const held = large.drain();
-    expect(held?.events.reduce((sum, { value }) => sum + 2 * value.length, 0)).toBeLessThanOrEqual(
-      160_000 + 4000,
-    );
-    expect(held?.dropped).toBeGreaterThan(0);
-  });
-});
-
-describe('a hook’s part of a source’s changes', () => {
-  it('is what lies in its subtrees', () => {
-    const changes = [
-      { type: 'put', pair: { key: '/a/x', value: '1', modRevision: 5 } },
-      { type: 'put', pair: { key: '/ab', value: '2', modRevision: 5 } },
-      { type: 'delete', key: '/a', modRevision: 6 },
-    ] as const;
-    expect(toHookBatch({ revision: 6, changes, committedAtMs: undefined }, ['/a'])).toEqual({
-      revision: 6,
-      events: [
-        { type: 'put', key: '/a/x', value: '1', modRevision: 5 },
-        { type: 'delete', key: '/a', value: '', modRevision: 6 },
-      ],
-    });
   });
 });

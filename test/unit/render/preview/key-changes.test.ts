@@ -13,8 +13,8 @@ const snapshot = (revision: number, pairs: Readonly<Record<string, number>>): Sn
   pairs: Object.entries(pairs).map(([key, modRevision]) => ({ key, value: 'v', modRevision })),
 });
 
-describe('the keys that changed', () => {
-  it('were put or deleted; one that is as it was is none of them', () => {
+describe('changed keys', () => {
+  it('include those that were put or deleted, and no others', () => {
     const before = snapshot(5, { '/kept': 2, '/put': 3, '/gone': 4 });
     const after = snapshot(9, { '/kept': 2, '/put': 7, '/new': 8 });
     expect(changedKeys(before, after)).toEqual([
@@ -24,28 +24,28 @@ describe('the keys that changed', () => {
     ]);
   });
 
-  it('have the revisions of their ends looked up, of a hundred at most', async () => {
+  it('get the revisions of at most 100 deletions looked up', async () => {
     const many = Object.fromEntries(
       Array.from({ length: 120 }, (_, n) => [`/${String(n).padStart(3, '0')}`, 2]),
     );
-    const asked: string[] = [];
+    const lookups: string[] = [];
     const history: History = {
-      loadAt: () => Promise.reject(new Error('not asked for')),
+      loadAt: () => Promise.reject(new Error('not used')),
       deletedAt: (key, from, to) => {
-        asked.push(`${key} ${from} ${to}`);
+        lookups.push(`${key} ${from} ${to}`);
         return Promise.resolve(6);
       },
     };
     const changes = changedKeys(snapshot(5, many), snapshot(9, { '/new': 8 }));
     const { signal } = new AbortController();
-    const told = await withDeletionRevisions(changes, history, { from: 5, to: 9, signal });
-    expect(asked).toHaveLength(100);
-    expect(asked[0]).toBe('/000 5 9');
-    expect(told.filter(({ revision }) => revision === 6)).toHaveLength(100);
-    expect(told.at(-1)).toEqual({ key: '/new', type: 'put', revision: 8 });
+    const result = await withDeletionRevisions(changes, history, { from: 5, to: 9, signal });
+    expect(lookups).toHaveLength(100);
+    expect(lookups[0]).toBe('/000 5 9');
+    expect(result.filter(({ revision }) => revision === 6)).toHaveLength(100);
+    expect(result.at(-1)).toEqual({ key: '/new', type: 'put', revision: 8 });
   });
 
-  it('can only be known of a source that keeps its past', () => {
+  it('require a source with a history', () => {
     expect(() => requireHistory(sourceOf({}), '--between')).toThrow(
       '--between needs a backend that keeps revisions, and manual has none: use etcdv3 or embedded',
     );

@@ -6,7 +6,7 @@ const resource = {
   srcPath: '/c/templates/a.tmpl',
 };
 
-describe('an error’s place', () => {
+describe('locateError', () => {
   it.each([
     ['/c/templates/p.hbs:4:2: unknown function x', '/c/templates/p.hbs', 4, 2],
     ['/c/conf.d/a.toml:7: dest /x is claimed', '/c/conf.d/a.toml', 7, 0],
@@ -17,7 +17,7 @@ describe('an error’s place', () => {
       9,
       0,
     ],
-    // Of another file only its name is known.
+    // For an included file, only the base name is known.
     ['template: other.tmpl:2:5: executing', '/c/conf.d/a.toml', 3, 1],
     ['a.hbs: line 2, column 3 of the text for /x is not json', '/c/conf.d/a.toml', 3, 1],
   ])('%s', (message, file, line, column) => {

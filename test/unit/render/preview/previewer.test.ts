@@ -21,20 +21,20 @@ async function preview(
 ): Promise<{ readonly files: readonly PreviewFile[]; readonly errors: readonly string[] }> {
   const { signal } = new AbortController();
   const previewer = new Previewer({ ports: rig.ports, confdir: '/c', stateDirectory, strict: false, signal });
-  const moment = await previewer.at(await rig.source.load(), resources);
-  const files = await moment.render(({ dest }) => only === undefined || dest === only, { disk, alone });
-  return { files, errors: moment.errors };
+  const revision = await previewer.at(await rig.source.load(), resources);
+  const files = await revision.render(({ dest }) => only === undefined || dest === only, { disk, alone });
+  return { files, errors: revision.errors };
 }
 
 const texts = (files: readonly PreviewFile[]): unknown[] =>
   files.map(({ resource: { dest }, content, held, error }) => [dest, content?.toString(), held, error]);
 
-const EACH = {
+const FOR_EACH = {
   for_each: { glob: '/sites/*', root: '/sites', subtrees: ['/sites'], prune: true },
 } as const;
 
 describe('a preview', () => {
-  it('renders as a pass does, takes no step that writes and runs no command', async () => {
+  it('renders like the engine, but writes nothing and runs no command', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/sites/x': 'X', '/sites/y': 'Y' }, 5) })
       .template('app', '$/a @rev')
       .template('site', '#NAME');
@@ -46,7 +46,7 @@ describe('a preview', () => {
     };
     const { files, errors } = await preview(rig, [
       resource('app', { checkCmd: 'check', verifyCmd: 'verify', reloadCmd: 'reload', backup: 3 }),
-      resource('site', { dest: '/made/{{name}}', createDestDirs: true, forEach: EACH.for_each }),
+      resource('site', { dest: '/made/{{name}}', createDestDirs: true, forEach: FOR_EACH.for_each }),
     ]);
     expect(texts(files)).toEqual([
       ['/out/app', '1 5', '', ''],
@@ -57,7 +57,7 @@ describe('a preview', () => {
     expect(rig.out('app')).toBe('old');
   });
 
-  it('tells how many files it renders, and which at the moment', async () => {
+  it('reports how many files it renders, and which one is in progress', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 5) })
       .template('app', '$/a')
       .template('web', '#WEB');
@@ -65,8 +65,8 @@ describe('a preview', () => {
     const { signal } = new AbortController();
     const onActivity = (activity: Activity): void => void activities.push(activity);
     const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal, onActivity });
-    const moment = await previewer.at(await rig.source.load(), [resource('app'), resource('web')]);
-    await moment.render(() => true, { disk: true });
+    const revision = await previewer.at(await rig.source.load(), [resource('app'), resource('web')]);
+    await revision.render(() => true, { disk: true });
     expect(activities).toEqual([
       { type: 'files', count: 2 },
       { type: 'rendering', dest: '/out/app', revision: 5 },
@@ -74,7 +74,7 @@ describe('a preview', () => {
     ]);
   });
 
-  it('tells what a guard holds back, with the text', async () => {
+  it('shows why a guard blocks a file, together with its content', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/empty': ' ' }) })
       .template('few', '$/a')
       .template('empty', '$/empty')
@@ -94,7 +94,7 @@ describe('a preview', () => {
     ]);
   });
 
-  it('holds a group’s files where another one fails, also one that nobody asked about', async () => {
+  it('blocks a group’s files if another one fails, even one that wasn’t selected', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/none');
     const group = [resource('x', { groupName: 'g/1' }), resource('y', { groupName: 'g/1' })];
     const { files } = await preview(rig, group, { only: '/out/x' });
@@ -105,29 +105,29 @@ describe('a preview', () => {
     expect(texts(alone)).toEqual([['/out/x', '1', '', '']]);
   });
 
-  it('refuses two items that claim one file, as a pass does', async () => {
+  it('rejects two items that claim one file, like the engine', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/app': 'X' }) })
       .template('s', '#NAME')
       .template('t', 'text');
     const { files, errors } = await preview(rig, [
       resource('t', { dest: '/out/app' }),
-      resource('s', { dest: '/out/{{name}}', forEach: EACH.for_each }),
+      resource('s', { dest: '/out/{{name}}', forEach: FOR_EACH.for_each }),
     ]);
     expect(files.map(({ resource: { name } }) => name)).toEqual(['t']);
     expect(errors).toEqual([expect.stringContaining('dest /out/app is claimed by t too: it is left out')]);
   });
 
-  it('knows from earlier passes which items’ files would go, and what is paused', async () => {
+  it('reads from the state directory which files would be removed, and which are paused', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/x': 'X', '/sites/y': 'Y' }, 5) }).template('s', '#NAME');
-    const declared = resource('s', { dest: '/out/{{name}}', forEach: EACH.for_each, minEntries: 1 });
+    const declared = resource('s', { dest: '/out/{{name}}', forEach: FOR_EACH.for_each, minEntries: 1 });
     await rig.start(declared);
     expect([rig.out('x'), rig.out('y')]).toEqual(['x', 'y']);
     await rig.renderer.pause('/out/x', 60_000);
     rig.source.keys.delete('/sites/y');
     rig.source.revision = 6;
     const { files } = await preview(rig, [declared], { stateDirectory: '/state' });
-    const told = files.map((file) => compareWithDisk(file, { context: 3 }));
-    expect(told).toMatchObject([
+    const differences = files.map((file) => compareWithDisk(file, { context: 3 }));
+    expect(differences).toMatchObject([
       { dest: '/out/x', status: 'held', reason: expect.stringMatching(/^paused until/) },
       {
         dest: '/out/y',
@@ -138,7 +138,7 @@ describe('a preview', () => {
     expect(rig.out('y')).toBe('y');
   });
 
-  it('looks names up, as a pass does', async () => {
+  it('resolves DNS names, like the engine', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '!db');
     rig.resolve = () => Promise.resolve(['10.0.0.1']);
     const { files } = await preview(rig, [resource('x')]);
@@ -146,44 +146,44 @@ describe('a preview', () => {
   });
 });
 
-describe('a file against the disk', () => {
-  const differenceOf = async (rig: Rig, more: Partial<Resource> = {}) => {
+describe('compareWithDisk', () => {
+  const compare = async (rig: Rig, more: Partial<Resource> = {}) => {
     const { files } = await preview(rig, [resource('x', more)]);
     const [file] = files;
     if (file === undefined) throw new Error('no file');
     return compareWithDisk(file, { context: 3 });
   };
-  const rigOf = (): Rig => new Rig({ source: sourceOf({ '/a': '1\n' }) }).template('x', '$/a');
+  const createRig = (): Rig => new Rig({ source: sourceOf({ '/a': '1\n' }) }).template('x', '$/a');
 
-  it('a new one, with its mode', async () => {
-    expect(await differenceOf(rigOf())).toMatchObject({
+  it('shows a new file with its mode', async () => {
+    expect(await compare(createRig())).toMatchObject({
       status: 'would change',
       attributes: ['is new, mode 0644'],
       diff: '--- /dev/null\n+++ b/out/x\n@@ -0,0 +1,1 @@\n+1\n',
     });
   });
 
-  it('one that is the same but for mode, owner and group', async () => {
-    const rig = rigOf();
+  it('shows changes of the mode, owner and group', async () => {
+    const rig = createRig();
     rig.files.put('/out/x', '1\n', 0o640);
-    expect(await differenceOf(rig)).toMatchObject({ status: 'in sync', attributes: [], diff: '' });
-    expect(await differenceOf(rig, { mode: 0o600, owner: 'www', gid: 7 })).toMatchObject({
+    expect(await compare(rig)).toMatchObject({ status: 'in sync', attributes: [], diff: '' });
+    expect(await compare(rig, { mode: 0o600, owner: 'www', gid: 7 })).toMatchObject({
       status: 'would change',
       attributes: ['mode 0640 becomes 0600', 'owner 0 becomes 33', 'group 0 becomes 7'],
       diff: '',
     });
   });
 
-  it('one whose directory is missing fails, as its pass would', async () => {
-    expect(await differenceOf(rigOf(), { dest: '/none/x' })).toMatchObject({
+  it('fails if the directory is missing, like the engine', async () => {
+    expect(await compare(createRig(), { dest: '/none/x' })).toMatchObject({
       status: 'failed',
       reason: expect.stringContaining('the directory /none of dest /none/x doesn'),
     });
   });
 });
 
-describe('a file between two revisions', () => {
-  it('is told with the keys that it depends on, and no others', async () => {
+describe('compareRevisions', () => {
+  it('lists only the changed keys that the file depends on', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }, 4) }).template('x', '$/a');
     const [before] = (await preview(rig, [resource('x')], { disk: false })).files;
     rig.source.put({ '/a': '2', '/b': '2' });
@@ -197,7 +197,7 @@ describe('a file between two revisions', () => {
     expect(compareRevisions(undefined, undefined, [], options)).toBeUndefined();
   });
 
-  it('names ten keys at most', async () => {
+  it('lists at most ten keys', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '*/k/*');
     const [file] = (await preview(rig, [resource('x')], { disk: false })).files;
     const changes = Array.from(
@@ -208,7 +208,7 @@ describe('a file between two revisions', () => {
     expect([difference?.keys.length, difference?.moreKeys]).toEqual([10, 2]);
   });
 
-  it('is new, gone, or failed at one of them', async () => {
+  it('shows a file that is new, removed, or failed at one of the revisions', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '$/a');
     const [failed] = (await preview(rig, [resource('x')], { disk: false })).files;
     rig.source.put({ '/a': '' });
@@ -228,7 +228,7 @@ describe('a file between two revisions', () => {
 });
 
 describe('a read-only file system', () => {
-  it('answers what is there, and refuses every step that writes', async () => {
+  it('allows reads, and rejects every write', async () => {
     const memory = new MemoryFiles(['/d']);
     memory.put('/d/x', 'text');
     const files = readOnly(memory);

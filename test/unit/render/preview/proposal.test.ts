@@ -55,9 +55,9 @@ test('says why a file could not be rendered', async () => {
 });
 
 test('shows the files that an item would add or remove', async () => {
-  const each = { forEach: { glob: '/web/*', root: '/web', subtrees: ['/web'], prune: true } };
+  const forEach = { forEach: { glob: '/web/*', root: '/web', subtrees: ['/web'], prune: true } };
   const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
-  const site = resource('site', { dest: '/out/{{name}}', ...each });
+  const site = resource('site', { dest: '/out/{{name}}', ...forEach });
   const found = await proposal(
     rig,
     [site],

@@ -4,7 +4,7 @@ import { handlebarsReferences } from '../../../../src/render/preview/handlebars-
 import { checkReference } from '../../../../src/render/preview/references.js';
 
 describe('literal keys of a template', () => {
-  it('.tmpl: written behind a function, or piped into it, at any depth', () => {
+  it('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
     const text =
       '{{getv "/a"}}\n{{range gets "/b/*"}}{{if exists (printf "/c")}}{{else}}{{ "/d" | getv | toUpper }}{{end}}{{end}}\n{{define "t"}}{{with (ls `/e`)}}{{end}}{{end}}{{$x := getvs "/f"}}{{get .}}';
     const { keys, undefinedTemplates } = goReferences(text, 'a.tmpl');
@@ -39,9 +39,9 @@ describe('literal keys of a template', () => {
 });
 
 describe('a literal key', () => {
-  const sees = { name: 'r', prefix: '/p', subtrees: ['/p/app', '/p/sites/main'] };
-  const fault = (name: string, key: string, of = sees) =>
-    checkReference({ name, key, line: 1, column: 1 }, of);
+  const restricted = { name: 'r', prefix: '/p', subtrees: ['/p/app', '/p/sites/main'] };
+  const check = (name: string, key: string, resource = restricted) =>
+    checkReference({ name, key, line: 1, column: 1 }, resource);
 
   it.each([
     ['getv', '/app'],
@@ -55,8 +55,8 @@ describe('a literal key', () => {
     ['lsdir', '/sites'],
     ['lsdir', '/sites/'],
     ['tree', '/sites/main/deep'],
-  ])('that the resource sees is fine: %s %s', (name, key) => {
-    expect(fault(name, key)).toBeUndefined();
+  ])('within the resource’s keys is accepted: %s %s', (name, key) => {
+    expect(check(name, key)).toBeUndefined();
   });
 
   it.each([
@@ -66,26 +66,26 @@ describe('a literal key', () => {
     ['gets', '/sites/other/*', '/p/sites/other'],
     ['gets', '/sites', '/p/sites'],
     ['ls', '/site', '/p/site'],
-  ])('that it doesn’t see is a warning: %s %s', (name, key, full) => {
-    expect(fault(name, key)).toEqual({
+  ])('outside of the resource’s keys is a warning: %s %s', (name, key, full) => {
+    expect(check(name, key)).toEqual({
       severity: 'warning',
       message: `${name} "${key}" finds nothing: ${full} lies outside the keys that r sees (/p/app, /p/sites/main)`,
     });
   });
 
-  it('without a slash in front finds nothing; a pattern that is none is an error', () => {
-    expect(fault('getv', 'app/x')?.message).toBe(
+  it('without a leading slash is a warning, and an invalid pattern is an error', () => {
+    expect(check('getv', 'app/x')?.message).toBe(
       'getv "app/x" matches nothing: keys begin with a slash, so write "/app/x"',
     );
-    expect(fault('gets', '/app/[')).toMatchObject({
+    expect(check('gets', '/app/[')).toMatchObject({
       severity: 'error',
       message: expect.stringContaining('syntax error in pattern'),
     });
   });
 
-  it('is fine wherever it lies for a resource that sees everything', () => {
+  it('is always accepted for a resource that sees all keys', () => {
     const everything = { name: 'r', prefix: '', subtrees: [''] };
-    expect(fault('getv', '/x', everything)).toBeUndefined();
-    expect(fault('getv', '/', everything)).toBeUndefined();
+    expect(check('getv', '/x', everything)).toBeUndefined();
+    expect(check('getv', '/', everything)).toBeUndefined();
   });
 });

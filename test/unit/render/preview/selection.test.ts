@@ -15,12 +15,12 @@ const nested = resource('sub/app', {
   dest: '/out/n',
 });
 const all = [resource('x'), item, second, nested];
-const picked = (...words: string[]): string[] =>
-  all.filter(selectResources(words, all, { confdir: '/c', cwd: '/out' })).map(({ dest }) => dest);
+const selected = (...selectors: string[]): string[] =>
+  all.filter(selectResources(selectors, all, { confdir: '/c', cwd: '/out' })).map(({ dest }) => dest);
 
-describe('a selection', () => {
-  it('of no words is everything', () => {
-    expect(picked()).toEqual(['/out/x', '/out/a', '/out/m2', '/out/n']);
+describe('selectResources', () => {
+  it('selects everything without selectors', () => {
+    expect(selected()).toEqual(['/out/x', '/out/a', '/out/m2', '/out/n']);
   });
 
   it.each([
@@ -30,12 +30,12 @@ describe('a selection', () => {
     ['one of several in a file', 'many#2', ['/out/m2']],
     ['a file of conf.d', 'sub/app.toml', ['/out/n']],
     ['its path', '/c/conf.d/many.toml', ['/out/m2']],
-  ])('by %s', (_what, word, expected) => {
-    expect(picked(word)).toEqual(expected);
+  ])('selects by %s', (_what, selector, expected) => {
+    expect(selected(selector)).toEqual(expected);
   });
 
-  it('refuses a word that picks nothing, and names the candidates', () => {
-    expect(() => picked('x', 'nope')).toThrow(
+  it('rejects a selector that matches nothing, and lists the candidates', () => {
+    expect(() => selected('x', 'nope')).toThrow(
       /^nope is neither a destination nor a file of conf\.d: expected one of \/out\/x \(x\.toml\), \/out\/a \(sites\.toml\)/,
     );
     expect(() => selectResources(['x'], [], { confdir: '/c', cwd: '/' })).toThrow('there are no resources');

@@ -4,7 +4,7 @@ import type { SimulatedHost, SimulatedProcess } from './simulated-host.js';
 export const CONFIG = '/etc/web.conf';
 const PID_FILE = '/run/web.pid';
 const LOG = '/var/log/web.log';
-const DEAF_MS = 2_500;
+const UNRESPONSIVE_MS = 2_500;
 
 export const webSpec: ServiceSpec = {
   name: 'web',
@@ -24,15 +24,16 @@ export const webSpec: ServiceSpec = {
 };
 
 /**
- * A web server with a main process and two workers. Its file has words that say what happens when it is read: `broken`
- * (refused, and nothing is read for a while), `deadly` (it ends) and `late` (it ends a moment after it has taken it).
+ * A web server with a main process and two workers. Keywords in its file determine what a reload does: `broken` (the
+ * file is rejected, and the server is unresponsive for a while), `deadly` (it crashes) and `late` (it loads the file
+ * and crashes a moment later).
  */
-export class Web {
+export class FakeWebServer {
   main: SimulatedProcess | undefined;
   /** The file that the workers run with. */
-  taken: string | undefined;
+  loaded: string | undefined;
   readonly #host: SimulatedHost;
-  #deafUntilMs = 0;
+  #unresponsiveUntilMs = 0;
 
   constructor(host: SimulatedHost) {
     this.#host = host;
@@ -47,13 +48,13 @@ export class Web {
     if (/broken|deadly/.test(text)) return { exitCode: 1, output: `web: ${text}\n` };
     this.main = this.#host.start('web', { onSignal: (signal) => this.#onSignal(signal) });
     this.#host.texts.set(PID_FILE, `${this.main.pid}`);
-    this.#take(text);
+    this.#load(text);
     return { exitCode: 0, output: '' };
   }
 
-  /** Ends it as a crash does: the PID file stays. */
+  /** Kills the server, which leaves the PID file behind. */
   crash(): void {
-    if (this.main !== undefined) this.#host.end(this.main.pid);
+    if (this.main !== undefined) this.#host.kill(this.main.pid);
   }
 
   #onSignal(signal: NodeJS.Signals): void {
@@ -63,23 +64,23 @@ export class Web {
       texts.delete(PID_FILE);
       return;
     }
-    clock.schedule(Math.max(50, this.#deafUntilMs - clock.monotonicMs()), () => {
+    clock.schedule(Math.max(50, this.#unresponsiveUntilMs - clock.monotonicMs()), () => {
       const text = texts.get(CONFIG) ?? '';
       if (text.includes('broken')) {
-        this.#deafUntilMs = clock.monotonicMs() + DEAF_MS;
+        this.#unresponsiveUntilMs = clock.monotonicMs() + UNRESPONSIVE_MS;
         texts.set(LOG, `${texts.get(LOG)}web: ${text}\n`);
       } else if (text.includes('deadly')) this.crash();
-      else this.#take(text);
+      else this.#load(text);
       if (text.includes('late')) clock.schedule(300, () => this.crash());
     });
   }
 
-  #take(text: string): void {
+  #load(text: string): void {
     const { main } = this;
     if (main === undefined) return;
     for (const { pid, parent } of [...this.#host.running.values()])
-      if (parent === main.pid) this.#host.end(pid);
-    this.taken = text;
+      if (parent === main.pid) this.#host.kill(pid);
+    this.loaded = text;
     for (let worker = 0; worker < 2; worker++)
       this.#host.start('web', { parent: main.pid, group: main.pid, title: 'web: worker' });
     main.sockets.clear();

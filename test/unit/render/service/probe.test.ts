@@ -5,9 +5,9 @@ import { SimulatedHost } from './simulated-host.js';
 
 const nothing: Probe = { http: undefined, tcp: undefined, command: undefined, timeoutMs: 5_000 };
 const run = (host: SimulatedHost, parts: Partial<Probe>, signal = new AbortController().signal) =>
-  host.outcome(probe({ ...nothing, ...parts }, host, signal));
+  host.finish(probe({ ...nothing, ...parts }, host, signal));
 
-test('all parts must succeed, and those that don’t are told', async () => {
+test('all parts must succeed, and those that fail are reported', async () => {
   const host = new SimulatedHost();
   host.listen(host.start('web'), 80);
   host.pages.set('http://web/', () => ({ status: 302 }));
@@ -25,7 +25,7 @@ test('all parts must succeed, and those that don’t are told', async () => {
   });
 });
 
-test('a part that fails is repeated until it succeeds or the time is up', async () => {
+test('a part that fails is retried until it succeeds or the probe times out', async () => {
   const host = new SimulatedHost();
   host.pages.set('http://web/', () => ({ status: host.clock.monotonicMs() < 3_000 ? 503 : 200 }));
   expect(await run(host, { http: 'http://web/' })).toMatchObject({ ok: true });
@@ -34,7 +34,7 @@ test('a part that fails is repeated until it succeeds or the time is up', async 
   expect(host.clock.monotonicMs() - start).toBe(5_000);
 });
 
-test('a service that never answers, or a cancelled probe, hangs nobody', async () => {
+test('a probe ends even if the service never responds, or if it is cancelled', async () => {
   const host = new SimulatedHost();
   host.commands.set('ask web', () => new Promise(() => {}));
   expect(await run(host, { command: 'ask web' })).toMatchObject({

@@ -9,7 +9,7 @@ const change = (before: string, after: string) => [
   { dest: '/etc/web.conf', before: Buffer.from(before), after: Buffer.from(after) },
 ];
 
-test.each(['\n', '\r\n', '\r', ' \t\n'])('blank lines are no work: %j', async (line) => {
+test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search down: %j', async (line) => {
   const blank = line.repeat(100_000);
   const spec = { ...webSpec, listen: ['^\\s*listen (\\d+)'], restartFor: ['^\\s*user .*'] };
   const file = `${blank}  listen 80${blank}user web`;

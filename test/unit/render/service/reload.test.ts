@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { needsRestart } from '../../../../src/render/service/reload.js';
 import { webSpec } from './fake-web-server.js';
 
-test('a service is restarted for what it reads only when it starts', () => {
+test('a service is restarted for settings that it reads only at startup', () => {
   const spec = { ...webSpec, restartFor: ['^listen .*'] };
   const change = (before: string | undefined, after: string) => [
     {

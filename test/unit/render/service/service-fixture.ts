@@ -1,10 +1,10 @@
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from '../../../../src/render/service/types.js';
-import { CONFIG, Web, webSpec } from './fake-web-server.js';
+import { CONFIG, FakeWebServer, webSpec } from './fake-web-server.js';
 import { SimulatedHost } from './simulated-host.js';
 
 export let host: SimulatedHost;
-export let web: Web;
+export let web: FakeWebServer;
 export let spec: ServiceSpec;
 export let services: ReturnType<typeof createServices>;
 
@@ -12,7 +12,7 @@ export let services: ReturnType<typeof createServices>;
 export function newHost(): void {
   host = new SimulatedHost();
   host.start('init', { pid: 1, parent: 0 });
-  web = new Web(host);
+  web = new FakeWebServer(host);
   spec = webSpec;
   services = createServices(host);
 }
@@ -37,7 +37,7 @@ export function apply(
 ) {
   const files = filesWith(text);
   host.texts.set(CONFIG, text);
-  return host.outcome(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
+  return host.finish(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
 }
 
 export const steps = ({ steps }: ServiceResult) =>

@@ -7,7 +7,7 @@ import { systemError } from './simulated-host.js';
 beforeEach(newHost);
 
 describe('a change of a running service', () => {
-  test('is taken when there are new workers', async () => {
+  test('is active when there are new workers', async () => {
     const result = await apply('second');
     expect(result).toMatchObject({ status: 'active', notified: true, output: '' });
     expect(result.reason).toMatch(/^2 new workers after 0\.\d+ s$/);
@@ -15,10 +15,10 @@ describe('a change of a running service', () => {
       `+ reload: SIGHUP to web (process ${web.main?.pid})`,
       `+ proof: ${result.reason}`,
     ]);
-    expect(web.taken).toBe('second');
+    expect(web.loaded).toBe('second');
   });
 
-  test('is refused when there are none in time, with what the service has written', async () => {
+  test('is rejected if there are no new workers in time, with the service’s log lines', async () => {
     expect(await apply('broken')).toMatchObject({
       status: 'rejected',
       reason: 'no new workers within 3 s',
@@ -27,7 +27,7 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('is refused with what the service has written to the log that its process has open', async () => {
+  test('is rejected with the lines of the log that the service has open', async () => {
     setSpec({ ...webSpec, logFile: '/srv/error.log' });
     expect(await apply('broken')).toMatchObject({ status: 'rejected', output: '' });
     if (web.main !== undefined) web.main.errorFile = webSpec.logFile ?? '';
@@ -40,15 +40,15 @@ describe('a change of a running service', () => {
     expect(host.clock.monotonicMs() - start).toBeGreaterThanOrEqual(7_000);
   });
 
-  test('is restored although the service reacts to nothing for a while', async () => {
+  test('is rolled back although the service is unresponsive for a while', async () => {
     await apply('broken', { checkMs: 0 });
     setSpec({ ...webSpec, proofTimeoutMs: 1_000 });
     await apply('broken again');
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
-    expect(web.taken).toBe('first');
+    expect(web.loaded).toBe('first');
   });
 
-  test('is refused if the service ends, and the previous file starts it again', async () => {
+  test('is rejected if the service crashes, and the rollback starts it again', async () => {
     const old = web.main?.pid;
     expect(await apply('deadly')).toMatchObject({
       status: 'rejected',
@@ -64,18 +64,18 @@ describe('a change of a running service', () => {
       ),
     });
     expect(steps(restored)[0]).toBe(`+ start: web -c ${CONFIG}: process ${web.main?.pid}`);
-    expect(web.taken).toBe('first');
+    expect(web.loaded).toBe('first');
   });
 
-  test('is refused if the service ends a moment after it has taken it', async () => {
+  test('is rejected if the service crashes just after loading it', async () => {
     expect(await apply('late')).toMatchObject({
       status: 'rejected',
-      reason: expect.stringContaining('it ended'),
+      reason: expect.stringContaining('it exited'),
     });
   });
 
-  test('is refused if the service doesn’t listen on a new port', async () => {
-    host.deafPorts.add(81);
+  test('is rejected if the service doesn’t listen on a new port', async () => {
+    host.unbindablePorts.add(81);
     expect(await apply('listen 80\nlisten 81')).toMatchObject({
       status: 'rejected',
       reason: 'nothing listens on port 81 within 3 s',
@@ -83,19 +83,19 @@ describe('a change of a running service', () => {
     expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'active' });
   });
 
-  test('has what the proof quotes redacted, in the reason and in the steps', async () => {
-    host.deafPorts.add(81);
+  test('has the proof’s quotes redacted, in the reason and in the steps', async () => {
+    host.unbindablePorts.add(81);
     const result = await apply('listen 80\nlisten 81', { redact: () => '[redacted]' });
     expect(result.reason).toBe('nothing listens on port [redacted] within 3 s');
     expect(steps(result)).toContain(`- proof: ${result.reason}`);
   });
 
-  test('is refused if the probe fails', async () => {
+  test('is rejected if the probe fails', async () => {
     setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
-    host.pages.set('http://web/', () => ({ status: web.taken === 'empty' ? 503 : 302 }));
+    host.pages.set('http://web/', () => ({ status: web.loaded === 'empty' ? 503 : 302 }));
     expect(await apply('second')).toMatchObject({ status: 'active' });
     expect(await apply('empty')).toMatchObject({
       status: 'rejected',
@@ -103,14 +103,14 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('is refused if a probe that needs several seconds fails only since then', async () => {
+  test('is rejected if a slow probe fails only after the change', async () => {
     setSpec({
       ...webSpec,
       probe: { http: undefined, tcp: undefined, command: 'ask web', timeoutMs: 5_000 },
     });
     host.commands.set('ask web', async () => {
       await sleep(host.clock, 2_000);
-      return { ok: web.taken !== 'empty', outcome: 'exit 1' };
+      return { ok: web.loaded !== 'empty', outcome: 'exit 1' };
     });
     expect(await apply('empty')).toMatchObject({
       status: 'rejected',
@@ -129,7 +129,7 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('is refused, with nothing disturbed, if confetd may not signal the service', async () => {
+  test('is rejected without notifying the service if confetd may not signal it', async () => {
     host.processes.signal = () => {
       throw systemError('EPERM');
     };
@@ -140,7 +140,7 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('stays unproven on a host without /proc', async () => {
+  test('is unverified on a host without /proc', async () => {
     host.hasProc = false;
     expect(await apply('second')).toMatchObject({
       status: 'unverified',
@@ -148,20 +148,20 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('waits until the service is prepared for the signal, which would end it otherwise', async () => {
+  test('waits until the service handles the signal, which would otherwise terminate it', async () => {
     if (web.main === undefined) throw new Error('it must be running');
-    web.main.preparedMs = host.clock.monotonicMs() + 1_000;
+    web.main.handlesSignalsAtMs = host.clock.monotonicMs() + 1_000;
     expect(await apply('second')).toMatchObject({ status: 'active' });
-    web.main.preparedMs = Number.POSITIVE_INFINITY;
+    web.main.handlesSignalsAtMs = Number.POSITIVE_INFINITY;
     expect(await apply('third')).toMatchObject({
       status: 'rejected',
       reason: `SIGHUP would terminate web (process ${web.main.pid}), which has no handler for it`,
       notified: false,
     });
-    expect(web.taken).toBe('second');
+    expect(web.loaded).toBe('second');
   });
 
-  test('is no longer observed when confetd stops', async () => {
+  test('is unverified if confetd stops during the proof', async () => {
     const stop = new AbortController();
     host.clock.schedule(1_000, () => stop.abort());
     const start = host.clock.monotonicMs();
@@ -175,7 +175,7 @@ describe('a reload command', () => {
     setSpec({ ...webSpec, reload: { command: 'web reload' }, proof: { type: 'exit' } });
   });
 
-  test('refuses a change by its exit code', async () => {
+  test('rejects a change by its exit code', async () => {
     host.commands.set('web reload', () => ({ ok: false, outcome: 'exit 1', output: 'line 3: what?\n' }));
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
@@ -187,7 +187,7 @@ describe('a reload command', () => {
     expect(await apply('second')).toMatchObject({ status: 'active' });
   });
 
-  test('that hangs is ended and counts as refused', async () => {
+  test('that hangs is terminated, and the change is rejected', async () => {
     host.commands.set('web reload', () => new Promise(() => {}));
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
@@ -200,7 +200,7 @@ describe('a reload command', () => {
     expect(await apply('second')).toMatchObject({ reason: 'web load and use: not found: #' });
   });
 
-  test('that isn’t installed disturbs nothing', async () => {
+  test('that isn’t installed doesn’t notify the service', async () => {
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
       reason: 'web reload: not found: web',
@@ -209,24 +209,24 @@ describe('a reload command', () => {
   });
 });
 
-describe('a service that doesn’t answer', () => {
+describe('an unresponsive service', () => {
   beforeEach(() => {
     const query = { command: 'web status' };
     setSpec({ ...webSpec, proof: { type: 'query', query, changes: '^loaded .*', refused: undefined } });
     host.commands.set('web status', () => new Promise(() => {}));
   });
 
-  test('isn’t reloaded, and refuses the change', async () => {
+  test('isn’t reloaded, and the change is rejected', async () => {
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
       reason: "it didn't respond within 3 s, so it wasn't reloaded",
       notified: false,
       steps: [],
     });
-    expect(web.taken).toBe('first');
+    expect(web.loaded).toBe('first');
   });
 
-  test('has taken its previous files when it answers again', async () => {
+  test('has loaded its previous files when it responds again', async () => {
     host.clock.schedule(8_000, () => host.commands.set('web status', () => ({ output: 'loaded 5' })));
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
   });
@@ -254,7 +254,7 @@ describe('a unit without a process', () => {
     host.commands.set('systemctl reset-failed -- rules.service', () => ({}));
   });
 
-  test('is proven by its state', async () => {
+  test('is verified by its state', async () => {
     host.commands.set('systemctl reload rules.service', () => ({}));
     expect(await apply('second')).toMatchObject({ status: 'active', reason: 'rules.service is active' });
     host.commands.set('systemctl reload rules.service', () => {
@@ -286,44 +286,44 @@ describe('a unit without a process', () => {
   });
 });
 
-test('a restored service has to listen where it did before', async () => {
+test('after a rollback, a service must listen where it did before', async () => {
   await apply('listen 80\nlisten 81');
-  host.end(web.main?.pid ?? 0);
+  host.kill(web.main?.pid ?? 0);
   web.start();
   // Something else is wrong with port 81.
-  host.deafPorts.add(81);
+  host.unbindablePorts.add(81);
   await apply('broken');
   expect(await apply('listen 80\nlisten 81', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
-  host.deafPorts.clear();
+  host.unbindablePorts.clear();
   await apply('broken');
-  host.deafPorts.add(81);
+  host.unbindablePorts.add(81);
   expect(await apply('listen 80\nlisten 81', { purpose: 'rollback' })).toMatchObject({
     status: 'rejected',
     reason: expect.stringContaining('nothing listens on port 81'),
   });
 });
 
-describe('a taken port', () => {
-  const obstacle = (text: string) => host.outcome(services(spec).findConflict(filesWith(text)));
+describe('a port in use', () => {
+  const findConflict = (text: string) => host.finish(services(spec).findConflict(filesWith(text)));
 
-  test('is an obstacle if another process has it', async () => {
+  test('is a conflict if another process listens on it', async () => {
     const other = host.start('python3');
     host.listen(other, 8080);
     host.listen(other, 53, { protocol: 'udp' });
-    expect(await obstacle('listen 80\nlisten 8080')).toBe(
+    expect(await findConflict('listen 80\nlisten 8080')).toBe(
       `port 8080 is in use by python3 (process ${other.pid})`,
     );
-    expect(await obstacle('listen 127.0.0.1:8080')).toContain('port 8080');
-    expect(await obstacle('listen 53')).toBeUndefined();
+    expect(await findConflict('listen 127.0.0.1:8080')).toContain('port 8080');
+    expect(await findConflict('listen 53')).toBeUndefined();
   });
 
-  test('is none if the service has it itself, or isn’t running', async () => {
+  test('is no conflict if the service listens on it itself, or isn’t running', async () => {
     await apply('listen 80');
     host.texts.set(CONFIG, '');
-    expect(await obstacle('listen 80')).toBeUndefined();
+    expect(await findConflict('listen 80')).toBeUndefined();
     host.listen(host.start('python3'), 8080);
     web.main?.onSignal('SIGTERM');
-    expect(await obstacle('listen 8080')).toBeUndefined();
+    expect(await findConflict('listen 8080')).toBeUndefined();
   });
 });
 

@@ -5,8 +5,8 @@ import { VirtualClock } from '../../../sim/clock.js';
 
 export interface SimulatedProcess extends ProcessInfo {
   title: string;
-  /** When it is prepared for signals, in the clock's time. */
-  preparedMs?: number;
+  /** When it has installed its signal handlers, in the clock's time. */
+  handlesSignalsAtMs?: number;
   /** Its PIDs from this namespace to its own. */
   readonly pids: readonly number[];
   readonly sockets: Set<number>;
@@ -18,15 +18,15 @@ export interface SimulatedProcess extends ProcessInfo {
   onSignal: (signal: NodeJS.Signals) => void;
 }
 
-type Look = Awaited<ReturnType<LaunchedCommand['poll']>>;
+type LaunchStatus = Awaited<ReturnType<LaunchedCommand['poll']>>;
 
-/** A host whose processes, ports, files and commands are what a test says. Time passes only in `clock`. */
+/** A host whose processes, ports, files and commands are defined by the test. Time passes only in `clock`. */
 export class SimulatedHost implements Host {
   readonly clock = new VirtualClock();
   readonly running = new Map<number, SimulatedProcess>();
   readonly listeners: Listener[] = [];
   /** Nothing listens on these ports, even if a process should. */
-  readonly deafPorts = new Set<number>();
+  readonly unbindablePorts = new Set<number>();
   readonly texts = new Map<string, string>();
   /** Age of a file; 0 unless given. */
   readonly ages = new Map<string, number>();
@@ -34,9 +34,9 @@ export class SimulatedHost implements Host {
   readonly owners = new Map<string, number>();
   readonly installed = new Set(['web']);
   readonly commands = new Map<string, () => Partial<CommandResult> | Promise<Partial<CommandResult>>>();
-  readonly daemons = new Map<string, () => Look>();
+  readonly daemons = new Map<string, () => LaunchStatus>();
   readonly pages = new Map<string, () => Partial<HttpResponse>>();
-  readonly talkers = new Map<string, (text: string) => string>();
+  readonly unixSockets = new Map<string, (text: string) => string>();
   /** Everything that was run or launched, in order. */
   readonly ran: string[] = [];
   systemd = false;
@@ -45,7 +45,7 @@ export class SimulatedHost implements Host {
 
   start(program: string, more: Partial<SimulatedProcess> = {}): SimulatedProcess {
     const pid = more.pid ?? this.#nextPid++;
-    const one: SimulatedProcess = {
+    const info: SimulatedProcess = {
       pid,
       parent: 1,
       group: pid,
@@ -56,18 +56,18 @@ export class SimulatedHost implements Host {
       sockets: new Set(),
       files: new Set(),
       onSignal: (signal) => {
-        if (signal === 'SIGTERM' || signal === 'SIGKILL') this.end(pid);
+        if (signal === 'SIGTERM' || signal === 'SIGKILL') this.kill(pid);
       },
       ...more,
     };
-    this.running.set(pid, one);
-    return one;
+    this.running.set(pid, info);
+    return info;
   }
 
-  /** Ends a process and its children. */
-  end(pid: number): void {
+  /** Kills a process and its descendants. */
+  kill(pid: number): void {
     this.running.delete(pid);
-    for (const one of [...this.running.values()]) if (one.parent === pid) this.end(one.pid);
+    for (const info of [...this.running.values()]) if (info.parent === pid) this.kill(info.pid);
   }
 
   listen(owner: SimulatedProcess, port: number, more: Partial<Listener> = {}): void {
@@ -77,14 +77,14 @@ export class SimulatedHost implements Host {
   }
 
   /** Resolves with the result of a call, however long it takes in virtual time. */
-  outcome<T>(call: Promise<T>): Promise<T> {
+  finish<T>(call: Promise<T>): Promise<T> {
     return this.clock.until(call);
   }
 
   readonly run: Host['run'] = (spec, { timeoutMs, signal }) => {
-    const command = textOf(spec);
+    const command = joinCommand(spec);
     this.ran.push(command);
-    const answer = this.commands.get(command);
+    const handler = this.commands.get(command);
     const result = (more: Partial<CommandResult>): CommandResult => ({
       ok: true,
       outcome: 'exit 0',
@@ -94,7 +94,7 @@ export class SimulatedHost implements Host {
       ...more,
     });
     const failed = (outcome: string): CommandResult => result({ ok: false, outcome, exitCode: undefined });
-    if (answer === undefined)
+    if (handler === undefined)
       return Promise.resolve({ ...failed(`not found: ${command.split(' ')[0]}`), isUnavailable: true });
     return new Promise((resolve) => {
       const cancel = (): void => end(failed('cancelled'));
@@ -103,13 +103,13 @@ export class SimulatedHost implements Host {
         resolve(outcome);
       };
       signal?.addEventListener('abort', cancel);
-      void Promise.resolve(answer()).then((more) => end(result(more)));
+      void Promise.resolve(handler()).then((more) => end(result(more)));
       this.clock.schedule(timeoutMs, () => end(failed(`timed out after ${timeoutMs}ms`)));
     });
   };
 
   readonly launch: Host['launch'] = (spec) => {
-    const command = textOf(spec);
+    const command = joinCommand(spec);
     this.ran.push(command);
     const poll = this.daemons.get(command) ?? (() => ({ exitCode: 127, output: `${command}: not found` }));
     const first = poll();
@@ -142,11 +142,12 @@ export class SimulatedHost implements Host {
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
     namespacePids: (pid) => Promise.resolve(this.running.get(pid)?.pids ?? [pid]),
     uptimeMs: () => Promise.resolve(3_600_000),
-    handles: (pid) => Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.preparedMs ?? 0)),
+    handles: (pid) =>
+      Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.handlesSignalsAtMs ?? 0)),
     signal: ({ pid, started }, signal) => {
-      const one = this.running.get(pid);
-      if (one?.started !== started) throw systemError('ESRCH');
-      one.onSignal(signal);
+      const info = this.running.get(pid);
+      if (info?.started !== started) throw systemError('ESRCH');
+      info.onSignal(signal);
     },
   };
 
@@ -154,19 +155,19 @@ export class SimulatedHost implements Host {
     listeners: () => {
       const open = new Set([...this.running.values()].flatMap(({ sockets }) => [...sockets]));
       return Promise.resolve(
-        this.listeners.filter(({ inode, port }) => open.has(inode) && !this.deafPorts.has(port)),
+        this.listeners.filter(({ inode, port }) => open.has(inode) && !this.unbindablePorts.has(port)),
       );
     },
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
     request: async (path, text, _signal, owner) => {
-      const talker = this.talkers.get(path);
-      if (talker === undefined) throw systemError('ENOENT');
+      const respond = this.unixSockets.get(path);
+      if (respond === undefined) throw systemError('ENOENT');
       if (owner !== undefined && this.owners.get(path) !== owner) throw systemError('EACCES');
-      return talker(text);
+      return respond(text);
     },
     connect: async (_host, port) => {
       const listeners = await this.sockets.listeners();
-      if (!listeners.some((one) => one.port === port)) throw systemError('ECONNREFUSED');
+      if (!listeners.some((info) => info.port === port)) throw systemError('ECONNREFUSED');
     },
   };
 
@@ -194,6 +195,6 @@ export function systemError(code: string): Error {
   return Object.assign(new Error(`${code}: refused by the test`), { code });
 }
 
-function textOf(command: CommandSpec): string {
+function joinCommand(command: CommandSpec): string {
   return typeof command === 'string' ? command : command.join(' ');
 }

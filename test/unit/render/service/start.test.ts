@@ -16,7 +16,7 @@ import {
 beforeEach(newHost);
 
 describe('a service that isn’t running', () => {
-  test('is left alone if somebody has stopped it', async () => {
+  test('is left stopped if it was stopped on purpose', async () => {
     web.main?.onSignal('SIGTERM');
     expect(await apply('second')).toEqual({
       status: 'stopped',
@@ -27,23 +27,23 @@ describe('a service that isn’t running', () => {
     });
   });
 
-  test('isn’t started with the previous file if somebody has stopped it since the refusal', async () => {
+  test('isn’t started by a rollback if it was stopped after the rejection', async () => {
     await apply('broken');
     web.main?.onSignal('SIGTERM');
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'stopped' });
     expect(host.ran).toEqual([]);
   });
 
-  test('is started if it has exited by itself', async () => {
+  test('is started if it has crashed', async () => {
     web.crash();
     expect(await apply('second')).toMatchObject({ status: 'active' });
-    expect(web.taken).toBe('second');
+    expect(web.loaded).toBe('second');
   });
 
   test.each([
     ['are in its process group', () => ({ group: web.main?.pid ?? 0 })],
     ['have its port', () => ({ sockets: new Set(web.main?.sockets) })],
-  ])('is started without the workers that it has left behind: they %s', async (_how, more) => {
+  ])('is started after its orphaned workers are terminated, which %s', async (_how, more) => {
     await apply('listen 80');
     const other = host.start('web', { title: 'web: worker' });
     const orphan = host.start('web', { title: 'web: worker', ...more() });
@@ -65,7 +65,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('third')).toMatchObject({ status: 'active' });
   });
 
-  test('isn’t started with a later change if somebody has started and stopped it since', async () => {
+  test('isn’t started by a later change if it was started and stopped in between', async () => {
     await apply('deadly');
     await apply('broken', { purpose: 'rollback' });
     host.texts.set(CONFIG, 'repaired');
@@ -74,7 +74,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('third')).toMatchObject({ status: 'stopped' });
   });
 
-  test('has refused nothing if systemd has stopped it during the proof', async () => {
+  test('hasn’t rejected its file if systemd stopped it during the proof', async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service' });
     let state = 'active';
@@ -97,12 +97,12 @@ describe('a service that isn’t running', () => {
   test.each([
     ['nothing if it was stopped', 'stopped', () => web.main?.onSignal('SIGTERM')],
     ['its file if it has exited by itself', 'rejected', () => web.crash()],
-  ])('during the probe has refused %s', async (_what, status, end) => {
+  ])('during the probe has rejected %s', async (_what, status, end) => {
     setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 5_000 },
     });
-    host.pages.set('http://web/', () => ({ status: web.taken === 'first' ? 200 : 503 }));
+    host.pages.set('http://web/', () => ({ status: web.loaded === 'first' ? 200 : 503 }));
     host.clock.schedule(3_000, end);
     expect(await apply('second')).toMatchObject({ status });
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject({
@@ -138,7 +138,7 @@ describe('a service that isn’t running', () => {
     expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
   });
 
-  test('isn’t started or restarted while systemd doesn’t answer', async () => {
+  test('isn’t started or restarted while systemd is unresponsive', async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
     host.commands.set(
@@ -178,7 +178,7 @@ test('a service that reads its file only at the start is restarted', async () =>
   ]);
   setSpec({ ...spec, startCmd: undefined });
   expect(await apply('third')).toMatchObject({ status: 'rejected', notified: false });
-  expect(web.taken).toBe('second');
+  expect(web.loaded).toBe('second');
 });
 
 test('a service that confetd has stopped for a restart is started by the next confetd', async () => {
@@ -196,14 +196,14 @@ test('a service that confetd has stopped for a restart is started by the next co
   forgetServices();
   expect(await apply('third')).toMatchObject({ status: 'stopped' });
   expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'active' });
-  expect(web.taken).toBe('third');
+  expect(web.loaded).toBe('third');
 });
 
-test('a service that was restarted for a change is restarted to go back', async () => {
+test('a service that was restarted for a change is restarted for the rollback', async () => {
   await apply('listen 80');
   setSpec({ ...webSpec, restartFor: ['^listen .*'] });
   setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
-  host.pages.set('http://web/', () => ({ status: web.taken === 'listen 81' ? 503 : 200 }));
+  host.pages.set('http://web/', () => ({ status: web.loaded === 'listen 81' ? 503 : 200 }));
   expect(await apply('listen 81')).toMatchObject({ status: 'rejected' });
   const files = [{ dest: CONFIG, before: undefined, after: Buffer.from('listen 80') }];
   const restored = await apply('listen 80', { files, purpose: 'rollback' });
@@ -211,13 +211,13 @@ test('a service that was restarted for a change is restarted to go back', async 
   expect(restored.steps.map(({ type }) => type)).toEqual(['reload', 'start', 'proof', 'probe']);
 });
 
-test('a service that ended is started once, also if its files have different settings for it', async () => {
+test('a crashed service is started once, even if its resources have different settings for it', async () => {
   web.crash();
   const other = { ...webSpec, id: 'web log_file=/var/log/other.log', logFile: '/var/log/other.log' };
   const change = { files: filesWith('first'), purpose: 'change', checkMs: 0 } as const;
   const { signal } = new AbortController();
-  const calls = [webSpec, other].map((one) => services(one).apply(change, signal));
-  const results = await host.outcome(Promise.all(calls));
+  const calls = [webSpec, other].map((instance) => services(instance).apply(change, signal));
+  const results = await host.finish(Promise.all(calls));
   expect(results.map(({ status }) => status)).toEqual(['active', 'active']);
   expect(host.ran).toEqual([`web -c ${CONFIG}`]);
 });

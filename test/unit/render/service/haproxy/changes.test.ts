@@ -15,86 +15,100 @@ function changes(before: string, after: string): string | undefined {
 
 const file = (backend: string, defaults = 'mode http'): string =>
   `global\n maxconn 100\ndefaults\n ${defaults}\nfrontend f\n bind :80\nbackend web\n ${backend}\n`;
-const one = 'server a 10.0.0.1:80 check';
-const ends = 'on-marked-down shutdown-sessions';
+const serverA = 'server a 10.0.0.1:80 check';
+const closes = 'on-marked-down shutdown-sessions';
 
 test.each([
-  ['an added server', one, `${one}\n server b 10.0.0.2:80 check`, '+b'],
-  ['an IPv6 address', one, `${one}\n server b [2001:db8::1]:80`, '+b'],
-  ['a removed server', `${one}\n server b 10.0.0.2:80`, one, '-b'],
-  ['another address, port and weight', one, 'server a 10.0.0.9:81 check weight 7', '~a'],
-  ['a disabled server', one, `${one} disabled`, '~a'],
-  ['the weight of a server with a cookie', `${one} cookie a`, `${one} cookie a weight 2`, '~a'],
-  ['another order', `${one}\n server b 10.0.0.2:80`, `server b 10.0.0.2:80\n ${one}`, ''],
-  ['comments and spaces', one, `# it's new\n\n  server   a 10.0.0.1:80\tcheck # "a"`, ''],
+  ['an added server', serverA, `${serverA}\n server b 10.0.0.2:80 check`, '+b'],
+  ['an IPv6 address', serverA, `${serverA}\n server b [2001:db8::1]:80`, '+b'],
+  ['a removed server', `${serverA}\n server b 10.0.0.2:80`, serverA, '-b'],
+  ['another address, port and weight', serverA, 'server a 10.0.0.9:81 check weight 7', '~a'],
+  ['a disabled server', serverA, `${serverA} disabled`, '~a'],
+  ['the weight of a server with a cookie', `${serverA} cookie a`, `${serverA} cookie a weight 2`, '~a'],
+  ['another order', `${serverA}\n server b 10.0.0.2:80`, `server b 10.0.0.2:80\n ${serverA}`, ''],
+  ['comments and spaces', serverA, `# it's new\n\n  server   a 10.0.0.1:80\tcheck # "a"`, ''],
   [
-    'an added server that ends its connections when it goes down',
-    one,
-    `${one}\n server b 10.0.0.2:80 ${ends}`,
+    'an added server that closes its connections when it goes down',
+    serverA,
+    `${serverA}\n server b 10.0.0.2:80 ${closes}`,
     '+b',
   ],
-  ['the weight of such a server', `${one} ${ends}`, `${one} ${ends} weight 2`, '~a'],
-  ['an unchanged server with quotes', `${one}\n server q "$IP:80"`, `server q "$IP:80"`, '-a'],
+  ['the weight of such a server', `${serverA} ${closes}`, `${serverA} ${closes} weight 2`, '~a'],
+  ['an unchanged server with quotes', `${serverA}\n server q "$IP:80"`, `server q "$IP:80"`, '-a'],
 ])('%s needs no reload', (_what, before, after, expected) => {
   expect(changes(file(before), file(after))).toBe(expected);
 });
 
 test.each([
-  ['another keyword', one, `${one} inter 5s`],
-  ['a server with a host name', one, `${one}\n server b example.com:80`],
-  ['a server without a port', one, `${one}\n server b 10.0.0.2`],
-  ['a server with a variable', one, `${one}\n server b "$IP:80"`],
-  ['a server with a keyword that only files may have', one, `${one}\n server b 10.0.0.2:80 cookie b`],
-  ['a server with an unknown keyword', one, `${one}\n server b 10.0.0.2:80 source 10.0.0.7`],
-  ['a word that separates commands', one, `${one}\n server b 10.0.0.2:80 sni str(x);shutdown`],
-  ['a removed server that would end its connections', `${one}\n server b example.com:80 ${ends}`, one],
+  ['another keyword', serverA, `${serverA} inter 5s`],
+  ['a server with a host name', serverA, `${serverA}\n server b example.com:80`],
+  ['a server without a port', serverA, `${serverA}\n server b 10.0.0.2`],
+  ['a server with a variable', serverA, `${serverA}\n server b "$IP:80"`],
+  ['a server with a keyword that only files may have', serverA, `${serverA}\n server b 10.0.0.2:80 cookie b`],
+  ['a server with an unknown keyword', serverA, `${serverA}\n server b 10.0.0.2:80 source 10.0.0.7`],
+  ['a word that separates commands', serverA, `${serverA}\n server b 10.0.0.2:80 sni str(x);shutdown`],
   [
-    'a removed server that would end its connections because of default-server',
-    `default-server ${ends}\n ${one}\n server b 10.0.0.2:80`,
-    `default-server ${ends}\n ${one}`,
-  ],
-  ['a disabled server that would end its connections', `${one} ${ends}`, `${one} ${ends} disabled`],
-  [
-    'another address, which would end the connections to the previous one if its check fails',
-    `${one} ${ends}`,
-    `server a 10.0.0.2:80 check ${ends}`,
+    'a removed server that would close its connections',
+    `${serverA}\n server b example.com:80 ${closes}`,
+    serverA,
   ],
   [
-    'an added server that would end the connections of the backup servers',
-    one,
-    `${one}\n server b 10.0.0.2:80 on-marked-up shutdown-backup-sessions`,
+    'a removed server that would close its connections because of default-server',
+    `default-server ${closes}\n ${serverA}\n server b 10.0.0.2:80`,
+    `default-server ${closes}\n ${serverA}`,
   ],
-  ['the same name twice', one, `${one}\n server a 10.0.0.2:80`],
-  ['another line of the backend', one, `${one}\n option httpchk`],
-  ['spaces in quotes', `${one}\n errorfile 503 "a b"`, `${one}\n errorfile 503 "a  b"`],
+  [
+    'a disabled server that would close its connections',
+    `${serverA} ${closes}`,
+    `${serverA} ${closes} disabled`,
+  ],
+  [
+    'another address, which would close the connections to the previous one if its check fails',
+    `${serverA} ${closes}`,
+    `server a 10.0.0.2:80 check ${closes}`,
+  ],
+  [
+    'an added server that would close the connections of the backup servers',
+    serverA,
+    `${serverA}\n server b 10.0.0.2:80 on-marked-up shutdown-backup-sessions`,
+  ],
+  ['the same name twice', serverA, `${serverA}\n server a 10.0.0.2:80`],
+  ['another line of the backend', serverA, `${serverA}\n option httpchk`],
+  ['spaces in quotes', `${serverA}\n errorfile 503 "a b"`, `${serverA}\n errorfile 503 "a  b"`],
   [
     'a server in a backend with a cookie',
-    `cookie S insert\n ${one}`,
-    `cookie S insert\n ${one}\n server b 10.0.0.2:80`,
+    `cookie S insert\n ${serverA}`,
+    `cookie S insert\n ${serverA}\n server b 10.0.0.2:80`,
   ],
   [
     'a removed server with consistent hashing',
-    `balance source\n ${one}\n server b 10.0.0.2:80`,
-    `balance source\n ${one}`,
+    `balance source\n ${serverA}\n server b 10.0.0.2:80`,
+    `balance source\n ${serverA}`,
   ],
   [
     'another order with consistent hashing',
-    `balance uri\n ${one}\n server b 10.0.0.2:80`,
-    `balance uri\n server b 10.0.0.2:80\n ${one}`,
+    `balance uri\n ${serverA}\n server b 10.0.0.2:80`,
+    `balance uri\n server b 10.0.0.2:80\n ${serverA}`,
   ],
-  ['default-server at another place', `${one}\n default-server inter 5s`, `default-server inter 5s\n ${one}`],
+  [
+    'default-server at another position',
+    `${serverA}\n default-server inter 5s`,
+    `default-server inter 5s\n ${serverA}`,
+  ],
   [
     'a server in a file with conditions',
-    `.if defined(X)\n .endif\n ${one}`,
-    `.if defined(X)\n .endif\n ${one}\n server b 10.0.0.2:80`,
+    `.if defined(X)\n .endif\n ${serverA}`,
+    `.if defined(X)\n .endif\n ${serverA}\n server b 10.0.0.2:80`,
   ],
-  ['nothing', one, one],
+  ['nothing', serverA, serverA],
 ])('%s needs a reload', (_what, before, after) => {
   expect(changes(file(before), file(after))).toBeUndefined();
 });
 
-test('an added server has what default-server says in its defaults section and before it', () => {
-  const before = Buffer.from(file(`default-server weight 5\n ${one}`, 'default-server inter 1s weight 3'));
+test('an added server inherits default-server from its defaults section and from preceding lines', () => {
+  const before = Buffer.from(
+    file(`default-server weight 5\n ${serverA}`, 'default-server inter 1s weight 3'),
+  );
   const after = Buffer.concat([before, Buffer.from(' server b 10.0.0.2:80 maxconn 9\n')]);
   const [change] = serverChanges([{ dest: 'f', before, after }]) ?? [];
   expect(change?.added).toMatchObject([{ weight: 5, options: ['inter', '1s', 'maxconn', '9'] }]);
@@ -106,7 +120,8 @@ test('a section can name its defaults', () => {
       `defaults slow\n default-server inter 9s\ndefaults fast from slow\n default-server fall 1\ndefaults\n mode tcp\nbackend web from fast\n ${servers}\n`,
     );
   const [change] =
-    serverChanges([{ dest: 'f', before: text(one), after: text(`${one}\n server b 10.0.0.2:80`) }]) ?? [];
+    serverChanges([{ dest: 'f', before: text(serverA), after: text(`${serverA}\n server b 10.0.0.2:80`) }]) ??
+    [];
   expect(change?.added).toMatchObject([{ options: ['inter', '9s', 'fall', '1'] }]);
 });
 
@@ -115,7 +130,7 @@ test('if the defaults are in another file, only addresses change without a reloa
   expect(changes(backend, backend.replace('0.1:', '0.2:'))).toBe('~a');
   expect(changes(backend, `${backend} server b 10.0.0.2:80\n`)).toBeUndefined();
   expect(changes(`${backend} server b 10.0.0.2:80\n`, backend)).toBeUndefined();
-  // Its default-server may say that a server ends its connections when it goes down.
+  // Its default-server may say that a server closes its connections when it goes down.
   const balanced = backend.replace('web\n', 'web\n balance roundrobin\n');
   expect(changes(balanced, balanced.replace('0.1:', '0.2:'))).toBe('~a');
   expect(changes(`${balanced} server b 10.0.0.2:80\n`, balanced)).toBeUndefined();
@@ -125,8 +140,8 @@ test('if the defaults are in another file, only addresses change without a reloa
   ).toBeUndefined();
 });
 
-test('servers of peers and rings are none of a backend', () => {
-  const text = (address: string): string => `${file(one)}peers p\n server x ${address}\n`;
+test('servers of peers and rings don’t count as backend servers', () => {
+  const text = (address: string): string => `${file(serverA)}peers p\n server x ${address}\n`;
   expect(changes(text('10.0.0.1:1'), text('10.0.0.2:1'))).toBeUndefined();
 });
 
@@ -136,12 +151,12 @@ test.each([
   ['a Lua script', 'cache = {}\nlocal count = #', ''],
   ['an error page', 'HTTP/1.0 503 Service Unavailable\r\n\r\n<a href=#', '>'],
   ['a list with comments only', '# ', ''],
-])('%s is no configuration and needs a reload', (_what, start, end) => {
+])('%s isn’t a configuration and needs a reload', (_what, start, end) => {
   expect(changes(`${start}old${end}\n`, `${start}new${end}\n`)).toBeUndefined();
 });
 
-test('a new file, and one of which nothing is known, need a reload', () => {
-  const after = Buffer.from(file(one));
+test('a new file, and one whose previous content is unknown, need a reload', () => {
+  const after = Buffer.from(file(serverA));
   expect(serverChanges([{ dest: 'f', before: undefined, after }])).toBeUndefined();
   expect(serverChanges([{ dest: 'f', before: after, after: undefined }])).toBeUndefined();
 });

@@ -4,32 +4,32 @@ export interface FakeServer {
   weight: number;
   maintenance: boolean;
   options: string;
-  /** Connections that have not ended yet. */
+  /** Connections that are still open. */
   connections: number;
 }
 
-/** What HAProxy itself gives to every server of a file. */
+/** The defaults that HAProxy applies to every server of a file. */
 const DEFAULTS = 'pool-purge-delay 5s pool-max-conn -1 on-error fail-check error-limit 10';
 
-/** HAProxy's command line with the servers of one backend, `web`. It behaves as version 2.6 does. */
+/** HAProxy's runtime API with the servers of one backend, `web`. It behaves as version 2.6 does. */
 export class FakeHaproxy {
   readonly servers = new Map<string, FakeServer>();
   readonly commands: string[] = [];
-  /** An answer for commands that match. */
-  fault: { readonly command: RegExp; readonly answer: string } | undefined;
+  /** A response that replaces the normal one for matching commands. */
+  injectedError: { readonly command: RegExp; readonly response: string } | undefined;
 
   readonly request = (_path: string, text: string): Promise<string> => {
-    const answers = text
+    const responses = text
       .trim()
       .split('; ')
       .filter((command) => command !== '@1')
       .map((command) => `${this.#run(command)}\n`);
-    return Promise.resolve(answers.join(''));
+    return Promise.resolve(responses.join(''));
   };
 
   #run(command: string): string {
     this.commands.push(command);
-    if (this.fault?.command.test(command)) return this.fault.answer;
+    if (this.injectedError?.command.test(command)) return this.injectedError.response;
     const [verb, noun, target = '', ...words] = command.split(' ');
     if (verb === 'show') return this.#table();
     const name = target.replace(/^web\//, '');
@@ -43,11 +43,11 @@ export class FakeHaproxy {
       return 'Server deleted.';
     }
     if (verb === 'enable') return '';
-    const [what, value = '', , port] = words;
+    const [setting, value = '', , port] = words;
     if (verb !== 'set' || noun !== 'server') return 'Unknown command';
-    if (what === 'weight') server.weight = Number(value);
-    if (what === 'state') server.maintenance = value === 'maint';
-    if (what !== 'addr') return '';
+    if (setting === 'weight') server.weight = Number(value);
+    if (setting === 'state') server.maintenance = value === 'maint';
+    if (setting !== 'addr') return '';
     server.address = `${value}:${port}`;
     return `IP changed to '${value}' by 'stats socket command'`;
   }
@@ -67,12 +67,12 @@ export class FakeHaproxy {
   }
 
   #table(): string {
-    const rows = [...this.servers].map(([name, { address, weight, maintenance }], at) => {
+    const rows = [...this.servers].map(([name, { address, weight, maintenance }], index) => {
       const [ip, port] = address.split(':');
-      return `2 web ${at + 1} ${name} ${ip} 2 ${maintenance ? 1 : 0} ${weight} 1 ${port}`;
+      return `2 web ${index + 1} ${name} ${ip} 2 ${maintenance ? 1 : 0} ${weight} 1 ${port}`;
     });
-    const titles =
+    const columns =
       'be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight';
-    return ['1', `# ${titles} srv_port`, ...rows].join('\n');
+    return ['1', `# ${columns} srv_port`, ...rows].join('\n');
   }
 }

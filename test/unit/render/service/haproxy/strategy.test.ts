@@ -16,7 +16,7 @@ beforeEach(() => {
   main = host.start('haproxy', { title: `/usr/sbin/haproxy -Ws -f /etc/haproxy/haproxy.cfg -S ${MASTER}` });
 });
 
-/** What HAProxy 2.6 answers to `show proc`. */
+/** HAProxy 2.6's response to `show proc`. */
 const list = (
   reloads: number,
   failed: number,
@@ -31,36 +31,36 @@ ${worker}            worker          ${failed}               0d00h00m13s     2.6
 
 `;
 
-/** The verdicts after a reload, for what the master process says then. */
-async function verdicts(...answers: readonly (string | undefined)[]): Promise<readonly PollResult[]> {
-  host.talkers.set(MASTER, () => list(4, 0, 50));
-  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+/** The results of polling after a reload, one for each response of the master process. */
+async function pollResults(...responses: readonly (string | undefined)[]): Promise<readonly PollResult[]> {
+  host.unixSockets.set(MASTER, () => list(4, 0, 50));
+  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   const found: PollResult[] = [];
-  for (const answer of answers) {
-    host.talkers.set(MASTER, () => {
-      if (answer === undefined) throw systemError('ECONNREFUSED');
-      return answer;
+  for (const response of responses) {
+    host.unixSockets.set(MASTER, () => {
+      if (response === undefined) throw systemError('ECONNREFUSED');
+      return response;
     });
-    found.push(await host.outcome(poll(main, forever)));
+    found.push(await host.finish(poll(main, forever)));
   }
   return found;
 }
 
 test('the master process says whether a reload has succeeded', async () => {
-  expect(await verdicts(list(4, 0, 50), undefined, list(5, 0, 51))).toEqual([
+  expect(await pollResults(list(4, 0, 50), undefined, list(5, 0, 51))).toEqual([
     { state: 'pending', reason: 'no new worker process' },
     { state: 'pending', reason: 'no response from its master process' },
     { state: 'active', reason: 'a new worker process' },
   ]);
-  expect(await verdicts(list(5, 1, 50))).toMatchObject([{ state: 'rejected' }]);
+  expect(await pollResults(list(5, 1, 50))).toMatchObject([{ state: 'rejected' }]);
 });
 
-test('a reload waits for the end of another one, whose signal HAProxy would lose', async () => {
-  host.talkers.set(MASTER, () => {
+test('a reload waits for one in progress, during which HAProxy would drop the signal', async () => {
+  host.unixSockets.set(MASTER, () => {
     if (host.clock.monotonicMs() < 2_500) throw systemError('ECONNREFUSED');
     return list(4, 0, 50);
   });
-  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(host.clock.monotonicMs()).toBeGreaterThanOrEqual(2_500);
   expect(host.clock.monotonicMs()).toBeLessThan(2_600);
 });
@@ -69,7 +69,7 @@ test('without a master socket, only a new worker process shows a success, and a 
   const signals: string[] = [];
   main = host.start('haproxy', { onSignal: (signal) => void signals.push(signal) });
   const worker = host.start('haproxy', { parent: main.pid });
-  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(await poll(main, forever)).toMatchObject({
     state: 'pending',
     output: expect.stringContaining('-S /run/'),
@@ -78,27 +78,27 @@ test('without a master socket, only a new worker process shows a success, and a 
   await host.clock.advance(2_000);
   for (let round = 0; round < 3; round++) await poll(main, forever);
   expect(signals).toEqual(['SIGUSR2']);
-  host.end(worker.pid);
+  host.kill(worker.pid);
   host.start('haproxy', { parent: main.pid });
   expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
 });
 
 test('a process of another user can name only that user’s socket', async () => {
-  const asked: string[] = [];
-  host.talkers.set(MASTER, (text) => {
-    asked.push(text);
+  const requests: string[] = [];
+  host.unixSockets.set(MASTER, (text) => {
+    requests.push(text);
     return list(4, 0, 50);
   });
   main = host.start('haproxy', { title: `haproxy -S ${MASTER}`, user: 99 });
-  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
-  expect(asked).toEqual([]);
+  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  expect(requests).toEqual([]);
   host.owners.set(MASTER, 99);
-  await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
-  expect(asked).toEqual(['show proc\n']);
+  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  expect(requests).toEqual(['show proc\n']);
 });
 
 test('without a master process, the reason says how to start HAProxy', async () => {
-  const poll = await host.outcome(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
   expect(await poll(main, forever)).toMatchObject({
     state: 'rejected',
     reason: expect.stringContaining('start it with haproxy -W -S /run/haproxy-master.sock'),
@@ -106,9 +106,9 @@ test('without a master process, the reason says how to start HAProxy', async () 
 });
 
 test('a stats socket is enough to change servers', async () => {
-  const asked: string[] = [];
-  host.talkers.set(STATS, (text) => {
-    asked.push(text);
+  const requests: string[] = [];
+  host.unixSockets.set(STATS, (text) => {
+    requests.push(text);
     return text.startsWith('show servers')
       ? '1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 1 0\n'
       : 'Unknown command';
@@ -120,13 +120,13 @@ test('a stats socket is enough to change servers', async () => {
   const strategy = haproxyStrategy(STATS, host);
   expect(await strategy.canUpdate?.(files, main, forever)).toBe(true);
   expect(await strategy.update?.(files, main, forever)).toMatchObject({ complete: false });
-  expect(asked.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
+  expect(requests.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
 });
 
-test('after a refused command, a change counts as a reload until HAProxy accepts one or is replaced', async () => {
+test('after a rejected command, changes count as reloads until HAProxy accepts one or is replaced', async () => {
   let weight = 1;
   let isAllowed = false;
-  host.talkers.set(STATS, (text) => {
+  host.unixSockets.set(STATS, (text) => {
     if (text.startsWith('show servers'))
       return `1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 ${weight} 0\n`;
     if (!isAllowed || !text.startsWith('set server')) return 'Permission denied\n';
@@ -143,32 +143,32 @@ test('after a refused command, a change counts as a reload until HAProxy accepts
   expect(await canUpdate()).toBe(true);
   expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: false });
   expect(await canUpdate()).toBe(false);
-  // This needs no command, so it says nothing about them.
+  // This needs no command, so it doesn't show whether commands are allowed.
   expect(await strategy.canUpdate?.(comment, main, forever)).toBe(true);
   expect(await strategy.update?.(comment, main, forever)).toMatchObject({ complete: true });
   expect(await canUpdate()).toBe(false);
 
-  const refusing = main;
+  const failedMain = main;
   main = host.start('haproxy');
   expect(await canUpdate()).toBe(true);
-  main = refusing;
+  main = failedMain;
   isAllowed = true;
   expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: true });
   expect(await canUpdate()).toBe(true);
 });
 
-test('a Unix socket on which another process listens is an obstacle', async () => {
+test('a Unix socket that another process listens on is a conflict', async () => {
   const before = Buffer.from('frontend f\n bind :80\n');
   const after = Buffer.from('frontend f\n bind :80,unix@/run/other.sock\n');
   const files = [{ dest: 'haproxy.cfg', before, after }];
   const table = (path: string): string =>
     `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
-  const obstacle = () => haproxyStrategy(STATS, host).findConflict?.(files, main, forever);
+  const findConflict = () => haproxyStrategy(STATS, host).findConflict?.(files, main, forever);
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
-  expect(await obstacle()).toContain('another process listens on /run/other.sock');
+  expect(await findConflict()).toContain('another process listens on /run/other.sock');
   // Another HAProxy's socket still has its temporary name there.
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock.123.tmp'));
-  expect(await obstacle()).toContain('another process listens on /run/other.sock');
+  expect(await findConflict()).toContain('another process listens on /run/other.sock');
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/another.sock'));
-  expect(await obstacle()).toBeUndefined();
+  expect(await findConflict()).toBeUndefined();
 });

@@ -20,7 +20,7 @@ type Lines = Readonly<Record<string, Line>>;
 
 const signal = new AbortController().signal;
 
-function fileOf(lines: Lines): Buffer {
+function configFile(lines: Lines): Buffer {
   const servers = Object.entries(lines).map(([name, { port, weight, disabled, options }]) =>
     ['server', name, `10.0.0.1:${port}`, options, weight && `weight ${weight}`, disabled && 'disabled']
       .filter(Boolean)
@@ -30,7 +30,7 @@ function fileOf(lines: Lines): Buffer {
 }
 
 /** What HAProxy has after it was started with a file. */
-function stateOf(lines: Lines): State {
+function expectedState(lines: Lines): State {
   return Object.fromEntries(
     Object.entries(lines).map(([name, { port, weight, disabled, options }]) => [
       name,
@@ -55,7 +55,7 @@ class Rig {
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
   async change(lines: Lines): Promise<LiveUpdateResult | undefined> {
     const changes = serverChanges([
-      { dest: 'haproxy.cfg', before: fileOf(this.#lines), after: fileOf(lines) },
+      { dest: 'haproxy.cfg', before: configFile(this.#lines), after: configFile(lines) },
     ]);
     this.#lines = lines;
     await this.draining.pause();
@@ -81,7 +81,7 @@ class Rig {
 
   #start(lines: Lines): void {
     this.haproxy.servers.clear();
-    for (const [name, server] of Object.entries(stateOf(lines)))
+    for (const [name, server] of Object.entries(expectedState(lines)))
       this.haproxy.servers.set(name, { ...server, connections: 0 });
   }
 }
@@ -111,7 +111,7 @@ test('random changes of servers lead to the state of the new file', async () => 
         const update = await rig.change(file);
         if (update?.complete) updates++;
         else reloads++;
-        expect(rig.state()).toEqual(stateOf(file));
+        expect(rig.state()).toEqual(expectedState(file));
       }
     }),
   );
@@ -119,7 +119,7 @@ test('random changes of servers lead to the state of the new file', async () => 
   expect(reloads).toBeGreaterThan(0);
 });
 
-test('a server without connections is deleted, and one with connections when they have ended', async () => {
+test('an idle server is deleted at once, and a busy one when it has drained', async () => {
   const rig = new Rig({ a, b: a, c: a });
   const busy = rig.haproxy.servers.get('b');
   if (busy !== undefined) busy.connections = 1;
@@ -154,7 +154,7 @@ test('servers are added before others are removed', async () => {
   expect(rig.haproxy.commands.indexOf('set server web/a state maint')).toBeGreaterThan(added);
 });
 
-test('what an operator has set for other servers stays', async () => {
+test('an operator’s settings for other servers are preserved', async () => {
   const rig = new Rig({ a, b: a });
   Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true, weight: 9 });
   expect(await rig.change({ a, b: a, c: a })).toMatchObject({ complete: true });
@@ -163,7 +163,7 @@ test('what an operator has set for other servers stays', async () => {
 
 test('a process with other servers than the old file is reloaded without touching it', async () => {
   const rig = new Rig({ a });
-  rig.haproxy.servers.set('x', { ...stateOf({ x: a }).x, connections: 0 } as FakeServer);
+  rig.haproxy.servers.set('x', { ...expectedState({ x: a }).x, connections: 0 } as FakeServer);
   expect(await rig.change({ a, b: a })).toEqual({
     complete: false,
     text: "can't change the running process: it has a server web/x, which isn't in the file",
@@ -175,9 +175,9 @@ test.each([
   [/^add server/, 'Backend must use a dynamic load balancing to support dynamic servers.'],
   [/^set server web\/a state/, 'Unknown command'],
   [/^set server web\/b addr/, "can't change <port> to port map"],
-])('after a refused command, nothing more is done: %s', async (command, answer) => {
+])('the update stops at a rejected command: %s', async (command, response) => {
   const rig = new Rig({ a, b: a });
-  rig.haproxy.fault = { command, answer };
+  rig.haproxy.injectedError = { command, response };
   const update = await rig.change({ b: { ...a, port: 2 }, c: a });
   expect(update?.complete).toBe(false);
   expect(update?.text).toMatch(/^can't change the running process: /);

@@ -22,7 +22,7 @@ describe('the main process', () => {
 
   test.each([
     ['another program', (): string => String(host.start('python3').pid)],
-    ['a process that has ended', () => '4711'],
+    ['a process that has exited', () => '4711'],
     ['nothing', () => ''],
   ])('is searched for if the PID file names %s', async (_what, text) => {
     host.texts.set(PID_FILE, text());
@@ -52,7 +52,7 @@ describe('the main process', () => {
     }
   });
 
-  test('hasn’t ended if the PID file of another user names a process group of root', async () => {
+  test('doesn’t count as crashed if the PID file of another user names a process group of root', async () => {
     host.owners.set(PID_FILE, 33);
     host.texts.set(PID_FILE, '4711');
     expect(await find()).toMatchObject({ state: 'crashed', exitedPid: 4711 });
@@ -80,7 +80,7 @@ describe('the main process', () => {
     });
   });
 
-  test('isn’t guessed if there are several, and their numbers are told', async () => {
+  test('isn’t guessed if there are several candidates, whose PIDs are reported', async () => {
     const first = host.start('web');
     const second = host.start('web');
     expect(await find()).toEqual({
@@ -89,11 +89,11 @@ describe('the main process', () => {
     });
   });
 
-  test('is told from another instance by the file in its command line', async () => {
+  test('is distinguished from another instance by the file in its command line', async () => {
     host.start('web', { title: 'web -c /srv/other.conf' });
     const { pid } = host.start('web', { title: 'web -c /etc/web.conf' });
     expect(await find()).toMatchObject({ state: 'running', main: { pid } });
-    host.end(pid);
+    host.kill(pid);
     expect(await find()).toMatchObject({ state: 'stopped' });
   });
 
@@ -102,26 +102,26 @@ describe('the main process', () => {
     ['web -c ./web.conf', '/etc/'],
     ['web -p /etc -c web.conf', '/'],
     ['web -p etc -c web.conf', '/'],
-  ])('is told by relative paths: %s in %s', async (title, directory) => {
+  ])('is identified by relative paths: %s in %s', async (title, directory) => {
     const { pid } = host.start('web', { title, directory });
     const id = 'web config=/etc/web.conf';
     expect(await find({ id })).toMatchObject({ state: 'running', main: { pid } });
-    host.end(pid);
+    host.kill(pid);
     host.start('web', { title: title.replace('etc', 'srv'), directory: '/srv' });
     expect(await find({ id })).toMatchObject({ state: 'stopped' });
   });
 
-  test('is told by its main file, whatever its other files are', async () => {
+  test('is identified by its main file, whatever its other files are', async () => {
     const startCmd = 'web -p /srv/web.pid -c /srv/web.conf';
     const { pid } = host.start('web', { title: 'web -p /srv/w.pid -c web.conf', directory: '/srv' });
     const own = { startCmd, config: '/srv/web.conf', id: 'web config=/srv/web.conf' };
     expect(await find(own)).toMatchObject({ state: 'running', main: { pid } });
-    host.end(pid);
+    host.kill(pid);
     host.start('web', { title: 'web -p /srv/web.pid -c other.conf', directory: '/srv' });
     expect(await find(own)).toMatchObject({ state: 'stopped' });
   });
 
-  test('is told by its directory if that is an option, not by the one in which it was started', async () => {
+  test('is identified by a directory option, not by its working directory', async () => {
     const own = { startCmd: 'web -p /srv -c /srv/web.conf', config: '/srv/web.conf', id: 'web -p /srv' };
     host.start('web', { title: 'web -p /etc -c web.conf', directory: '/srv' });
     expect(await find(own)).toMatchObject({ state: 'stopped' });
@@ -129,13 +129,13 @@ describe('the main process', () => {
     expect(await find(own)).toMatchObject({ state: 'running', main: { pid } });
   });
 
-  test('is told by one of several values of the same option', async () => {
+  test('is identified by one of several values of the same option', async () => {
     const startCmd = 'web -c port=80 -c file=/etc/web.conf';
     const { pid } = host.start('web', { title: 'web -c file=/etc/web.conf -c hosts=/etc/hosts' });
     expect(await find({ startCmd, id: 'web x=y' })).toMatchObject({ state: 'running', main: { pid } });
   });
 
-  test('isn’t guessed for a service with settings of its own, or one that would have to be ended', async () => {
+  test('isn’t guessed for a service with custom settings, or one that would be restarted', async () => {
     const { pid } = host.start('web');
     expect(await find()).toMatchObject({ state: 'running' });
     expect(await find({ id: 'web config=/srv/web.conf' })).toMatchObject({
@@ -145,7 +145,7 @@ describe('the main process', () => {
     expect(await find({ reload: 'restart' })).toMatchObject({ state: 'stopped' });
   });
 
-  test('is told by an option with a dot', async () => {
+  test('is identified by an option with a dot', async () => {
     const startCmd = 'web --config.file=/etc/web.conf';
     host.start('web', { title: 'web --config.file=/srv/other.conf' });
     expect(await find({ startCmd })).toMatchObject({ state: 'stopped' });
@@ -169,7 +169,7 @@ describe('the main process', () => {
 });
 
 describe('a service that isn’t running', () => {
-  test('isn’t taken for another instance, which has another log file or a PID file of its own', async () => {
+  test('isn’t confused with another instance, which has its own log file or PID file', async () => {
     const { files } = host.start('web');
     expect(await find()).toMatchObject({ state: 'running' });
     host.texts.set('/var/log/web.log', 'a line\n');
@@ -183,7 +183,7 @@ describe('a service that isn’t running', () => {
     expect(await find()).toMatchObject({ state: 'crashed' });
   });
 
-  test('has ended by itself if it left its PID file behind', async () => {
+  test('has crashed if it left its PID file behind', async () => {
     host.texts.set(PID_FILE, '4711');
     expect(await find()).toMatchObject({
       state: 'crashed',
@@ -233,11 +233,11 @@ describe('a service that isn’t running', () => {
       'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
-    const imitator = host.start('web', { title: 'web -c /etc/web.conf', user: 1000 });
+    const impostor = host.start('web', { title: 'web -c /etc/web.conf', user: 1000 });
     host.start('web', { user: 1000 });
     expect(await find({ unit: 'web.service' })).toMatchObject({
       state: expected,
-      reason: expect.stringMatching(`if it is process ${imitator.pid} or .*set its pid_file`),
+      reason: expect.stringMatching(`if it is process ${impostor.pid} or .*set its pid_file`),
     });
     const { pid } = host.start('web');
     expect(await find({ unit: 'web.service' })).toMatchObject({ state: 'running', main: { pid } });

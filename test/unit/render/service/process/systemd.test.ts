@@ -70,7 +70,7 @@ test('a running service whose unit is masked is reloaded, but not stopped for a 
   expect(await apply('second')).toMatchObject({ status: 'active' });
   setSpec({ ...spec, reload: 'restart' });
   expect(await apply('third')).toMatchObject({ status: 'rejected', notified: false });
-  expect([web.taken, actions()]).toEqual(['second', []]);
+  expect([web.loaded, actions()]).toEqual(['second', []]);
 });
 
 test.each([
@@ -90,7 +90,7 @@ test.each([
 test.each([
   ['by that unit if it was its main process', () => web.main?.pid, [RESET, RESTART]],
   ['by its start_cmd if the unit had only started it', () => 7, ['web -c /etc/web.conf']],
-])('a service that ran in a unit which nothing names is started %s', async (_how, mainPid, expected) => {
+])('a service that ran in a unit which isn’t configured is started %s', async (_how, mainPid, expected) => {
   setSpec(webSpec);
   host.texts.set(`/proc/${web.main?.pid}/cgroup`, '0::/system.slice/web.service\n');
   setUnit(`LoadState=loaded ActiveState=active MainPID=${mainPid()}`);

@@ -21,7 +21,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-/** Stands in for confetd: leaves orphans behind, says who it is, and what signals it gets. */
+/** Stands in for confetd: leaves orphans behind, and records whether they were reaped and which signals it gets. */
 const PROGRAM = `#!/usr/bin/env node
 import { execSync } from 'node:child_process';
 import { appendFileSync, existsSync } from 'node:fs';
@@ -40,42 +40,42 @@ setInterval(() => {}, 1000);
 `;
 
 describe.skipIf(!namespaces())('confetd-init as a container’s first process', () => {
-  async function started(...args: readonly string[]) {
+  async function start(...args: readonly string[]) {
     const program = join(directory, 'program.mjs');
-    const said = join(directory, `said-${args.join('')}`);
+    const output = join(directory, `said-${args.join('')}`);
     writeFileSync(program, PROGRAM, { mode: 0o755 });
-    writeFileSync(said, '');
+    writeFileSync(output, '');
     const unshare = ['--pid', '--fork', '--mount-proc', '--kill-child', 'sh', INIT, ...args];
     const child = spawn('unshare', unshare, {
-      env: { ...process.env, CONFETD_PROGRAM: program, SAID: said },
+      env: { ...process.env, CONFETD_PROGRAM: program, SAID: output },
       stdio: 'ignore',
     });
     const exited = new Promise<number | null>((done) => {
       child.once('exit', (code) => done(code));
     });
-    return { child, exited, said: () => readFileSync(said, 'utf8') };
+    return { child, exited, output: () => readFileSync(output, 'utf8') };
   }
 
-  async function until(holds: () => boolean): Promise<void> {
+  async function until(condition: () => boolean): Promise<void> {
     const end = Date.now() + 10_000;
-    while (!holds() && Date.now() < end) await new Promise((wake) => setTimeout(wake, 10));
-    expect(holds()).toBe(true);
+    while (!condition() && Date.now() < end) await new Promise((wake) => setTimeout(wake, 10));
+    expect(condition()).toBe(true);
   }
 
-  it('waits for what others leave behind, sends signals on, and ends with the daemon’s code', async () => {
-    const { child, exited, said } = await started();
-    await until(() => said().includes('zombies'));
-    expect(said()).toBe('pid true zombies 0\n');
+  it('reaps orphans, forwards signals, and exits with the daemon’s code', async () => {
+    const { child, exited, output } = await start();
+    await until(() => output().includes('zombies'));
+    expect(output()).toBe('pid true zombies 0\n');
     // The first process of the namespace is the shell: unshare's only child.
     const init = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').trim();
     process.kill(Number(init), 'SIGUSR2');
-    await until(() => said().includes('usr2'));
+    await until(() => output().includes('usr2'));
     process.kill(Number(init), 'SIGTERM');
     expect(await exited).toBe(3);
-    expect(said()).toContain('term\n');
+    expect(output()).toContain('term\n');
   });
 
-  it('passes the daemon’s arguments and code on', async () => {
-    expect(await (await started('code')).exited).toBe(7);
+  it('passes on the daemon’s arguments and exit code', async () => {
+    expect(await (await start('code')).exited).toBe(7);
   });
 });

@@ -28,9 +28,9 @@ afterEach(async () => {
 const log = (): string =>
   existsSync(join(directory, 'log')) ? readFileSync(join(directory, 'log'), 'utf8') : '';
 
-async function until(holds: () => boolean): Promise<void> {
+async function until(condition: () => boolean): Promise<void> {
   const end = Date.now() + 10_000;
-  while (!holds()) {
+  while (!condition()) {
     if (Date.now() > end) throw new Error(`not in 10 s: ${log()}`);
     await new Promise((wake) => setTimeout(wake, 5));
   }
@@ -59,49 +59,49 @@ function supervise(settings: Partial<ExecSettings> & Pick<ExecSettings, 'command
 describe('a supervised child', () => {
   it('gets the reload signal when files have changed, and every forwarded one', async () => {
     const command = script("trap 'say hup' HUP", "trap 'say usr2' USR2", WAIT);
-    const one = supervise({ command, reloadSignal: 'SIGHUP' });
-    one.changed();
-    one.start();
-    one.start();
+    const subject = supervise({ command, reloadSignal: 'SIGHUP' });
+    subject.changed();
+    subject.start();
+    subject.start();
     await until(() => log() === 'up\n');
-    one.changed();
+    subject.changed();
     await until(() => log() === 'up\nhup\n');
-    one.signal('SIGUSR2');
+    subject.signal('SIGUSR2');
     await until(() => log() === 'up\nhup\nusr2\n');
-    expect(await one.stop()).toEqual({ signal: 'SIGTERM' });
+    expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
     expect(log()).toBe('up\nhup\nusr2\n');
   });
 
-  it('is restarted where it has no reload signal: never two at a time, once for all that changes until the new one starts', async () => {
+  it('is restarted if it has no reload signal: never two at a time, and once for all changes until the new one starts', async () => {
     const command = script(
       "trap 'sleep 0.1; say down; exit 0' TERM",
       'if [ -e pid ] && kill -0 $(cat pid) 2>/dev/null; then say two; fi',
       'echo $$ > pid',
       WAIT,
     );
-    const one = supervise({ command });
-    one.start();
+    const subject = supervise({ command });
+    subject.start();
     await until(() => log() === 'up\n');
-    one.changed();
-    one.changed();
-    one.changed();
+    subject.changed();
+    subject.changed();
+    subject.changed();
     await until(() => log() === 'up\ndown\nup\n');
-    one.changed();
+    subject.changed();
     await until(() => log() === 'up\ndown\nup\ndown\nup\n');
-    expect(await one.stop()).toEqual({ exitCode: 0 });
+    expect(await subject.stop()).toEqual({ exitCode: 0 });
     expect(log()).not.toContain('two');
   });
 
-  it('gets its kill signal, and SIGKILL with all of its group when it doesn’t end in time', async () => {
+  it('gets its kill signal, and then SIGKILL for its whole group if it doesn’t exit in time', async () => {
     const command = script(
       "trap 'say quit' QUIT; trap '' TERM",
       "(trap '' TERM QUIT; while :; do say alive; sleep 0.02; done) &",
       WAIT,
     );
-    const one = supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
-    one.start();
+    const subject = supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
+    subject.start();
     await until(() => log().includes('alive'));
-    expect(await one.stop()).toEqual({ signal: 'SIGKILL' });
+    expect(await subject.stop()).toEqual({ signal: 'SIGKILL' });
     expect(log()).toContain('quit\n');
     const length = log().length;
     await new Promise((wake) => setTimeout(wake, 100));
@@ -111,32 +111,32 @@ describe('a supervised child', () => {
   it.each([
     ['exit 3', 3],
     ['kill -9 $$', 137],
-  ])('that ends by itself is told with its code: %s', async (line, code) => {
-    const one = supervise({ command: script(line) });
-    one.start();
-    expect(shellExitCode(await one.exited)).toBe(code);
+  ])('that exits by itself is reported with its exit code: %s', async (line, code) => {
+    const subject = supervise({ command: script(line) });
+    subject.start();
+    expect(shellExitCode(await subject.exited)).toBe(code);
   });
 
-  it('that can’t be started is told as shells do', async () => {
+  it('that can’t be started gets a shell’s exit code', async () => {
     const missing = supervise({ command: ['/no/such/program'] });
     missing.start();
     expect(shellExitCode(await missing.exited)).toBe(127);
     appendFileSync(join(directory, 'plain'), 'x');
     const plain = supervise({ command: [join(directory, 'plain')] });
     plain.start();
-    const end = await plain.exited;
-    expect([shellExitCode(end), end.failure]).toEqual([
+    const exit = await plain.exited;
+    expect([shellExitCode(exit), exit.failure]).toEqual([
       126,
       expect.stringContaining(`can't run ${directory}/plain`),
     ]);
   });
 
-  it('leaves nothing of its own running when it ends by itself', async () => {
-    const one = supervise({
+  it('leaves no processes behind when it exits by itself', async () => {
+    const subject = supervise({
       command: script('(while :; do say left; sleep 0.02; done) &', 'sleep 0.1', 'exit 0'),
     });
-    one.start();
-    await one.exited;
+    subject.start();
+    await subject.exited;
     const length = log().length;
     await new Promise((wake) => setTimeout(wake, 100));
     expect(log().length).toBe(length);
@@ -145,15 +145,15 @@ describe('a supervised child', () => {
 
 function fakeChild(): { child: ExecChild; signals: string[] } {
   const signals: string[] = [];
-  let end = (_end: ChildExit): void => undefined;
+  let exit = (_exit: ChildExit): void => undefined;
   const child: ExecChild = {
     pid: 1,
     exited: new Promise((resolve) => {
-      end = resolve;
+      exit = resolve;
     }),
     signal: (signal) => {
       signals.push(signal);
-      if (signal === 'SIGTERM') end({ exitCode: 0 });
+      if (signal === 'SIGTERM') exit({ exitCode: 0 });
     },
     killProcessGroup: () => Promise.resolve(),
   };
@@ -161,7 +161,7 @@ function fakeChild(): { child: ExecChild; signals: string[] } {
 }
 
 describe('a reload', () => {
-  it('is spread at random by the splay, one for all changes until it is over, and none after a stop', async () => {
+  it('is delayed by a random splay, covers all changes until then, and is cancelled by a stop', async () => {
     const delays: number[] = [];
     for (const seed of [1, 2, 3]) {
       const clock = new ManualClock();
@@ -169,41 +169,41 @@ describe('a reload', () => {
       const prng = new Prng(seed);
       const random = { uint32: () => prng.uint32(), float: () => prng.float() };
       const settings = { ...EXEC_DEFAULTS, command: 'x', reloadSignal: 'SIGHUP', splayMs: 10_000 } as const;
-      const one = new Supervisor(settings, { clock, random, log: silentLog, start: () => child });
-      one.start();
-      one.changed();
-      one.changed();
+      const subject = new Supervisor(settings, { clock, random, log: silentLog, start: () => child });
+      subject.start();
+      subject.changed();
+      subject.changed();
       let waited = 0;
       for (; signals.length === 0 && waited <= 10_000; waited += 10) clock.advance(10);
       delays.push(waited);
       expect(signals).toEqual(['SIGHUP']);
-      one.changed();
-      expect(await one.stop()).toEqual({ exitCode: 0 });
+      subject.changed();
+      expect(await subject.stop()).toEqual({ exitCode: 0 });
       clock.advance(20_000);
       expect(signals).toEqual(['SIGHUP', 'SIGTERM']);
     }
     expect(new Set(delays).size).toBe(3);
   });
 
-  it('comes once a second at most, for all that has changed', async () => {
+  it('happens at most once a second, and covers all changes', async () => {
     const clock = new ManualClock();
     const { child, signals } = fakeChild();
     const settings = { ...EXEC_DEFAULTS, command: 'x', reloadSignal: 'SIGHUP' } as const;
-    const one = new Supervisor(settings, {
+    const subject = new Supervisor(settings, {
       clock,
       random: { uint32: () => 0, float: () => 0 },
       log: silentLog,
       start: () => child,
     });
-    one.start();
+    subject.start();
     const counts: number[] = [];
     for (let change = 0; change < 25; change++) {
-      one.changed();
+      subject.changed();
       counts.push(signals.length);
       clock.advance(100);
     }
     clock.advance(1_000);
     expect([counts[0], counts[9], counts[24], signals.length]).toEqual([1, 1, 3, 4]);
-    await one.stop();
+    await subject.stop();
   });
 });

@@ -2,11 +2,11 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { hostFiles } from '../../../../src/render/service/linux/files.js';
-import { createProofStrategy } from '../../../../src/render/service/proof/select.js';
-import type { Proof, ProofQuery } from '../../../../src/render/service/types.js';
-import { webSpec } from './fake-web-server.js';
-import { SimulatedHost, type SimulatedProcess } from './simulated-host.js';
+import { hostFiles } from '../../../../../src/render/service/linux/files.js';
+import { createProofStrategy } from '../../../../../src/render/service/proof/select.js';
+import type { Proof, ProofQuery } from '../../../../../src/render/service/types.js';
+import { webSpec } from '../fake-web-server.js';
+import { SimulatedHost, type SimulatedProcess } from '../simulated-host.js';
 
 const forever = new AbortController().signal;
 let host: SimulatedHost;
@@ -15,37 +15,37 @@ beforeEach(() => {
   host = new SimulatedHost();
   main = host.start('web');
 });
-const mark = (proof: Proof, before: SimulatedProcess | undefined = main) =>
+const captureBaseline = (proof: Proof, before: SimulatedProcess | undefined = main) =>
   createProofStrategy({ ...webSpec, proof }, host).captureBaseline(before, forever);
 
 describe('workers', () => {
   const worker = (title = 'web: worker') => {
-    const one = host.start('web', { parent: main.pid, title });
-    host.listen(one, 80);
-    return one;
+    const child = host.start('web', { parent: main.pid, title });
+    host.listen(child, 80);
+    return child;
   };
   const proof: Proof = { type: 'workers', title: '^web: worker$' };
 
-  test('prove it when there are new ones, and the old ones no longer listen', async () => {
+  test('prove a reload when there are new ones, and the old ones no longer listen', async () => {
     const old = [worker(), worker(), worker()];
-    const poll = await mark(proof);
+    const poll = await captureBaseline(proof);
     expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'no new workers' });
     // One has crashed and was replaced.
-    host.end(old[0]?.pid ?? 0);
+    host.kill(old[0]?.pid ?? 0);
     worker();
     const reason = '1 new worker, but old ones still listen';
     expect(await poll(main, forever)).toEqual({ state: 'pending', reason });
     // One of them still has connections.
     old[1]?.sockets.clear();
-    host.end(old[2]?.pid ?? 0);
+    host.kill(old[2]?.pid ?? 0);
     worker('web: cache manager');
     expect(await poll(main, forever)).toEqual({ state: 'active', reason: '1 new worker' });
   });
 
   test('with the PID of an old one are new', async () => {
     const { pid } = worker();
-    const poll = await mark(proof);
-    host.end(pid);
+    const poll = await captureBaseline(proof);
+    host.kill(pid);
     host.start('web', { pid, parent: main.pid, title: 'web: worker' });
     expect(await poll(main, forever)).toMatchObject({ state: 'active' });
   });
@@ -56,11 +56,11 @@ describe('a log file', () => {
   const path = webSpec.logFile ?? '';
   const write = (line: string) => host.texts.set(path, `${host.texts.get(path) ?? ''}${line}\n`);
 
-  test('proves it by a line that the service has written since the reload', async () => {
+  test('proves a reload by a line that the service has written since', async () => {
     main.files.add(path);
     write('web is ready');
     write('error: an old one');
-    const poll = await mark(proof);
+    const poll = await captureBaseline(proof);
     expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     write('web is ready');
     expect(await poll(main, forever)).toEqual({
@@ -88,25 +88,25 @@ describe('a log file', () => {
       Object.assign(host, { files: hostFiles });
     });
     afterEach(() => rmSync(directory, { recursive: true }));
-    const judgeOf = () =>
+    const startProof = () =>
       createProofStrategy({ ...webSpec, proof, logFile: log }, host).captureBaseline(main, forever);
 
     test('still shows what the service wrote first', async () => {
-      let poll = await judgeOf();
+      let poll = await startProof();
       appendFileSync(log, `web is ready\n${noise}`);
       expect(await poll(main, forever)).toMatchObject({ state: 'active' });
-      poll = await judgeOf();
+      poll = await startProof();
       appendFileSync(log, `error: line 3\n${noise}web is ready\n`);
       expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
     });
 
     test('is read in whole lines, also after a rotation', async () => {
-      const poll = await judgeOf();
+      const poll = await startProof();
       appendFileSync(log, `${noise}error: li`);
       expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
       appendFileSync(log, 'ne 3\n');
       expect(await poll(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 3"' });
-      const next = await judgeOf();
+      const next = await startProof();
       writeFileSync(log, 'error: line 4\n');
       expect(await next(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 4"' });
     });
@@ -114,13 +114,13 @@ describe('a log file', () => {
     test('proves nothing if it is a link, which the service’s user may have made', async () => {
       renameSync(log, `${log}.1`);
       symlinkSync(`${log}.1`, log);
-      await expect(judgeOf()).rejects.toThrow(`set log_file to the file itself`);
+      await expect(startProof()).rejects.toThrow(`set log_file to the file itself`);
     });
   });
 
   test('may be written by syslog, or opened for each line', async () => {
     write('web is ready');
-    const poll = await mark(proof);
+    const poll = await captureBaseline(proof);
     expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     write('error: line 3');
     expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
@@ -138,7 +138,7 @@ describe('a log file', () => {
   });
 
   test('proves nothing if the service doesn’t write to it', async () => {
-    await expect(mark(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
+    await expect(captureBaseline(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
     const spec = { ...webSpec, proof, logFile: undefined };
     await expect(createProofStrategy(spec, host).captureBaseline(main, forever)).rejects.toThrow(
       'it has no log_file',
@@ -147,11 +147,11 @@ describe('a log file', () => {
 });
 
 describe('sockets', () => {
-  test('prove it when all are new, also those of a child process', async () => {
+  test('prove a reload when all are new, including those of child processes', async () => {
     const child = host.start('web', { parent: main.pid });
     host.listen(main, 22);
     host.listen(child, 23);
-    const poll = await mark({ type: 'sockets' });
+    const poll = await captureBaseline({ type: 'sockets' });
     expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
     main.sockets.clear();
     host.listen(main, 22);
@@ -166,7 +166,7 @@ describe('sockets', () => {
 
   test('for UDP don’t count, because clients of a DNS server have them too', async () => {
     host.listen(main, 22);
-    const poll = await mark({ type: 'sockets' });
+    const poll = await captureBaseline({ type: 'sockets' });
     main.sockets.clear();
     host.listen(main, 40_000, { protocol: 'udp' });
     expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
@@ -174,15 +174,15 @@ describe('sockets', () => {
 
   test('are missing if the service can listen nowhere', async () => {
     host.listen(main, 22);
-    const poll = await mark({ type: 'sockets' });
+    const poll = await captureBaseline({ type: 'sockets' });
     main.sockets.clear();
     expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
   });
 });
 
-describe('an answer', () => {
+describe('a query', () => {
   const url = 'http://web/metrics';
-  const answer = (query: ProofQuery): Proof => ({
+  const queryProof = (query: ProofQuery): Proof => ({
     type: 'query',
     query,
     changes: '^loaded_at (.*)$',
@@ -199,37 +199,40 @@ describe('an answer', () => {
     [
       'socket',
       { socket: '/run/web', send: 'status' },
-      (text) => host.talkers.set('/run/web', (sent) => (sent === 'status\n' ? text : '?')),
+      (text) => host.unixSockets.set('/run/web', (sent) => (sent === 'status\n' ? text : '?')),
     ],
-  ])('of a %s tells what the service has taken, and what it has refused', async (_what, query, says) => {
-    says('failures 1\nloaded_at 5\n');
-    const poll = await mark(answer(query));
-    expect(await poll(main, forever)).toEqual({
-      state: 'pending',
-      reason: 'it still reports',
-      quote: '"5"',
-    });
-    says('failures 2\nloaded_at 5\n');
-    expect(await poll(main, forever)).toEqual({
-      state: 'rejected',
-      reason: 'it reports',
-      quote: '"failures 2"',
-    });
-    says('failures 0\nloaded_at 6\n');
-    expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'it reports', quote: '"6"' });
-  });
+  ])(
+    'of a %s shows whether the service has loaded or rejected its files',
+    async (_what, query, respondWith) => {
+      respondWith('failures 1\nloaded_at 5\n');
+      const poll = await captureBaseline(queryProof(query));
+      expect(await poll(main, forever)).toEqual({
+        state: 'pending',
+        reason: 'it still reports',
+        quote: '"5"',
+      });
+      respondWith('failures 2\nloaded_at 5\n');
+      expect(await poll(main, forever)).toEqual({
+        state: 'rejected',
+        reason: 'it reports',
+        quote: '"failures 2"',
+      });
+      respondWith('failures 0\nloaded_at 6\n');
+      expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'it reports', quote: '"6"' });
+    },
+  );
 
-  test('that is missing before the reload can’t prove anything', async () => {
-    await expect(mark(answer({ http: url }))).rejects.toThrow('ECONNREFUSED');
+  test('that fails before the reload can’t prove anything', async () => {
+    await expect(captureBaseline(queryProof({ http: url }))).rejects.toThrow('ECONNREFUSED');
     host.pages.set(url, () => ({ text: 'nothing' }));
-    await expect(mark(answer({ http: url }))).rejects.toThrow(
+    await expect(captureBaseline(queryProof({ http: url }))).rejects.toThrow(
       'returns nothing that matches ^loaded_at (.*)$',
     );
   });
 
-  test('may be missing while the service starts', async () => {
+  test('may fail while the service starts', async () => {
     const poll = await createProofStrategy(
-      { ...webSpec, proof: answer({ http: url }) },
+      { ...webSpec, proof: queryProof({ http: url }) },
       host,
     ).captureBaseline(undefined, forever);
     expect(await poll(main, forever)).toMatchObject({

@@ -15,8 +15,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { linuxHost } from '../../../../src/render/service/linux/host.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.js';
+import { linuxHost } from '../../../../../src/render/service/linux/host.js';
 
 const host = linuxHost(new NodeClock());
 const forever = new AbortController().signal;
@@ -41,8 +41,8 @@ test('a process is found with its name, parent and command line until it has exi
   await once(child, 'spawn');
   const pid = child.pid ?? 0;
   const found = await until(async () => {
-    const one = await host.processes.find(pid);
-    return one?.program === 'a ) b' ? one : undefined;
+    const entry = await host.processes.find(pid);
+    return entry?.program === 'a ) b' ? entry : undefined;
   });
   expect(found).toMatchObject({ pid, parent: process.pid });
   expect(await host.processes.all()).toContainEqual(found);
@@ -52,12 +52,14 @@ test('a process is found with its name, parent and command line until it has exi
   expect(await host.processes.handles(pid, 'SIGHUP')).toBe(false);
   expect(await host.processes.handles(process.pid, 'SIGCHLD')).toBe(true);
   // An older process had the same PID.
-  const ended = expect.objectContaining({ code: 'ESRCH' });
-  expect(() => host.processes.signal({ ...found, started: found.started - 1 }, 'SIGKILL')).toThrow(ended);
+  const noSuchProcess = expect.objectContaining({ code: 'ESRCH' });
+  expect(() => host.processes.signal({ ...found, started: found.started - 1 }, 'SIGKILL')).toThrow(
+    noSuchProcess,
+  );
   host.processes.signal(found, 'SIGKILL');
   await once(child, 'exit');
   expect(await host.processes.find(pid)).toBeUndefined();
-  expect(() => host.processes.signal(found, 'SIGHUP')).toThrow(ended);
+  expect(() => host.processes.signal(found, 'SIGHUP')).toThrow(noSuchProcess);
 });
 
 test.each([
@@ -68,13 +70,13 @@ test.each([
   const server = createServer().listen(0, address);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const found = (await host.sockets.listeners()).filter((one) => one.port === port);
+  const found = (await host.sockets.listeners()).filter((entry) => entry.port === port);
   expect(found).toMatchObject([{ protocol: 'tcp', address: expected }]);
   expect(await host.sockets.openedBy(process.pid)).toContain(found[0]?.inode);
   await host.sockets.connect(address, port, forever);
   server.close();
   await once(server, 'close');
-  expect((await host.sockets.listeners()).filter((one) => one.port === port)).toEqual([]);
+  expect((await host.sockets.listeners()).filter((entry) => entry.port === port)).toEqual([]);
   await expect(host.sockets.connect(address, port, forever)).rejects.toThrow('ECONNREFUSED');
 });
 
@@ -87,7 +89,7 @@ test('a UDP socket is a listener as well', async () => {
   socket.close();
 });
 
-test('a Unix socket gets its question, and gives the whole answer', async () => {
+test('a request to a Unix socket returns the whole response', async () => {
   const path = join(directory, 'socket');
   const server = createServer({ allowHalfOpen: true }, (client) => {
     let text = '';
@@ -103,7 +105,7 @@ test('a Unix socket gets its question, and gives the whole answer', async () => 
   await expect(host.sockets.request(path, 'x', AbortSignal.abort())).rejects.toThrow();
 });
 
-test('the end of a file is what was appended, or all of it after a rotation', async () => {
+test('the tail of a file is what was appended, or all of it after a rotation', async () => {
   const path = join(directory, 'log');
   expect(await host.files.size(path)).toBe(0);
   expect(await host.files.tail(path, 0)).toBe('');
@@ -175,11 +177,11 @@ test('a program is found in PATH, and a missing one isn’t', async () => {
 describe('a launched command', () => {
   const exited = (launched: Awaited<ReturnType<typeof host.launch>>) =>
     until(async () => {
-      const poll = await launched.poll();
-      return poll.exitCode === undefined ? undefined : poll;
+      const status = await launched.poll();
+      return status.exitCode === undefined ? undefined : status;
     });
 
-  test('tells its exit code and what it has printed', async () => {
+  test('reports its exit code and output', async () => {
     const launched = await host.launch('echo out; echo wrong >&2; exit 3');
     expect(await exited(launched)).toEqual({ exitCode: 3, output: 'out\nwrong\n' });
     await launched.close();
@@ -191,7 +193,7 @@ describe('a launched command', () => {
     await missing.close();
   });
 
-  test('may stay in the foreground, and print without end', async () => {
+  test('may stay in the foreground, and write unlimited output', async () => {
     const words = [
       'sh',
       '-c',
@@ -202,9 +204,9 @@ describe('a launched command', () => {
     const pid = Number(
       await until(() => host.files.read(join(directory, 'pid')).then((file) => file?.text || undefined)),
     );
-    const poll = await launched.poll();
-    expect(poll.exitCode).toBeUndefined();
-    expect(poll.output.length).toBeLessThanOrEqual(65_536);
+    const status = await launched.poll();
+    expect(status.exitCode).toBeUndefined();
+    expect(status.output.length).toBeLessThanOrEqual(65_536);
     expect(await host.processes.find(pid)).toBeDefined();
     await launched.terminate();
     expect(await host.processes.find(pid)).toBeUndefined();

@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
+import { put } from './events.js';
+
+describe('EventQueue', () => {
+  const limits = { maxEvents: 4, maxBytes: 10_000, maxKeys: 6 };
+
+  it('always keeps the last change of each key, in order, until there are too many keys', () => {
+    fc.assert(
+      fc.property(
+        fc.array(fc.constantFrom('/a', '/b', '/c', '/d', '/e', '/f'), { minLength: 1, maxLength: 60 }),
+        (keys) => {
+          const queue = new EventQueue(limits);
+          for (const [at, key] of keys.entries()) queue.add({ revision: at, events: [put(key, at)] });
+          const input = queue.drain();
+          expect([input?.count, input?.dropped, input?.revision]).toEqual([keys.length, 0, keys.length - 1]);
+          const events = input?.events ?? [];
+          const revisions = events.map(({ modRevision }) => modRevision);
+          expect(revisions).toEqual([...revisions].sort((a, b) => a - b));
+          for (const key of keys) {
+            expect(events.findLast((event) => event.key === key)?.modRevision).toBe(keys.lastIndexOf(key));
+          }
+          if (keys.length <= 4) expect(events).toHaveLength(keys.length);
+          expect(queue.drain()).toBeUndefined();
+        },
+      ),
+    );
+  });
+
+  it('holds a bounded number of keys and bytes, and counts what it dropped', () => {
+    const queue = new EventQueue(limits);
+    for (let at = 0; at < 1000; at++) queue.add({ revision: at, events: [put(`/k${at}`, at)] });
+    const many = queue.drain();
+    expect(many?.events.length).toBeLessThanOrEqual(12);
+    expect(many?.events.at(-1)?.key).toBe('/k999');
+    expect((many?.events.length ?? 0) + (many?.dropped ?? 0)).toBe(1000);
+
+    const large = new EventQueue({ ...limits, maxKeys: 1000 });
+    for (let at = 0; at < 100; at++)
+      large.add({ revision: at, events: [put(`/k${at}`, at, 'x'.repeat(2000))] });
+    const kept = large.drain();
+    expect(kept?.events.reduce((sum, { value }) => sum + 2 * value.length, 0)).toBeLessThanOrEqual(
+      160_000 + 4000,
+    );
+    expect(kept?.dropped).toBeGreaterThan(0);
+  });
+});

@@ -1,0 +1,8 @@
+import type { HookEvent } from '../../../../src/render/hooks/input.js';
+
+export const put = (key: string, modRevision = 1, value = 'v'): HookEvent => ({
+  type: 'put',
+  key,
+  value,
+  modRevision,
+});

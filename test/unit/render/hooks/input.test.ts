@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { type HookInput, hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.js';
+import { put } from './events.js';
+
+describe('the environment of a run', () => {
+  const input = (value: string, key = '/k'): HookInput => ({
+    revision: 1,
+    count: 1,
+    dropped: 0,
+    events: [{ ...put(key, 1, value), createRevision: 1 }],
+  });
+
+  it('contains the raw value, up to 64 KiB', () => {
+    const value = 'é'.repeat(32 * 1024);
+    expect(hookEnvironment(input(value)).ETCD_WATCH_VALUE).toBe(value);
+    expect(hookEnvironment(input(`${value}x`))).not.toHaveProperty('ETCD_WATCH_VALUE');
+    expect(hookEnvironment(input('a\0b'))).not.toHaveProperty('ETCD_WATCH_VALUE');
+    expect(hookEnvironment(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
+  });
+
+  it('leaves values that don’t fit into a variable to standard input', () => {
+    expect(JSON.parse(toJsonLines(input('a\0b')))).toEqual({
+      type: 'put',
+      action: 'set',
+      key: '/k',
+      value: 'a\0b',
+      modRevision: 1,
+      createRevision: 1,
+    });
+  });
+});
