@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { certificateFiles } from '../../src/cli/confetctl/certificates/files.js';
+import { addHosts } from '../../src/cli/confetctl/certificates/directory.js';
 import { makeDirectory, removeDirectory } from '../children.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS } from '../messages.js';
@@ -44,7 +44,7 @@ export async function tls(bench: Bench): Promise<void> {
     }),
   );
   try {
-    await certificateFiles.create(directory, [{ name: 'bench', addresses: ['127.0.0.1'] }], Date.now());
+    await addHosts(directory, [{ name: 'bench', addresses: ['127.0.0.1'] }], Date.now());
     await bench.paired(bench.kinds, start, measurements);
   } finally {
     await removeDirectory(directory);

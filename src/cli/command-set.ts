@@ -1,5 +1,5 @@
-import type { FlagSet } from '../lib/flags/index.js';
 import {
+  type FlagSet,
   type FlagValues,
   findFlag,
   flagLines,

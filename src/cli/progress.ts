@@ -1,5 +1,4 @@
-import type { Clock, Timer } from '../lib/io/index.js';
-import { type Log, logTo } from '../lib/io/index.js';
+import { type Clock, type Log, logTo, type Timer } from '../lib/io/index.js';
 import { printableLine, truncatedList } from '../lib/text/index.js';
 
 /** The terminal stream, usually standard error, on which a status line may be shown. */

@@ -1,11 +1,11 @@
 import { type Backoff, backoffMs, ConfetdError, codeOf } from '../lib/index.js';
 import { type Clock, type Random, sleep } from '../lib/io/index.js';
-import type { Login } from './connection.js';
 import {
   type CallOptions,
   Connection,
   type ConnectionOptions,
   type Grpc,
+  type Login,
   type Method,
 } from './connection.js';
 import { type Endpoint, parseEndpoint } from './endpoint.js';

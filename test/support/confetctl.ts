@@ -11,7 +11,7 @@ export interface Run {
   readonly stderr: string;
 }
 
-/** A command that goes on: what it has printed, standard input to write to, and its interruption. */
+/** confetctl, running in this process: gives access to its output, its standard input and its signals. */
 export class RunningCommand {
   readonly #stdin: (Buffer | string)[] = [];
   readonly #abort = new AbortController();
@@ -20,7 +20,7 @@ export class RunningCommand {
   #closed = false;
   #signalled = (_signal: NodeJS.Signals): void => {};
   #wakeReader = (): void => {};
-  #waiting: { readonly holds: () => boolean; readonly resolve: () => void }[] = [];
+  #waiting: { readonly condition: () => boolean; readonly resolve: () => void }[] = [];
   readonly result: Promise<Run>;
 
   constructor(
@@ -72,17 +72,17 @@ export class RunningCommand {
     this.#signalled(signal);
   }
 
-  #until(holds: () => boolean): Promise<void> {
-    if (holds()) return Promise.resolve();
-    return new Promise((resolve) => this.#waiting.push({ holds, resolve }));
+  #until(condition: () => boolean): Promise<void> {
+    if (condition()) return Promise.resolve();
+    return new Promise((resolve) => this.#waiting.push({ condition, resolve }));
   }
 
   #wake(): void {
-    for (const waiter of this.#waiting.filter(({ holds }) => holds())) waiter.resolve();
+    for (const waiter of this.#waiting.filter(({ condition }) => condition())) waiter.resolve();
   }
 
   #ports(env: Readonly<Record<string, string>>): Ports {
-    const take = (chunk: Buffer): void => {
+    const onOutput = (chunk: Buffer): void => {
       this.#stdout.push(chunk);
       this.#wake();
     };
@@ -93,7 +93,7 @@ export class RunningCommand {
       dns: nodeDns,
       env,
       stdin: this.#input(),
-      stdout: async (output) => take(Buffer.isBuffer(output) ? output : Buffer.from(output, 'utf8')),
+      stdout: async (output) => onOutput(Buffer.isBuffer(output) ? output : Buffer.from(output, 'utf8')),
       stderr: async (text) => {
         this.#stderr += text;
         this.#wake();
@@ -109,7 +109,7 @@ export class RunningCommand {
         return { ...servicePorts, onSignal };
       },
       serviceHost: () => Promise.reject(new Error('this test has no host')),
-      execute: (command, variables) => captured(command, variables, take),
+      execute: (command, variables) => captured(command, variables, onOutput),
       interruption: () => this.#abort.signal,
     };
   }
@@ -124,7 +124,7 @@ export class RunningCommand {
   }
 }
 
-/** Runs confetctl in this process, to its end. */
+/** Runs confetctl in this process, until it exits. */
 export function confetctl(
   argv: readonly string[],
   input: string | Buffer = '',
@@ -136,7 +136,7 @@ export function confetctl(
   return running.result;
 }
 
-/** Runs a real program to its end. */
+/** Runs a real program until it exits. */
 export async function program(
   path: string,
   argv: readonly string[],
@@ -158,7 +158,7 @@ export async function program(
   };
 }
 
-/** Runs a real program that doesn't end by itself until `mark` is in its output; resolves with what came before it. */
+/** Runs a real program that doesn't exit by itself until `mark` is in its output; resolves with what came before it. */
 export async function printedBefore(
   mark: RegExp,
   path: string,
@@ -181,14 +181,14 @@ export async function printedBefore(
 function captured(
   [path = '', ...argv]: readonly string[],
   env: Readonly<Record<string, string>>,
-  take: (chunk: Buffer) => void,
+  onOutput: (chunk: Buffer) => void,
 ): Promise<CommandExit> {
   return new Promise((resolve) => {
     const child = spawn(path, argv, {
       env: { PATH: process.env.PATH ?? '', ...env },
       stdio: ['ignore', 'pipe', 'ignore'],
     });
-    child.stdout.on('data', take);
+    child.stdout.on('data', onOutput);
     child.once('error', (error) => resolve({ failure: error.message }));
     child.once('close', (code, signal) =>
       resolve(code === null ? { signal: signal ?? '' } : { exitCode: code }),

@@ -3,14 +3,14 @@ import { prefixEnd, toByteString, toBytes } from '../../lib/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { badArguments, type Invocation } from './command.js';
 
-/** A key range in etcd's form. */
-export interface Selection {
+/** A key range as in etcd's API: an empty `rangeEnd` selects only `key`, and `\0` all keys from `key` on. */
+export interface KeyRange {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
 }
 
-const ZERO = Buffer.of(0);
-const NOTHING = Buffer.alloc(0);
+const NUL_KEY = Buffer.of(0);
+const EMPTY = Buffer.alloc(0);
 
 export const RANGE_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
@@ -19,23 +19,23 @@ export const RANGE_FLAGS = {
 
 export type RangeFlags = Partial<FlagValues<typeof RANGE_FLAGS>>;
 
-/** All keys that begin with a prefix. */
-export function prefixRange(key: Buffer): Selection {
-  return { key: key.length === 0 ? ZERO : key, rangeEnd: toBytes(prefixEnd(toByteString(key))) };
+/** Returns the range of all keys that begin with a prefix. */
+export function prefixRange(key: Buffer): KeyRange {
+  return { key: key.length === 0 ? NUL_KEY : key, rangeEnd: toBytes(prefixEnd(toByteString(key))) };
 }
 
 /** Returns the range that `<key> [range_end]` selects, with --prefix or --from-key. Fails if they contradict. */
-export function selection(key: Buffer, end: Buffer | undefined, flags: RangeFlags): Selection {
+export function keyRange(key: Buffer, end: Buffer | undefined, flags: RangeFlags): KeyRange {
   const { prefix, 'from-key': fromKey } = flags;
-  if (!prefix && !fromKey) return { key, rangeEnd: end ?? NOTHING };
+  if (!prefix && !fromKey) return { key, rangeEnd: end ?? EMPTY };
   if (prefix && fromKey)
     throw badArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one');
   if (end !== undefined)
     throw badArguments('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
-  return prefix ? prefixRange(key) : { key: key.length === 0 ? ZERO : key, rangeEnd: ZERO };
+  return prefix ? prefixRange(key) : { key: key.length === 0 ? NUL_KEY : key, rangeEnd: NUL_KEY };
 }
 
-export const CONSISTENCY = {
+export const CONSISTENCY_FLAG = {
   consistency: flag.string('l: linearizable; s: serializable (may be stale)', {
     default: 'l',
     suggestions: ['l', 's'],
@@ -57,21 +57,23 @@ export function onlyArgument({ args: [text, ...more] }: Invocation, message: str
   return text;
 }
 
-/** Parses a lease ID in hex. The error message begins with `what`. */
-export function leaseId(text: string, what = 'bad lease ID arg'): bigint {
+/** Parses a lease ID in hex. The error message begins with `messagePrefix`. */
+export function parseLeaseId(text: string, messagePrefix = 'bad lease ID arg'): bigint {
   const [, sign, digits] = /^([+-]?)([0-9a-f]+)$/i.exec(text) ?? [];
-  const bad = (why: string) =>
-    badArguments(`${what} (strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}), expecting ID in Hex`);
-  if (digits === undefined) throw bad('invalid syntax');
+  const invalid = (reason: string) =>
+    badArguments(
+      `${messagePrefix} (strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}), expecting ID in Hex`,
+    );
+  if (digits === undefined) throw invalid('invalid syntax');
   const id = BigInt(`0x${digits}`) * (sign === '-' ? -1n : 1n);
-  if (id !== BigInt.asIntN(64, id)) throw bad('value out of range');
+  if (id !== BigInt.asIntN(64, id)) throw invalid('value out of range');
   return id;
 }
 
 /**
  * Parses a member ID in hex, as etcdctl does. If it is malformed, throws the error that `fail` builds from the reason.
  */
-export function memberIdOf(text: string, fail: (why: string) => Error): bigint {
+export function parseMemberId(text: string, fail: (reason: string) => Error): bigint {
   const quoted = JSON.stringify(text);
   if (!/^[0-9a-f]+$/i.test(text)) throw fail(`strconv.ParseUint: parsing ${quoted}: invalid syntax`);
   const id = BigInt(`0x${text}`);
@@ -83,8 +85,8 @@ export function utf8(text: string): Buffer {
   return Buffer.from(text, 'utf8');
 }
 
-/** The optional argument of the command `name`, which is a revision. */
-export function revisionOf({ args: [text, ...more] }: Invocation, name: string): number | undefined {
+/** Parses the optional revision argument of the command `name`. */
+export function revisionArgument({ args: [text, ...more] }: Invocation, name: string): number | undefined {
   if (more.length > 0) throw badArguments(`${name} takes one revision`);
   if (text === undefined) return undefined;
   const revision = parseInteger(text);

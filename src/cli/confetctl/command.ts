@@ -3,7 +3,7 @@ import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/printer.js';
 import { Progress } from '../progress.js';
-import { type Globals, tlsOf, withHostCertificate } from './globals.js';
+import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
 import type { Ports } from './ports.js';
 
@@ -14,10 +14,10 @@ export class Invocation {
   readonly argsBeforeDashes: number | undefined;
   readonly globals: Globals;
   readonly ports: Ports;
-  /** Takes the next line of standard input. */
+  /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
   #client: Client | undefined;
-  /** All clients that were created. */
+  /** Every client that was created, so that `close` can close them. */
   readonly #clients: Client[] = [];
   #login: Promise<Login | undefined> | undefined;
 
@@ -29,9 +29,9 @@ export class Invocation {
     this.readLine = lineReader(ports.stdin);
   }
 
-  /** The client for all endpoints, created on first use. */
+  /** Returns the client for all endpoints, which is created on first use. */
   async client(requestTimeoutMs?: number): Promise<Client> {
-    this.#client ??= await this.clientOf(this.globals.endpoints, requestTimeoutMs);
+    this.#client ??= await this.createClient(this.globals.endpoints, requestTimeoutMs);
     return this.#client;
   }
 
@@ -40,15 +40,20 @@ export class Invocation {
     return await (await this.client()).call(method, request, kind);
   }
 
-  /** Creates a separate client. */
-  async clientOf(
+  /** Creates an additional client for these endpoints. */
+  async createClient(
     endpoints: readonly string[],
     requestTimeoutMs = this.globals['command-timeout'],
   ): Promise<Client> {
-    const tls = await tlsOf(await withHostCertificate(this.globals, endpoints, this.ports), this.ports);
-    // A command may have several clients, but asks for the password only once.
+    const tls = await loadTlsOptions(
+      await withHostCertificate(this.globals, endpoints, this.ports),
+      this.ports,
+    );
+    // A command may have several clients, but prompts for the password only once.
     if (this.globals.user !== '') {
-      this.#login ??= import('./access/password.js').then(({ loginOf }) => loginOf(this.globals, this));
+      this.#login ??= import('./access/password.js').then(({ resolveLogin }) =>
+        resolveLogin(this.globals, this),
+      );
     }
     const login = await this.#login;
     const { clock, random } = this.ports;
@@ -73,7 +78,7 @@ export class Invocation {
     return client;
   }
 
-  /** The printer for `--write-out`. Each one is loaded on demand. */
+  /** Loads the printer for `--write-out`. */
   async printer(valueOnly = false): Promise<Printer> {
     const { 'write-out': format, hex } = this.globals;
     switch (format) {
@@ -90,10 +95,10 @@ export class Invocation {
     }
   }
 
-  /** Creates the status line of a command that waits. Callers must end it before they print. */
+  /** Creates the status line of a command that waits. Callers must call `done` before they print. */
   progress(): Progress {
     const { clock, env, status } = this.ports;
-    return new Progress({ stream: status ?? NOWHERE, clock, env });
+    return new Progress({ stream: status ?? NULL_STREAM, clock, env });
   }
 
   print(output: Output): Promise<void> {
@@ -106,7 +111,7 @@ export class Invocation {
   }
 }
 
-const NOWHERE = { write: () => undefined };
+const NULL_STREAM = { write: () => undefined };
 
 export const command = commandsFor<Invocation>();
 

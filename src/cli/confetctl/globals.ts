@@ -1,6 +1,5 @@
 import type { TlsOptions } from '../../client/index.js';
-import type { FlagValues } from '../../lib/flags/index.js';
-import { flag } from '../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../lib/flags/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Dns } from '../../lib/io/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
@@ -29,15 +28,15 @@ export const GLOBAL_FLAGS = {
     '=false: use TLS for endpoints without http:// or https://, even without --cacert',
     { default: true },
   ),
-  'keepalive-time': flag.duration('accepted for etcdctl; pings are always sent every 10s', {
+  'keepalive-time': flag.duration('accepted for etcdctl; pings are always sent every 6s', {
     default: 2_000,
   }),
-  'keepalive-timeout': flag.duration('accepted for etcdctl; a ping always times out after 5s', {
+  'keepalive-timeout': flag.duration('accepted for etcdctl; a ping always times out after 3s', {
     default: 6_000,
   }),
   debug: flag.boolean('accepted for etcdctl; has no effect'),
   user: flag.string(
-    'user name, optionally with the password, as in name:password; otherwise it is asked for',
+    'user name, optionally with the password, as in name:password; otherwise confetctl prompts for it',
   ),
   password: flag.string('password of --user, which then holds only the name'),
   'discovery-srv': flag.string('domain whose SRV records list the endpoints', { short: 'd' }),
@@ -51,22 +50,22 @@ export const GLOBAL_FLAGS = {
 
 export type Globals = FlagValues<typeof GLOBAL_FLAGS>;
 
-/** The endpoints of --discovery-srv or --endpoints. Fails with `usage`. */
-export async function endpointsOf(globals: Globals, dns: Dns): Promise<readonly string[]> {
+/** Returns the endpoints from --discovery-srv or --endpoints. Rejects as {@link srvEndpoints} does. */
+export async function resolveEndpoints(globals: Globals, dns: Dns): Promise<readonly string[]> {
   const { endpoints, 'discovery-srv': domain } = globals;
-  const found = domain === '' ? endpoints : await srvEndpoints(globals, dns);
-  if (globals['insecure-transport']) return found;
-  return found.map((endpoint) => (endpoint.includes('://') ? endpoint : `https://${endpoint}`));
+  const resolved = domain === '' ? endpoints : await srvEndpoints(globals, dns);
+  if (globals['insecure-transport']) return resolved;
+  return resolved.map((endpoint) => (endpoint.includes('://') ? endpoint : `https://${endpoint}`));
 }
 
 export type TlsFlags = Pick<Globals, 'cacert' | 'cert' | 'key'> & Partial<Globals>;
 
-/** Where confetd-setup installs the directory that `certs init` has made for a host. */
+/** Where confetd-setup installs the directory that `certs init` has created for a host. */
 const HOST_CERTIFICATES = '/etc/confetd/certs';
 
 /**
- * Adds this host's client certificate, if the user may read it, for `endpoints` that the daemon on this host has named:
- * `--cluster` finds the https:// URLs of all members. Endpoints and certificates that the user has chosen stay as they are.
+ * Falls back to this host's client certificate, if the user may read it, when `endpoints` include https:// URLs that came
+ * from the local daemon, as with `--cluster`. Doesn't apply if the user has set endpoints or certificates.
  */
 export async function withHostCertificate(
   globals: Globals,
@@ -77,13 +76,13 @@ export async function withHostCertificate(
   const isDefault =
     globals.endpoints.join() === GLOBAL_FLAGS.endpoints.default.join() && cacert + cert + key === '';
   if (!isDefault || !endpoints.some((endpoint) => endpoint.startsWith('https://'))) return globals;
-  const own = {
+  const hostFiles = {
     cacert: `${HOST_CERTIFICATES}/ca.crt`,
     cert: `${HOST_CERTIFICATES}/client.crt`,
     key: `${HOST_CERTIFICATES}/client.key`,
   };
-  return await ports.readFile(own.key).then(
-    () => ({ ...globals, ...own }),
+  return await ports.readFile(hostFiles.key).then(
+    () => ({ ...globals, ...hostFiles }),
     () => globals,
   );
 }
@@ -91,7 +90,11 @@ export async function withHostCertificate(
 const TLS_FLAGS = { cacert: 'cacert', cert: 'cert', key: 'key' };
 
 /** Reads and checks the TLS files. `flags` are the names of their flags. */
-export async function tlsOf(globals: TlsFlags, ports: Ports, flags = TLS_FLAGS): Promise<TlsOptions> {
+export async function loadTlsOptions(
+  globals: TlsFlags,
+  ports: Ports,
+  flags = TLS_FLAGS,
+): Promise<TlsOptions> {
   const { cacert, cert, key } = globals;
   if ((cert === '') !== (key === ''))
     throw new ExitError(EXIT.badArguments, 'the client certificate and its key must be given together');

@@ -4,16 +4,16 @@ import { EXIT, ExitError } from '../exit-error.js';
 const MAX_LINE_BYTES = 64 * 1024 * 1024;
 
 /** Yields the lines of a stream without their newlines. Text after the last newline is ignored. */
-export async function* linesOf(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<string, void> {
+export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<string, void> {
   let pending: Buffer[] = [];
   let size = 0;
   for await (const chunk of chunks) {
     let rest = typeof chunk === 'string' ? Buffer.from(chunk, 'utf8') : chunk;
-    for (let at = rest.indexOf(10); at >= 0; at = rest.indexOf(10)) {
-      yield Buffer.concat([...pending, rest.subarray(0, at)]).toString('utf8');
+    for (let newline = rest.indexOf(10); newline >= 0; newline = rest.indexOf(10)) {
+      yield Buffer.concat([...pending, rest.subarray(0, newline)]).toString('utf8');
       pending = [];
       size = 0;
-      rest = rest.subarray(at + 1);
+      rest = rest.subarray(newline + 1);
     }
     size += rest.length;
     if (size > MAX_LINE_BYTES)
@@ -23,10 +23,11 @@ export async function* linesOf(chunks: AsyncIterable<Buffer | string>): AsyncGen
 }
 
 /**
- * Returns a function that takes the next line of a stream. The last one needs no newline; after it, lines are empty.
+ * Returns a function that reads the next line of a stream. The last line needs no newline; at the end of the stream, the
+ * function returns empty strings.
  */
 export function lineReader(chunks: AsyncIterable<Buffer | string>): () => Promise<string> {
-  const lines = linesOf(withNewline(chunks));
+  const lines = readLines(withNewline(chunks));
   return async () => (await lines.next()).value ?? '';
 }
 

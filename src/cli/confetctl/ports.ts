@@ -4,7 +4,7 @@ import type { Host, Probe, StartChild } from '../../render/service/index.js';
 import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
 
-/** How a child process ended: an exit code, a signal, or why it couldn't start. */
+/** The exit code of a child process, the signal that killed it, or the reason why it couldn't start. */
 export type CommandExit =
   | { readonly exitCode: number }
   | { readonly signal: string }
@@ -15,12 +15,12 @@ export interface SnapshotStatus {
   readonly hash: number;
   readonly revision: number;
   readonly totalKey: number;
-  /** Bytes. */
+  /** In bytes. */
   readonly totalSize: number;
   readonly version: string;
 }
 
-/** Who a member of a new cluster is. */
+/** The flags that identify a member of a new cluster. */
 export interface MemberIdentity {
   readonly name: string;
   /** Empty if this is the only member. */
@@ -42,17 +42,17 @@ export interface SnapshotFiles {
   status(path: string): Promise<SnapshotStatus>;
   /** Returns the data directory and the revision of the restored member. */
   restore(path: string, options: SnapshotRestore): Promise<{ directory: string; revision: number }>;
-  /** The identity that the daemon on this machine has by its settings. */
+  /** Reads the identity from the daemon's settings file, such as /etc/default/confetd or confetd.yml. */
   identity(settings: string): MemberIdentity;
 }
 
-/** What it takes to run a service, and to see whether it is well. */
+/** The dependencies of `register`, which runs a service and checks its health. */
 export interface ServicePorts {
-  /** Starts a command that ends with this process. */
+  /** Starts a command that is killed when this process exits. */
   readonly start: StartChild;
   readonly check: (probe: Probe) => HealthCheck;
   readonly process: ProcessIdentity;
-  /** Calls the listener for each signal that this process gets. The signals no longer end it by default. */
+  /** Calls the listener for each signal that this process receives, instead of the signal's default action. */
   onSignal(listener: (signal: NodeJS.Signals) => void): void;
 }
 
@@ -66,9 +66,9 @@ export interface Ports {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Standard input, in chunks as they arrive. */
   readonly stdin: AsyncIterable<Buffer | string>;
-  /** Asks a question on the terminal without echoing the answer; undefined if standard input isn't a terminal. */
+  /** Prompts on the terminal without echoing the input; undefined if standard input isn't a terminal. */
   readonly askSecret?: ((question: string) => Promise<string>) | undefined;
-  /** These resolve when more data may be written. */
+  /** `stdout` and `stderr` apply backpressure: they resolve when more data may be written. */
   stdout(output: Output): Promise<void>;
   stderr(text: string): Promise<void>;
   /** Whether standard output is a terminal. */
@@ -77,7 +77,7 @@ export interface Ports {
   readonly status?: StatusStream;
   /** Reads a small file (certificates). */
   readFile(path: string): Promise<Buffer>;
-  /** These modules are loaded on first use. */
+  /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<ServicePorts>;
   /** The host on which `service try` looks for a service. */
@@ -87,6 +87,6 @@ export interface Ports {
    * rejects.
    */
   execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<CommandExit>;
-  /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer end the process by default. */
+  /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer terminate the process. */
   interruption(): AbortSignal;
 }

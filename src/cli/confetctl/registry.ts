@@ -3,7 +3,7 @@ import type { Invocation } from './command.js';
 
 const alarm = () => import('./cluster/alarm.js');
 const auth = () => import('./access/auth.js');
-const certs = () => import('./access/certs.js');
+const certs = () => import('./certificates/commands.js');
 const compaction = () => import('./keys/compaction.js');
 const completion = () => import('./completion.js');
 const controls = () => import('./files/controls.js');
@@ -31,9 +31,9 @@ const renderWhy = () => import('./files/why.js');
 const role = () => import('./access/role.js');
 const rollback = () => import('./keys/rollback.js');
 const rollout = () => import('./hosts/rollout.js');
-const service = () => import('./service/recipes.js');
+const recipes = () => import('./service/recipes.js');
 const snapshot = () => import('./cluster/snapshot.js');
-const tryService = () => import('./service/try.js');
+const serviceTry = () => import('./service/try.js');
 const txn = () => import('./keys/txn.js');
 const user = () => import('./access/user.js');
 const version = () => import('./version.js');
@@ -41,13 +41,13 @@ const watch = () => import('./keys/watch.js');
 
 /** All commands. Their modules are loaded when they run. */
 export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
-  'alarm disarm': lazyCommand(alarm, 'alarmDisarm', 'disarms all alarms'),
-  'alarm list': lazyCommand(alarm, 'alarmList', 'lists all alarms'),
-  'auth disable': lazyCommand(auth, 'authDisable', 'disables authentication'),
-  'auth enable': lazyCommand(auth, 'authEnable', 'enables authentication'),
+  'alarm disarm': lazyCommand(alarm, 'alarmDisarm', 'clears the alarms that are raised, such as NOSPACE'),
+  'alarm list': lazyCommand(alarm, 'alarmList', 'shows which alarms are raised, and for which member'),
+  'auth disable': lazyCommand(auth, 'authDisable', 'lets clients in without credentials again'),
+  'auth enable': lazyCommand(auth, 'authEnable', 'starts to require credentials and to enforce roles'),
   'auth status': lazyCommand(auth, 'authStatus', 'shows whether authentication is enabled'),
   'certs init': lazyCommand(certs, 'certsInit', 'creates a CA and the certificates of a cluster'),
-  'certs renew': lazyCommand(certs, 'certsRenew', 'renews all these certificates'),
+  'certs renew': lazyCommand(certs, 'certsRenew', 'renews the certificates of all hosts and users'),
   'certs user': lazyCommand(certs, 'certsUser', 'creates the certificate of a user'),
   // etcdctl accepts abbreviations, and etcd's documentation uses this one.
   compact: lazyCommand(compaction, 'compaction', 'the same as compaction'),
@@ -58,7 +58,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
     'prints a script that lets the shell complete commands and flags',
   ),
   defrag: lazyCommand(defrag, 'defrag', 'releases unused disk space of the members'),
-  del: lazyCommand(del, 'del', 'deletes a key or a range of keys'),
+  del: lazyCommand(del, 'del', 'deletes one key, a prefix or a range'),
   'downgrade cancel': lazyCommand(downgrade, 'downgradeCancel', 'cancels the downgrade of the cluster'),
   'downgrade enable': lazyCommand(
     downgrade,
@@ -86,12 +86,12 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
     'shows for each host whether its files match the keys',
   ),
   'fleet wait': lazyCommand(fleetWait, 'fleetWait', 'waits until every host has rendered up to a revision'),
-  'fleet why': lazyCommand(fleetWhy, 'fleetWhy', 'shows what is wrong on which hosts, and what to do'),
-  get: lazyCommand(get, 'get', 'reads a key or a range of keys'),
+  'fleet why': lazyCommand(fleetWhy, 'fleetWhy', 'shows the problems of all hosts, and how to fix them'),
+  get: lazyCommand(get, 'get', 'reads one key, a prefix or a range'),
   history: lazyCommand(history, 'history', 'shows who changed a key, and when'),
-  'lease grant': lazyCommand(lease, 'leaseGrant', 'creates a lease'),
+  'lease grant': lazyCommand(lease, 'leaseGrant', 'starts a lease with a TTL, and prints its ID'),
   'lease keep-alive': lazyCommand(lease, 'leaseKeepAlive', 'keeps a lease alive by renewing it'),
-  'lease list': lazyCommand(lease, 'leaseList', 'lists all leases'),
+  'lease list': lazyCommand(lease, 'leaseList', 'prints the ID of each lease'),
   'lease revoke': lazyCommand(lease, 'leaseRevoke', 'revokes a lease and deletes its keys'),
   'lease timetolive': lazyCommand(lease, 'leaseTimeToLive', 'shows the remaining TTL of a lease'),
   lock: lazyCommand(lock, 'lock', 'holds a lock while this process or a command runs'),
@@ -100,12 +100,12 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'member promote': lazyCommand(member, 'memberPromote', 'promotes a learner to a voting member'),
   'member remove': lazyCommand(member, 'memberRemove', 'removes a member'),
   'member update': lazyCommand(member, 'memberUpdate', 'changes the peer URLs of a member'),
-  'move-leader': lazyCommand(moveLeader, 'moveLeader', 'transfers leadership to another member'),
+  'move-leader': lazyCommand(moveLeader, 'moveLeader', 'makes a given member the leader'),
   put: lazyCommand(put, 'put', 'stores a key'),
   register: lazyCommand(
     register,
     'register',
-    'registers a service: keeps a key as long as the service is well',
+    'registers a service: keeps a key as long as the service is healthy',
   ),
   'render accept': lazyCommand(
     controls,
@@ -114,7 +114,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   ),
   'render pause': lazyCommand(controls, 'renderPause', 'pauses rendering of one file or of all files'),
   'render resume': lazyCommand(controls, 'renderResume', 'resumes rendering of paused files'),
-  'render retry': lazyCommand(controls, 'renderRetry', 'tries files again that have failed'),
+  'render retry': lazyCommand(controls, 'renderRetry', 'retries files that have failed'),
   'render status': lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
   'render wait': lazyCommand(renderWait, 'renderWait', 'waits until every file is rendered up to a revision'),
   'render why': lazyCommand(
@@ -122,15 +122,15 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
     'renderWhy',
     'shows the dependencies of a file and the change that caused its last render',
   ),
-  'role add': lazyCommand(role, 'roleAdd', 'adds a role'),
-  'role delete': lazyCommand(role, 'roleDelete', 'deletes a role'),
-  'role get': lazyCommand(role, 'roleGet', 'shows the permissions of a role'),
+  'role add': lazyCommand(role, 'roleAdd', 'creates a role, without permissions at first'),
+  'role delete': lazyCommand(role, 'roleDelete', 'removes a role, also from its users'),
+  'role get': lazyCommand(role, 'roleGet', 'shows which keys a role may read and write'),
   'role grant-permission': lazyCommand(
     role,
     'roleGrantPermission',
-    'grants a role access to a key or a range of keys',
+    'lets a role read or write a key, a prefix or a range',
   ),
-  'role list': lazyCommand(role, 'roleList', 'lists all roles'),
+  'role list': lazyCommand(role, 'roleList', 'prints the name of each role'),
   'role revoke-permission': lazyCommand(role, 'roleRevokePermission', 'revokes a permission of a role'),
   rollback: lazyCommand(rollback, 'rollback', 'restores the keys of a prefix to an earlier revision'),
   'rollout abort': lazyCommand(rollout, 'rolloutAbort', 'halts a rollout'),
@@ -138,14 +138,10 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'rollout pause': lazyCommand(rollout, 'rolloutPause', 'pauses a rollout'),
   'rollout resume': lazyCommand(rollout, 'rolloutResume', 'continues a rollout that is paused or halted'),
   'rollout status': lazyCommand(rollout, 'rolloutStatus', 'shows the rollouts of the cluster'),
-  'service list': lazyCommand(
-    service,
-    'serviceList',
-    'lists the services that confetd can check, reload and prove',
-  ),
-  'service show': lazyCommand(service, 'serviceShow', 'shows how a service is checked, reloaded and proven'),
+  'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
+  'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),
   'service try': lazyCommand(
-    tryService,
+    serviceTry,
     'serviceTry',
     'shows whether confetd can handle a service on this host, without changing anything',
   ),
@@ -156,14 +152,14 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   ),
   'snapshot save': lazyCommand(snapshot, 'snapshotSave', 'saves a snapshot of a running member'),
   'snapshot status': lazyCommand(snapshot, 'snapshotStatus', 'verifies a snapshot and shows its contents'),
-  txn: lazyCommand(txn, 'txn', 'runs comparisons and requests in one transaction'),
-  'user add': lazyCommand(user, 'userAdd', 'adds a user'),
-  'user delete': lazyCommand(user, 'userDelete', 'deletes a user'),
+  txn: lazyCommand(txn, 'txn', 'compares keys, then runs requests atomically'),
+  'user add': lazyCommand(user, 'userAdd', 'creates an account, without roles at first'),
+  'user delete': lazyCommand(user, 'userDelete', 'removes an account'),
   'user get': lazyCommand(user, 'userGet', 'shows the roles of a user'),
-  'user grant-role': lazyCommand(user, 'userGrantRole', 'grants a role to a user'),
-  'user list': lazyCommand(user, 'userList', 'lists all users'),
-  'user passwd': lazyCommand(user, 'userPasswd', 'changes the password of a user'),
-  'user revoke-role': lazyCommand(user, 'userRevokeRole', 'revokes a role from a user'),
-  version: lazyCommand(version, 'version', 'prints the version'),
+  'user grant-role': lazyCommand(user, 'userGrantRole', 'gives a user the permissions of a role'),
+  'user list': lazyCommand(user, 'userList', 'prints the name of each user'),
+  'user passwd': lazyCommand(user, 'userPasswd', 'sets a new password for an account'),
+  'user revoke-role': lazyCommand(user, 'userRevokeRole', 'takes a role away from a user'),
+  version: lazyCommand(version, 'version', 'shows the versions of this program and of its API'),
   watch: lazyCommand(watch, 'watch', 'prints changes to a key, a range or a prefix'),
 };

@@ -5,19 +5,17 @@ import { failure } from '../exit-error.js';
 import type { Message } from '../output/printer.js';
 import type { Invocation } from './command.js';
 
-/** Makes a call that changes something, and prints its response, which is only a header. */
-export async function change<Request, Response extends { readonly header: ResponseHeader | undefined }>(
-  invocation: Invocation,
-  method: Method<Request, Response>,
-  request: Request,
-  text: string,
-): Promise<void> {
+/** Makes a write whose response has only a header, and prints the response; `text` is for the `simple` format. */
+export async function writeAndPrint<
+  Request,
+  Response extends { readonly header: ResponseHeader | undefined },
+>(invocation: Invocation, method: Method<Request, Response>, request: Request, text: string): Promise<void> {
   const response = await invocation.call(method, request, 'write');
-  await show(invocation, response, { text, fields: '' });
+  await printMessage(invocation, response, { text, fields: '' });
 }
 
 /** Prints a response in the format of --write-out. */
-export async function show(
+export async function printMessage(
   invocation: Invocation,
   { header }: { readonly header: ResponseHeader | undefined },
   parts: Pick<Message, 'text' | 'json' | 'fields'>,
@@ -26,7 +24,7 @@ export async function show(
   await invocation.print(printer.message({ ...parts, header }));
 }
 
-/** Awaits a call that not every server has, and fails with the explanation if this one doesn't. */
+/** Awaits a call that not every server implements, and replaces an `unimplemented` error with the explanation. */
 export function ifImplemented<Response>(call: Promise<Response>, explanation: string): Promise<Response> {
   return call.catch((error: unknown) => {
     throw codeOf(error) === 'unimplemented' ? failure(explanation) : error;

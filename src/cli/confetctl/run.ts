@@ -13,7 +13,7 @@ import {
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { Invocation } from './command.js';
-import { endpointsOf, GLOBAL_FLAGS } from './globals.js';
+import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
 import type { Ports } from './ports.js';
 import { COMMANDS } from './registry.js';
 
@@ -38,7 +38,7 @@ const ETCDCTL_ONLY = new Map([
   ['make-mirror', '`make-mirror`'],
 ]);
 
-/** Runs a command line and resolves with an exit code of etcdctl. Never rejects. */
+/** Runs a command line and resolves with the exit code that etcdctl would have. Never rejects. */
 export async function runConfetctl(argv: readonly string[], unfiltered: Ports): Promise<number> {
   const ports = withPrintableMessages(unfiltered);
   try {
@@ -49,7 +49,7 @@ export async function runConfetctl(argv: readonly string[], unfiltered: Ports): 
     const message = messageOf(error);
     if (message !== '') await ports.stderr(`Error: ${message}\n`);
     if (error instanceof ExitError) return error.exitCode;
-    // etcdctl logs in when it connects, so a wrong password is a failure of the connection.
+    // etcdctl logs in when it connects, so a wrong password counts as a connection failure.
     return isRemoteEtcdError(error, 'authFailed') ? EXIT.badConnection : EXIT.error;
   }
 }
@@ -73,7 +73,7 @@ function isForApi2(argv: readonly string[], env: Ports['env']): boolean {
 
 async function run(argv: readonly string[], ports: Ports): Promise<void> {
   if (argv[0] === COMPLETE) {
-    const { complete } = await import('./complete.js');
+    const { complete } = await import('./completion.js');
     return ports.stdout(await complete(API_3, argv.slice(1)));
   }
   const { name, words, rest } = findCommand(API_3, argv);
@@ -87,9 +87,9 @@ async function run(argv: readonly string[], ports: Ports): Promise<void> {
     knownVariables: KNOWN_VARIABLES,
   });
   for (const warning of warnings) await ports.stderr(`warning: ${warning}\n`);
-  // Before the command runs, so that it doesn't change a key and then fail to print the response.
+  // Checked before the command runs, so that it doesn't change a key and then fail to print the response.
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
-  const endpoints = await endpointsOf(globals, ports.dns);
+  const endpoints = await resolveEndpoints(globals, ports.dns);
   const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, ports);
   try {
     await command.start(invocation, given);
@@ -98,7 +98,7 @@ async function run(argv: readonly string[], ports: Ports): Promise<void> {
   }
 }
 
-/** The help for `confetctl`, `confetctl help` or a group such as `confetctl lease`. Fails for unknown commands. */
+/** Returns the help for `confetctl`, `confetctl help` or a group such as `confetctl lease`. Fails for unknown commands. */
 async function help(words: readonly string[], argv: readonly string[], ports: Ports): Promise<string> {
   const [first, second] = words;
   if (first === undefined) {
@@ -114,7 +114,8 @@ async function help(words: readonly string[], argv: readonly string[], ports: Po
   }
   if (second === undefined) return usage(undefined);
   const topic = argv.filter((word) => !word.startsWith('-')).slice(1);
-  const name = [topic.slice(0, 2).join(' '), second].find((each) => Object.hasOwn(COMMANDS, each)) ?? '';
+  const name =
+    [topic.slice(0, 2).join(' '), second].find((candidate) => Object.hasOwn(COMMANDS, candidate)) ?? '';
   const command = await COMMANDS[name]?.load();
   if (command !== undefined) return commandUsage(API_3, name, command);
   if (!hasCommandOrGroup(API_3, second)) throw unknownCommand([second]);
@@ -133,10 +134,13 @@ function unknownCommand(words: readonly string[]): Error {
   if (feature !== undefined) return onlyInEtcdctl(feature);
   const names = [...Object.keys(API_3.commands), ...Object.keys(API_2.commands)];
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);
-  const whole = words.join(' ');
-  const near = closestMatch(whole, names) ?? closestMatch(words[0] ?? '', firstWords);
-  const hint = near === undefined || near === words[0] ? 'see confetctl --help' : `did you mean ${near}?`;
-  return new ConfetdError('usage', `unknown command ${JSON.stringify(whole)} for "confetctl": ${hint}`);
+  const typed = words.join(' ');
+  const suggestion = closestMatch(typed, names) ?? closestMatch(words[0] ?? '', firstWords);
+  const hint =
+    suggestion === undefined || suggestion === words[0]
+      ? 'see confetctl --help'
+      : `did you mean ${suggestion}?`;
+  return new ConfetdError('usage', `unknown command ${JSON.stringify(typed)} for "confetctl": ${hint}`);
 }
 
 function usage(group: string | undefined): string {

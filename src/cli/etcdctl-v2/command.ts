@@ -1,7 +1,7 @@
 import { messageOf } from '../../lib/index.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
-import { ask } from '../confetctl/access/password.js';
-import { tlsOf } from '../confetctl/globals.js';
+import { promptPassword } from '../confetctl/access/password.js';
+import { loadTlsOptions } from '../confetctl/globals.js';
 import { lineReader } from '../confetctl/lines.js';
 import type { Ports } from '../confetctl/ports.js';
 import { failure } from '../exit-error.js';
@@ -62,7 +62,7 @@ export class Invocation {
       clock: ports.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
-      tls: await tlsOf({ cacert, cert, key }, ports, tlsFlags).catch(fail),
+      tls: await loadTlsOptions({ cacert, cert, key }, ports, tlsFlags).catch(fail),
       login: await this.#login,
       trace: this.#trace,
     });
@@ -77,7 +77,7 @@ export class Invocation {
   async #readCredentials(): Promise<string | undefined> {
     const { username } = this.globals;
     if (username === '' || username.includes(':')) return username || undefined;
-    return `${username}:${await ask(this, 'Password: ')}`;
+    return `${username}:${await promptPassword(this, 'Password: ')}`;
   }
 
   get #trace() {

@@ -1,5 +1,4 @@
-import type { FlagValues } from '../../lib/flags/index.js';
-import { flag } from '../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../lib/flags/index.js';
 
 /** Flags of every API 2 command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {

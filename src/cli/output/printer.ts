@@ -105,3 +105,10 @@ export function unsupported(format: string): () => never {
     throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);
   };
 }
+
+/** Chooses by --write-out, for commands that have only a text and a JSON format. */
+export function textOrJson<T>(format: string, text: T, json: T): T {
+  if (format === 'simple' || format === 'table') return text;
+  if (format === 'json') return json;
+  return unsupported(format)();
+}

@@ -67,7 +67,7 @@ test(
   'a host that is gone stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ask('fleet', 'status')).stdout).toMatch(/^SILENT {2}m2 {2}not running, or cut off/m);
+    expect((await ask('fleet', 'status')).stdout).toMatch(/^OFFLINE m2 {2}not running, or cut off/m);
     expect(await ask('fleet', 'wait', '--timeout', '0s')).toMatchObject({ exitCode: 1 });
     expect(await ask('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
     expect(await ask('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });

@@ -41,7 +41,7 @@ function setup(options: { isTTY?: boolean; columns?: number; term?: string; want
 const waiting = (elapsedMs: number): string => `waiting for ${formatElapsed(elapsedMs)}`;
 
 describe('the status line', () => {
-  test('comes after half a second, tells how long it has been, and is gone at the end', () => {
+  test('appears after half a second, shows the elapsed time, and is cleared at the end', () => {
     const { screen, clock, progress } = setup();
     progress.show(waiting);
     clock.advance(499);
@@ -54,7 +54,7 @@ describe('the status line', () => {
     expect([screen.current, screen.lines, clock.timers]).toEqual(['', [], 0]);
   });
 
-  test('is never seen where all is done in less', () => {
+  test('never appears if the operation is shorter', () => {
     const { screen, clock, progress } = setup();
     progress.show(waiting);
     clock.advance(450);
@@ -63,7 +63,7 @@ describe('the status line', () => {
     expect(screen.writes).toBe(0);
   });
 
-  test('is redrawn at most ten times a second, and not at all where it says the same', () => {
+  test('is redrawn at most ten times a second, and not at all if its text is unchanged', () => {
     const { screen, clock, progress } = setup();
     progress.show(() => 'start');
     clock.advance(500);
@@ -80,7 +80,7 @@ describe('the status line', () => {
     expect([screen.writes, screen.current]).toEqual([0, 'rendering 999 of 1000']);
   });
 
-  test('goes on while no timer runs: what is shown next is drawn when it is time', () => {
+  test('is redrawn by show() while a blocked event loop keeps timers from firing', () => {
     const { screen, clock, progress } = setup();
     progress.show(() => 'one');
     const busy = clock.monotonicMs() + 700;
@@ -89,7 +89,7 @@ describe('the status line', () => {
     expect(screen.current).toBe('two');
   });
 
-  test('makes room for other output, and comes back below it', () => {
+  test('is cleared for other output, and redrawn below it', () => {
     const { screen, clock, progress } = setup();
     const lines: string[] = [];
     const sink = (_fields: object, message: string): void => {
@@ -109,7 +109,7 @@ describe('the status line', () => {
     expect(screen.lines).toEqual(['the source is lost', 'out/a  written']);
   });
 
-  test('goes away while there is nothing to tell', () => {
+  test('is hidden while its description is undefined', () => {
     const { screen, clock, progress } = setup();
     let leader = false;
     progress.show(() => (leader ? undefined : 'waiting for a leader'));
@@ -121,7 +121,7 @@ describe('the status line', () => {
     progress.done();
   });
 
-  test('fits into one line, and keeps control characters of names from the terminal', () => {
+  test('fits into one line, and replaces control characters', () => {
     const { screen, clock, progress } = setup({ columns: 20 });
     progress.show(() => 'rendering 1 of 2: /a/very/long/path');
     clock.advance(500);
@@ -137,8 +137,8 @@ describe('the status line', () => {
   test.each([
     ['on a pipe', { isTTY: false }],
     ['with TERM=dumb', { term: 'dumb' }],
-    ['where the output is for a program', { wanted: false }],
-  ])('is not there %s: nothing is written, and no timer runs', (_name, options) => {
+    ['if it is turned off', { wanted: false }],
+  ])('is disabled %s: nothing is written, and no timer runs', (_name, options) => {
     const { screen, clock, progress } = setup(options);
     progress.show(waiting);
     clock.advance(5_000);
@@ -148,7 +148,7 @@ describe('the status line', () => {
   });
 });
 
-test('a few names', () => {
+test('abbreviates lists and formats elapsed time', () => {
   expect(abbreviateList(['a', 'b', 'c'])).toBe('a, b, c');
   expect(abbreviateList(['a', 'b', 'c', 'd', 'e'])).toBe('a, b, c and 2 more');
   expect(formatElapsed(125_900)).toBe('2 min 5 s');

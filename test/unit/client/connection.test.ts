@@ -9,48 +9,48 @@ import {
   LeaseService,
   PutResponse,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import { clientOf, closeLater, KEY, serve } from './servers.js';
+import { closeLater, createClient, KEY, serve } from './servers.js';
 
 test('a login may take longer than a connection', async () => {
   const server = await serve([
     [
       AuthService,
       {
-        authenticate: (_call: unknown, answer: sendUnaryData<AuthenticateResponse>) => {
-          setTimeout(() => answer(null, AuthenticateResponse.create({ token: 't' })), 1_200);
+        authenticate: (_call: unknown, callback: sendUnaryData<AuthenticateResponse>) => {
+          setTimeout(() => callback(null, AuthenticateResponse.create({ token: 't' })), 1_200);
         },
       },
     ],
     [
       KVService,
-      { put: (_call: unknown, answer: sendUnaryData<PutResponse>) => answer(null, PutResponse.create()) },
+      { put: (_call: unknown, callback: sendUnaryData<PutResponse>) => callback(null, PutResponse.create()) },
     ],
   ]);
   closeLater(server);
   const login = { username: 'root', password: 'pw' };
-  const client = clientOf([server.endpoint], { dialTimeoutMs: 1_000, login });
+  const client = createClient([server.endpoint], { dialTimeoutMs: 1_000, login });
   await expect(client.put({ key: KEY })).resolves.toMatchObject({ prevKv: undefined });
 });
 
-test('a lease is renewed with a new login if the server refuses the token', async () => {
-  const refused = ['first'];
+test('a lease is renewed with a new login if the server rejects the token', async () => {
+  const rejected = ['first'];
   const tokens = ['first', 'second', 'third'];
   const server = await serve([
     [
       AuthService,
       {
-        authenticate: (_call: unknown, answer: sendUnaryData<AuthenticateResponse>) =>
-          answer(null, AuthenticateResponse.create({ token: tokens.shift() ?? 'none' })),
+        authenticate: (_call: unknown, callback: sendUnaryData<AuthenticateResponse>) =>
+          callback(null, AuthenticateResponse.create({ token: tokens.shift() ?? 'none' })),
       },
     ],
     [
       LeaseService,
       {
         leaseKeepAlive: (stream: ServerDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>) => {
-          const isRefused = refused.includes(String(stream.metadata.get('token')[0]));
+          const isRejected = rejected.includes(String(stream.metadata.get('token')[0]));
           const details = 'etcdserver: invalid auth token';
           stream.on('data', ({ ID }: LeaseKeepAliveRequest) => {
-            if (isRefused) stream.emit('error', { code: grpcStatus.UNAUTHENTICATED, details });
+            if (isRejected) stream.emit('error', { code: grpcStatus.UNAUTHENTICATED, details });
             else stream.write(LeaseKeepAliveResponse.create({ ID, TTL: 10 }));
           });
         },
@@ -58,15 +58,29 @@ test('a lease is renewed with a new login if the server refuses the token', asyn
     ],
   ]);
   closeLater(server);
-  const client = clientOf([server.endpoint], { login: { username: 'root', password: 'pw' } });
+  const client = createClient([server.endpoint], { login: { username: 'root', password: 'pw' } });
   const { signal } = new AbortController();
   const renew = () => client.keepAlive({ id: 1n, once: true, signal });
   await expect(renew()).resolves.toBe('renewed');
-  refused.push('second', 'third', 'none');
-  // A server that refuses new tokens as well isn't asked forever.
+  rejected.push('second', 'third', 'none');
+  // A server that rejects new tokens as well isn't retried forever.
   await expect(renew()).rejects.toThrow('invalid auth token');
-  refused.length = 0;
+  rejected.length = 0;
   await expect(renew()).resolves.toBe('renewed');
+});
+
+test('an error of etcd keeps its reason, by which callers can tell a wrong password', async () => {
+  const details = 'etcdserver: authentication failed, invalid user ID or password';
+  const authenticate = (_call: unknown, callback: sendUnaryData<AuthenticateResponse>) =>
+    callback({ code: grpcStatus.INVALID_ARGUMENT, details });
+  const server = await serve([[AuthService, { authenticate }]]);
+  closeLater(server);
+  const client = createClient([server.endpoint], { login: { username: 'root', password: 'wrong' } });
+  await expect(client.put({ key: KEY })).rejects.toMatchObject({
+    code: 'invalid_argument',
+    reason: 'authFailed',
+    message: details,
+  });
 });
 
 test('a call that had no time left after the login names its whole time limit', async () => {
@@ -74,8 +88,8 @@ test('a call that had no time left after the login names its whole time limit', 
     [
       AuthService,
       {
-        authenticate: (_call: unknown, answer: sendUnaryData<AuthenticateResponse>) => {
-          setTimeout(() => answer(null, AuthenticateResponse.create({ token: 't' })), 1_700);
+        authenticate: (_call: unknown, callback: sendUnaryData<AuthenticateResponse>) => {
+          setTimeout(() => callback(null, AuthenticateResponse.create({ token: 't' })), 1_700);
         },
       },
     ],
@@ -83,6 +97,6 @@ test('a call that had no time left after the login names its whole time limit', 
   ]);
   closeLater(server);
   const login = { username: 'root', password: 'pw' };
-  const client = clientOf([server.endpoint], { requestTimeoutMs: 1_500, login });
+  const client = createClient([server.endpoint], { requestTimeoutMs: 1_500, login });
   await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} did not respond within 1.5s`);
 });

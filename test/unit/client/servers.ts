@@ -34,8 +34,8 @@ export async function serve(
 }
 
 export const KEY = Buffer.from('k');
-/** Nothing listens there. */
-export const NOBODY = '127.0.0.1:1';
+/** Nothing listens on this port. */
+export const UNREACHABLE = '127.0.0.1:1';
 export const header = (revision: number, clusterId = 7n, raftTerm = 2) => ({
   clusterId,
   memberId: 1n,
@@ -43,7 +43,7 @@ export const header = (revision: number, clusterId = 7n, raftTerm = 2) => ({
   raftTerm,
 });
 
-/** Closes it when the current test ends. */
+/** Closes a client or a server when the current test ends. */
 export function closeLater(opened: { close?(): void; stop?(): void }): void {
   onTestFinished(() => {
     opened.close?.();
@@ -51,7 +51,7 @@ export function closeLater(opened: { close?(): void; stop?(): void }): void {
   });
 }
 
-export function clientOf(
+export function createClient(
   endpoints: readonly string[],
   options: Pick<ClientOptions, 'requestTimeoutMs' | 'dialTimeoutMs' | 'login'> = {},
 ): Client {
@@ -60,7 +60,7 @@ export function clientOf(
   return client;
 }
 
-/** Ends a stream as a member does that goes away. */
-export function cut(stream: { emit(event: 'error', error: object): boolean }): void {
+/** Fails a stream as a member does when it shuts down. */
+export function breakStream(stream: { emit(event: 'error', error: object): boolean }): void {
   stream.emit('error', { code: grpcStatus.UNAVAILABLE, details: 'cut' });
 }

@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterEach(() => server?.close());
 afterAll(() => files.remove());
 
-async function fault(serving: Pair | undefined, own?: Pair, more: Partial<TlsOptions> = {}) {
+async function diagnose(serving: Pair | undefined, own?: Pair, more: Partial<TlsOptions> = {}) {
   const context = serving && {
     cert: await readFile(serving.certFile),
     key: await readFile(serving.keyFile),
@@ -41,27 +41,29 @@ async function fault(serving: Pair | undefined, own?: Pair, more: Partial<TlsOpt
   return await diagnoseTlsFailure({ host: '127.0.0.1', port }, options, new NodeClock());
 }
 
-test('what is wrong with the server’s certificate, and what would be right', async () => {
+test('explains an untrusted, mismatched or expired server certificate', async () => {
   const other = await files.authority('other');
-  expect(await fault(await files.issue('a', other, 'IP:127.0.0.1'))).toBe(
+  expect(await diagnose(await files.issue('a', other, 'IP:127.0.0.1'))).toBe(
     "the server's certificate is not signed by a trusted CA, but by CN=other: --cacert ca.crt must contain its certificate",
   );
-  expect(await fault(await files.issue('b', ca, 'DNS:db.example'))).toContain(
+  expect(await diagnose(await files.issue('b', ca, 'DNS:db.example'))).toContain(
     "the server's certificate is for DNS:db.example, not for 127.0.0.1",
   );
-  expect(await fault(await files.issue('c', ca, 'IP:127.0.0.1', true))).toMatch(
+  expect(await diagnose(await files.issue('c', ca, 'IP:127.0.0.1', true))).toMatch(
     /has expired \(valid until Jan/,
   );
 });
 
-test('what is wrong with the client’s certificate', async () => {
-  expect(await fault(good)).toBe('the server requires a client certificate: set --cert c.crt and its key');
-  expect(await fault(good, await files.issue('d', ca, 'DNS:d', true))).toMatch(/^--cert c.crt has expired/);
+test('explains a missing, expired or untrusted client certificate', async () => {
+  expect(await diagnose(good)).toBe('the server requires a client certificate: set --cert c.crt and its key');
+  expect(await diagnose(good, await files.issue('d', ca, 'DNS:d', true))).toMatch(
+    /^--cert c.crt has expired/,
+  );
   const foreign = await files.issue('e', await files.authority('third'), 'DNS:e');
-  expect(await fault(good, foreign)).toMatch(/^the server rejects --cert c.crt: .* CN=third/);
+  expect(await diagnose(good, foreign)).toMatch(/^the server rejects --cert c.crt: .* CN=third/);
 });
 
-test('a server without TLS, and one with which nothing is wrong', async () => {
-  expect(await fault(undefined)).toContain('the server does not use TLS');
-  expect(await fault(good, good)).toBeUndefined();
+test('detects a server without TLS, and reports nothing for a valid handshake', async () => {
+  expect(await diagnose(undefined)).toContain('the server does not use TLS');
+  expect(await diagnose(good, good)).toBeUndefined();
 });

@@ -10,7 +10,7 @@ import {
   WatchResponse,
   WatchService,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import { clientOf, closeLater, cut, header, KEY, serve } from './servers.js';
+import { breakStream, closeLater, createClient, header, KEY, serve } from './servers.js';
 
 type WatchStream = ServerDuplexStream<WatchRequest, WatchResponse>;
 
@@ -59,8 +59,8 @@ const event = (revision: number, { raftTerm = 2, size = 0 } = {}) =>
     events: [{ kv: { key: KEY, value: Buffer.alloc(size), modRevision: revision } }],
   });
 
-/** `busy`: what the listener answers to each response. */
-function watching(
+/** Starts a watch and records its events. The listener returns the promise of `busy`, to apply backpressure. */
+function startWatch(
   client: Client,
   startRevision = 0,
   { busy, ...more }: Partial<WatchOptions> & { readonly busy?: () => Promise<void> } = {},
@@ -96,32 +96,32 @@ describe('watch', () => {
       (stream, start, number) => {
         starts.push(start);
         stream.write(created(10));
-        if (number === 1) stream.write(event(11), () => cut(stream));
+        if (number === 1) stream.write(event(11), () => breakStream(stream));
         else stream.write(event(start));
       },
       () => 20,
     );
-    const watch = watching(clientOf([server.endpoint]));
+    const watch = startWatch(createClient([server.endpoint]));
     await watch.count(2);
     expect(watch.revisions).toEqual([11, 12]);
     expect(starts).toEqual([0, 12]);
     expect(watch.losses).toHaveLength(1);
   });
 
-  test('from now on: what changed while a quiet stream was down is told', async () => {
+  test('a watch from the current revision delivers changes that were made while its stream was down', async () => {
     const starts: number[] = [];
     const server = await watchServer((stream, start, number) => {
       starts.push(start);
       stream.write(created(10), () => {
-        if (number === 1) cut(stream);
+        if (number === 1) breakStream(stream);
       });
       if (number === 2) stream.write(event(11));
     });
-    await watching(clientOf([server.endpoint])).count(1);
+    await startWatch(createClient([server.endpoint])).count(1);
     expect(starts).toEqual([0, 11]);
   });
 
-  test('goes on at another endpoint when one dies', async () => {
+  test('resumes at another endpoint when one goes down', async () => {
     const second = await watchServer(
       (stream, start) => {
         stream.write(created(12));
@@ -133,104 +133,104 @@ describe('watch', () => {
       stream.write(created(10));
       stream.write(event(11), () => first.stop());
     });
-    const watch = watching(clientOf([first.endpoint, second.endpoint]));
+    const watch = startWatch(createClient([first.endpoint, second.endpoint]));
     await watch.count(2);
     expect(watch.revisions).toEqual([11, 12]);
   });
 
-  test('a compacted start ends it with what the server said', async () => {
+  test('ends with the server’s error if its start revision was compacted', async () => {
     const server = await watchServer((stream) => {
       stream.write(created(10));
       stream.write(WatchResponse.fromPartial({ header: header(0), canceled: true, compactRevision: 5 }));
     });
-    expect(await watching(clientOf([server.endpoint]), 3).ended).toMatchObject({
+    expect(await startWatch(createClient([server.endpoint]), 3).ended).toMatchObject({
       kind: 'compacted',
       reason: 'etcdserver: mvcc: required revision has been compacted',
     });
   });
 
-  test('a refused watch ends it', async () => {
+  test('ends if the server rejects it', async () => {
     const server = await watchServer((stream) => {
       stream.write(
         WatchResponse.fromPartial({ header: header(10), created: true, canceled: true, cancelReason: 'no' }),
       );
     });
-    expect(await watching(clientOf([server.endpoint])).ended).toMatchObject({
+    expect(await startWatch(createClient([server.endpoint])).ended).toMatchObject({
       kind: 'cancelled',
       reason: 'no',
     });
   });
 
-  test('another cluster behind the address ends it', async () => {
+  test('ends if another cluster responds at the address', async () => {
     let cluster = 7n;
     const server = await watchServer(
       (stream) => {
         stream.write(created(10, cluster));
         stream.write(event(11), () => {
           cluster = 8n;
-          cut(stream);
+          breakStream(stream);
         });
       },
       () => 50,
       () => cluster,
     );
-    expect(await watching(clientOf([server.endpoint])).ended).toMatchObject({ kind: 'replaced' });
+    expect(await startWatch(createClient([server.endpoint])).ended).toMatchObject({ kind: 'replaced' });
   });
 
-  test('the same cluster at a lower revision than was seen ends it', async () => {
+  test('ends if the cluster’s revision is lower than one that was seen', async () => {
     const server = await watchServer((stream) => {
       stream.write(created(10));
-      stream.write(event(30), () => cut(stream));
+      stream.write(event(30), () => breakStream(stream));
     });
-    expect(await watching(clientOf([server.endpoint])).ended).toMatchObject({ kind: 'replaced' });
+    expect(await startWatch(createClient([server.endpoint])).ended).toMatchObject({ kind: 'replaced' });
   });
 
-  test('terms of events say nothing: a member that was cut off stamps them with ever higher ones', async () => {
+  test('ignores the terms of events, which a partitioned member keeps raising', async () => {
     const server = await watchServer(
       (stream, start, number) => {
         stream.write(created(10));
         stream.write(event(start, { raftTerm: 90 }), () => {
-          if (number === 1) cut(stream);
+          if (number === 1) breakStream(stream);
         });
       },
       () => 20,
     );
-    const watch = watching(clientOf([server.endpoint]), 11);
+    const watch = startWatch(createClient([server.endpoint]), 11);
     await watch.count(2);
     expect(watch.revisions).toEqual([11, 12]);
   });
 
-  test('what a server repeats is told once', async () => {
+  test('events that the server repeats are delivered once', async () => {
     const server = await watchServer(
       (stream, _start, number) => {
         stream.write(created(10));
         for (const revision of [11, 12, 13]) {
           stream.write(event(revision), () => {
-            if (number === 1 && revision === 12) cut(stream);
+            if (number === 1 && revision === 12) breakStream(stream);
           });
         }
         if (number === 2) stream.write(event(14));
       },
       () => 20,
     );
-    const watch = watching(clientOf([server.endpoint]));
+    const watch = startWatch(createClient([server.endpoint]));
     await watch.count(4);
     expect(watch.revisions).toEqual([11, 12, 13, 14]);
   });
 
-  test('a server that never begins the watch is left for another', async () => {
-    const silent = await watchServer(() => {});
+  test('fails over from a server that never creates the watch', async () => {
+    const hung = await watchServer(() => {});
     const good = await watchServer((stream, start) => {
       stream.write(created(10));
       stream.write(event(start));
     });
-    const client = clientOf([silent.endpoint, good.endpoint], { requestTimeoutMs: 500 });
-    const watch = watching(client, 11);
+    const client = createClient([hung.endpoint, good.endpoint], { requestTimeoutMs: 500 });
+    const watch = startWatch(client, 11);
     await watch.count(1);
     expect(watch.losses).toEqual([expect.stringContaining('did not create the watch within 0.5s')]);
   });
 
-  test('progress that was asked for is a position; the answer to a question of no watch is not', async () => {
+  test('resumes after a progress notification, but not after the response to a progress request', async () => {
     const starts: number[] = [];
     const server = await watchServer(
       (stream, start, number, { progressNotify }) => {
@@ -238,18 +238,18 @@ describe('watch', () => {
         expect(progressNotify).toBe(true);
         stream.write(created(10));
         const watchId = number === 1 ? 0n : -1n;
-        const told = WatchResponse.fromPartial({ header: header(40 * number), watchId });
-        if (number < 3) stream.write(told, () => cut(stream));
+        const progress = WatchResponse.fromPartial({ header: header(40 * number), watchId });
+        if (number < 3) stream.write(progress, () => breakStream(stream));
         else stream.write(event(start));
       },
       () => 200,
     );
-    const watch = watching(clientOf([server.endpoint]), 11, { progressNotify: true });
+    const watch = startWatch(createClient([server.endpoint]), 11, { progressNotify: true });
     await watch.count(1);
     expect(starts).toEqual([11, 41, 41]);
   });
 
-  test('a busy listener stops the server, is told the rest when it is ready, and misses nothing of a broken stream', async () => {
+  test('a busy listener applies backpressure, and misses no event of a stream that breaks meanwhile', async () => {
     const total = 300;
     let sent = 0;
     const server = await watchServer(
@@ -259,7 +259,7 @@ describe('watch', () => {
           if (revision > total) return;
           stream.write(event(revision, { size: 100_000 }), () => {
             sent = Math.max(sent, revision);
-            if (number === 1 && revision === 30) cut(stream);
+            if (number === 1 && revision === 30) breakStream(stream);
             else next(revision + 1);
           });
         };
@@ -271,7 +271,7 @@ describe('watch', () => {
     const held = new Promise<void>((resolve) => {
       release = resolve;
     });
-    const watch = watching(clientOf([server.endpoint]), 11, { busy: () => held });
+    const watch = startWatch(createClient([server.endpoint]), 11, { busy: () => held });
     await watch.count(1);
     // Time enough for 30 MB on loopback.
     await new Promise((wake) => setTimeout(wake, 500));

@@ -1,14 +1,14 @@
 import { isRemoteEtcdError } from '../../../lib/index.js';
 import { AuthService } from '../../../proto/generated/etcd_rpc.js';
 import { badArguments, command } from '../command.js';
-import { show } from '../request.js';
+import { printMessage } from '../request.js';
 
 export const authStatus = command({
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('auth status command does not accept any arguments');
     const response = await invocation.call(AuthService.authStatus, {}, 'read');
     const { enabled, authRevision } = response;
-    await show(invocation, response, {
+    await printMessage(invocation, response, {
       text: `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
       json: { enabled, authRevision },
     });

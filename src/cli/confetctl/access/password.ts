@@ -2,22 +2,22 @@ import type { Login } from '../../../client/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import type { Ports } from '../ports.js';
 
-/** The invocation of a command, as far as it concerns passwords. */
-interface Asked {
+/** The parts of an invocation from which a password can be read. */
+interface PasswordInput {
   readonly ports: Pick<Ports, 'askSecret'>;
   readonly readLine: () => Promise<string>;
 }
 
-/** The credentials in --user and --password; asks for the password if neither contains it. */
-export async function loginOf(
+/** Returns the credentials from --user and --password; prompts for the password if neither contains it. */
+export async function resolveLogin(
   flags: { readonly user: string; readonly password: string },
-  asked: Asked,
+  input: PasswordInput,
 ): Promise<Login | undefined> {
   const { user, password } = flags;
   if (user === '') return undefined;
   if (password !== '') return { username: user, password };
-  const given = splitUser(user);
-  return { username: given.name, password: given.password ?? (await ask(asked, 'Password: ')) };
+  const parsed = splitUser(user);
+  return { username: parsed.name, password: parsed.password ?? (await promptPassword(input, 'Password: ')) };
 }
 
 /** Splits `name:password`. A password may contain colons. */
@@ -27,21 +27,21 @@ export function splitUser(text: string): { readonly name: string; readonly passw
   return { name: text.slice(0, colon), password: text.slice(colon + 1) };
 }
 
-/** Asks for the new password of a user twice. */
-export async function askNewPassword(asked: Asked, user: string): Promise<string> {
-  const password = notEmpty(await ask(asked, `Password of ${user}: `));
-  const again = await ask(asked, `Type password of ${user} again for confirmation: `);
-  if (again !== password) throw new ExitError(EXIT.badArguments, 'given passwords are different');
+/** Prompts twice for the new password of a user. */
+export async function promptNewPassword(input: PasswordInput, user: string): Promise<string> {
+  const password = requireNonEmpty(await promptPassword(input, `Password of ${user}: `));
+  const confirmation = await promptPassword(input, `Type password of ${user} again for confirmation: `);
+  if (confirmation !== password) throw new ExitError(EXIT.badArguments, 'given passwords are different');
   return password;
 }
 
-/** For new passwords: an empty one, which etcdctl accepts, usually comes from an unset variable or a failed command. */
-export function notEmpty(password: string): string {
+/** Rejects an empty new password, although etcdctl accepts it: it usually comes from an unset variable or a failed command. */
+export function requireNonEmpty(password: string): string {
   if (password === '') throw new ExitError(EXIT.badArguments, 'empty password');
   return password;
 }
 
-/** Without a terminal, the answer is the next line of standard input. */
-export function ask({ ports, readLine }: Asked, question: string): Promise<string> {
-  return ports.askSecret?.(question) ?? readLine();
+/** Prompts for a password. Without a terminal, reads the next line of standard input instead. */
+export function promptPassword({ ports, readLine }: PasswordInput, prompt: string): Promise<string> {
+  return ports.askSecret?.(prompt) ?? readLine();
 }

@@ -4,11 +4,11 @@ import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/
 import { fieldLine } from '../../output/fields.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
-import { onlyArgument, RANGE_FLAGS, type RangeFlags, type Selection, selection, utf8 } from '../arguments.js';
+import { type KeyRange, keyRange, onlyArgument, RANGE_FLAGS, type RangeFlags, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { change, show } from '../request.js';
+import { printMessage, writeAndPrint } from '../request.js';
 
-const TYPES: Readonly<Record<string, Type>> = {
+const PERMISSION_TYPES: Readonly<Record<string, Type>> = {
   read: Type.Read,
   write: Type.Write,
   readwrite: Type.Readwrite,
@@ -18,7 +18,7 @@ export const roleAdd = command({
   synopsis: '<role name>',
   async run(invocation) {
     const name = onlyArgument(invocation, 'role add command requires role name as its argument');
-    await change(invocation, AuthService.roleAdd, { name }, `Role ${name} created\n`);
+    await writeAndPrint(invocation, AuthService.roleAdd, { name }, `Role ${name} created\n`);
   },
 });
 
@@ -26,7 +26,7 @@ export const roleDelete = command({
   synopsis: '<role name>',
   async run(invocation) {
     const role = onlyArgument(invocation, 'role delete command requires role name as its argument');
-    await change(invocation, AuthService.roleDelete, { role }, `Role ${role} deleted\n`);
+    await writeAndPrint(invocation, AuthService.roleDelete, { role }, `Role ${role} deleted\n`);
   },
 });
 
@@ -35,20 +35,24 @@ export const roleGet = command({
   async run(invocation) {
     const role = onlyArgument(invocation, 'role get command requires role name as its argument');
     const response = await invocation.call(AuthService.roleGet, { role }, 'read');
-    await showRole(invocation, role, response);
+    await printRole(invocation, role, response);
   },
 });
 
 /** Prints a role with its permissions in the format of --write-out. */
-export function showRole(invocation: Invocation, role: string, response: AuthRoleGetResponse): Promise<void> {
+export function printRole(
+  invocation: Invocation,
+  role: string,
+  response: AuthRoleGetResponse,
+): Promise<void> {
   const { perm } = response;
-  const ranges = (other: Type): string =>
+  const ranges = (excluded: Type): string =>
     perm
-      .filter(({ permType }) => permType !== other)
-      .map((each) => `\t${rangeText(each)}\n`)
+      .filter(({ permType }) => permType !== excluded)
+      .map((permission) => `\t${formatRange(permission)}\n`)
       .join('');
   const text = `Role ${toByteString(utf8(role))}\nKV Read:\n${ranges(Type.Write)}KV Write:\n${ranges(Type.Read)}`;
-  return show(invocation, response, {
+  return printMessage(invocation, response, {
     text: toBytes(text),
     json: {
       perm: perm.map(({ permType, key, rangeEnd }) => omitEmpty({ permType, key, range_end: rangeEnd })),
@@ -62,8 +66,8 @@ export function showRole(invocation: Invocation, role: string, response: AuthRol
   });
 }
 
-/** The keys of a permission, as a byte string. */
-function rangeText({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
+/** Formats the range of a permission as etcdctl does. Returns a byte string, because keys needn't be UTF-8. */
+function formatRange({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
   const [from, end] = [toByteString(key), toByteString(rangeEnd)];
   if (end === '') return from;
   const range = end === '\0' ? `[${from}, <open ended>` : `[${from}, ${end})`;
@@ -75,7 +79,7 @@ export const roleList = command({
     if (invocation.args.length > 0) throw badArguments('role list command requires no arguments');
     const response = await invocation.call(AuthService.roleList, {}, 'read');
     const { roles } = response;
-    await show(invocation, response, {
+    await printMessage(invocation, response, {
       text: roles.map((role) => `${role}\n`).join(''),
       json: { roles },
       fields: `"Roles" :${roles.map((role) => ` ${goQuote(role)}`).join('')}\n`,
@@ -93,11 +97,16 @@ export const roleGrantPermission = command({
         'role grant command requires role name, permission type, and key [endkey] as its argument',
       );
     }
-    const permType = TYPES[type.toLowerCase()];
+    const permType = PERMISSION_TYPES[type.toLowerCase()];
     if (permType === undefined)
       throw badArguments(`invalid permission type: ${type}: expected read, write or readwrite`);
     const perm = { permType, ...permittedRange(keys, flags) };
-    await change(invocation, AuthService.roleGrantPermission, { name, perm }, `Role ${name} updated\n`);
+    await writeAndPrint(
+      invocation,
+      AuthService.roleGrantPermission,
+      { name, perm },
+      `Role ${name} updated\n`,
+    );
   },
 });
 
@@ -114,21 +123,21 @@ export const roleRevokePermission = command({
     }
     const { key, rangeEnd } = permittedRange(keys, flags);
     const end = rangeEnd.toString('utf8');
-    const what =
+    const subject =
       end === '' ? `key ${keys[0]}` : `range [${keys[0]}, ${end === '\0' ? '<open ended>' : `${end})`}`;
     const request = { role, key, rangeEnd };
-    const text = `Permission of ${what} is revoked from role ${role}\n`;
-    await change(invocation, AuthService.roleRevokePermission, request, text);
+    const text = `Permission of ${subject} is revoked from role ${role}\n`;
+    await writeAndPrint(invocation, AuthService.roleRevokePermission, request, text);
   },
 });
 
-function permittedRange([key = '', end, ...more]: readonly string[], flags: RangeFlags): Selection {
+function permittedRange([key = '', end, ...more]: readonly string[], flags: RangeFlags): KeyRange {
   const { prefix, 'from-key': fromKey } = flags;
   if (prefix && fromKey) throw badArguments('--from-key and --prefix flags are mutually exclusive');
   if (end !== undefined && prefix) throw badArguments('unexpected endkey argument with --prefix flag');
   if (end !== undefined && fromKey) throw badArguments('unexpected endkey argument with --from-key flag');
   if (more.length > 0) throw badArguments(`unexpected argument ${JSON.stringify(more[0])} after endkey`);
-  const range = selection(utf8(key), end === undefined ? undefined : utf8(end), flags);
+  const range = keyRange(utf8(key), end === undefined ? undefined : utf8(end), flags);
   // The lowest key stands for the empty one, which can't exist.
   return range.key.length > 0 ? range : { ...range, key: Buffer.of(0) };
 }

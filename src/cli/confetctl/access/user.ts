@@ -6,59 +6,56 @@ import {
 } from '../../../proto/generated/etcd_rpc.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { change, show } from '../request.js';
-import { askNewPassword, notEmpty, splitUser } from './password.js';
-import { showRole } from './role.js';
+import { printMessage, writeAndPrint } from '../request.js';
+import { promptNewPassword, requireNonEmpty, splitUser } from './password.js';
+import { printRole } from './role.js';
 
-const INTERACTIVE = {
-  interactive: flag.boolean(
-    'ask for the password twice on the terminal; if false, read it from standard input',
-    { default: true },
-  ),
+const INTERACTIVE_FLAG = {
+  interactive: flag.boolean('prompt twice for the password; if false, read it from standard input', {
+    default: true,
+  }),
 };
 
 export const userAdd = command({
   synopsis: '<user name or user:password>',
   flags: {
-    ...INTERACTIVE,
-    'new-user-password': flag.string('password of the new user'),
-    'no-password': flag.boolean(
-      'create a user without a password, who can only log in with a client certificate',
-    ),
+    ...INTERACTIVE_FLAG,
+    'new-user-password': flag.string('the password, instead of a prompt'),
+    'no-password': flag.boolean('set no password: the user can only log in with a client certificate'),
   },
   async run(invocation, flags) {
-    const given = onlyArgument(invocation, 'user add command requires user name as its argument');
+    const argument = onlyArgument(invocation, 'user add command requires user name as its argument');
     const noPassword = flags['no-password'];
     const { name, password } = noPassword
-      ? { name: given }
+      ? { name: argument }
       : flags['new-user-password'] !== ''
-        ? { name: given, password: flags['new-user-password'] }
-        : splitUser(given);
+        ? { name: argument, password: flags['new-user-password'] }
+        : splitUser(argument);
     if (name === '') throw badArguments('empty user name is not allowed');
     const request = AuthUserAddRequest.create({
       name,
       password: noPassword
         ? ''
-        : notEmpty(password ?? (await newPassword(invocation, name, flags.interactive))),
+        : requireNonEmpty(password ?? (await readNewPassword(invocation, name, flags.interactive))),
       options: { noPassword },
     });
-    await change(invocation, AuthService.userAdd, request, `User ${name} created\n`);
+    await writeAndPrint(invocation, AuthService.userAdd, request, `User ${name} created\n`);
   },
 });
 
 export const userPasswd = command({
   synopsis: '<user name>',
-  flags: INTERACTIVE,
+  flags: INTERACTIVE_FLAG,
   async run(invocation, flags) {
     const name = onlyArgument(invocation, 'user passwd command requires user name as its argument');
-    const password = notEmpty(await newPassword(invocation, name, flags.interactive));
+    const password = requireNonEmpty(await readNewPassword(invocation, name, flags.interactive));
     const request = AuthUserChangePasswordRequest.create({ name, password });
-    await change(invocation, AuthService.userChangePassword, request, 'Password updated\n');
+    await writeAndPrint(invocation, AuthService.userChangePassword, request, 'Password updated\n');
   },
 });
 
-async function newPassword(invocation: Invocation, user: string, interactive: boolean): Promise<string> {
-  if (interactive) return await askNewPassword(invocation, user);
+async function readNewPassword(invocation: Invocation, user: string, interactive: boolean): Promise<string> {
+  if (interactive) return await promptNewPassword(invocation, user);
   // As in etcdctl, the password ends at the first space.
   const [password = ''] = (await invocation.readLine()).trim().split(/\s/);
   return password;
@@ -68,7 +65,7 @@ export const userDelete = command({
   synopsis: '<user name>',
   async run(invocation) {
     const name = onlyArgument(invocation, 'user delete command requires user name as its argument');
-    await change(invocation, AuthService.userDelete, { name }, `User ${name} deleted\n`);
+    await writeAndPrint(invocation, AuthService.userDelete, { name }, `User ${name} deleted\n`);
   },
 });
 
@@ -82,7 +79,7 @@ export const userGet = command({
     const response = await invocation.call(AuthService.userGet, { name }, 'read');
     const { roles } = response;
     if (!flags.detail) {
-      await show(invocation, response, {
+      await printMessage(invocation, response, {
         text: `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join('')}\n`,
         json: { roles },
       });
@@ -90,9 +87,9 @@ export const userGet = command({
     }
     await invocation.print(`User: ${name}\n`);
     for (const role of roles) {
-      const found = await invocation.call(AuthService.roleGet, { role }, 'read');
+      const roleResponse = await invocation.call(AuthService.roleGet, { role }, 'read');
       await invocation.print('\n');
-      await showRole(invocation, role, found);
+      await printRole(invocation, role, roleResponse);
     }
   },
 });
@@ -102,7 +99,7 @@ export const userList = command({
     if (invocation.args.length > 0) throw badArguments('user list command requires no arguments');
     const response = await invocation.call(AuthService.userList, {}, 'read');
     const { users } = response;
-    await show(invocation, response, {
+    await printMessage(invocation, response, {
       text: users.map((user) => `${user}\n`).join(''),
       json: { users },
     });
@@ -116,7 +113,12 @@ export const userGrantRole = command({
     if (user === undefined || role === undefined || more.length > 0)
       throw badArguments('user grant command requires user name and role name as its argument');
     const request = { user, role };
-    await change(invocation, AuthService.userGrantRole, request, `Role ${role} is granted to user ${user}\n`);
+    await writeAndPrint(
+      invocation,
+      AuthService.userGrantRole,
+      request,
+      `Role ${role} is granted to user ${user}\n`,
+    );
   },
 });
 
@@ -127,6 +129,6 @@ export const userRevokeRole = command({
     if (name === undefined || role === undefined || more.length > 0)
       throw badArguments('user revoke-role requires user name and role name as its argument');
     const text = `Role ${role} is revoked from user ${name}\n`;
-    await change(invocation, AuthService.userRevokeRole, { name, role }, text);
+    await writeAndPrint(invocation, AuthService.userRevokeRole, { name, role }, text);
   },
 });

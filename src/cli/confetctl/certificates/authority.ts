@@ -13,11 +13,11 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;
 const CERTIFICATE_DAYS = 730;
 
-export type Terms = Pick<CertificateOptions, 'subject' | 'hosts' | 'usages'>;
+export type CertificateProfile = Pick<CertificateOptions, 'subject' | 'hosts' | 'usages'>;
 
 /** A CA whose certificate and key are in a directory of their own. */
 export class Authority {
-  /** PEM. */
+  /** The CA's certificate in PEM format. */
   readonly certificate: string;
   readonly #key: KeyObject;
   readonly #nowMs: number;
@@ -28,7 +28,10 @@ export class Authority {
     this.#nowMs = nowMs;
   }
 
-  /** Undefined if the directory doesn't exist. Fails with `usage` if its files can't be used. */
+  /**
+   * Reads the CA from its directory. Returns undefined if there is none.
+   * @throws `usage` if its files are invalid, or if it expires within a day.
+   */
   static async open(directory: string, nowMs: number): Promise<Authority | undefined> {
     const [certFile, keyFile] = [join(directory, 'ca.crt'), join(directory, 'ca.key')];
     let certificate: string;
@@ -53,7 +56,7 @@ export class Authority {
     }
   }
 
-  /** Also returns the files from which {@link open} reads it again. */
+  /** Generates a CA, and returns it with the contents of the files that {@link open} reads. */
   static async create(
     nowMs: number,
   ): Promise<{ readonly authority: Authority; readonly files: Readonly<Record<string, string>> }> {
@@ -75,32 +78,32 @@ export class Authority {
     };
   }
 
-  /** The end of the certificates that it issues now. */
+  /** The expiry time of the certificates that are issued now, which is never after that of the CA. */
   get validToMs(): number {
-    const endMs = Date.parse(new X509Certificate(this.certificate).validTo);
-    return Math.min(endMs, this.#nowMs + CERTIFICATE_DAYS * DAY_MS);
+    const caExpiryMs = Date.parse(new X509Certificate(this.certificate).validTo);
+    return Math.min(caExpiryMs, this.#nowMs + CERTIFICATE_DAYS * DAY_MS);
   }
 
-  /** A certificate in PEM format. */
-  issue(key: KeyObject, terms: Terms): Promise<string> {
+  /** Issues a certificate for the key, in PEM format. */
+  issue(key: KeyObject, profile: CertificateProfile): Promise<string> {
     return createCertificate({
-      ...terms,
+      ...profile,
       issuer: new X509Certificate(this.certificate).subject.replace(/^CN=/, ''),
       publicKey: createPublicKey(key),
       signer: this.#key,
-      // The clocks of other hosts may be slow.
+      // The clocks of other hosts may be behind.
       validFromMs: this.#nowMs - DAY_MS,
       validToMs: this.validToMs,
     });
   }
 }
 
-/** Marks the name of a directory that isn't complete. Names of hosts don't contain it. */
-export const DRAFT = '~';
+/** Occurs in the name of a directory that is still being written, and never in the name of a host or a user. */
+export const TEMPORARY_MARKER = '~';
 
 /**
- * Creates a directory with these files, which only its owner can read: completely or not at all. The names of the files
- * may contain directories.
+ * Atomically creates a directory with these files, which only its owner can read. The keys of `files` are relative paths.
+ * @throws `usage` if the directory exists and isn't empty, or if it can't be written.
  */
 export async function createDirectory(
   directory: string,
@@ -109,23 +112,23 @@ export async function createDirectory(
   const parent = dirname(directory);
   try {
     await mkdir(parent, { recursive: true, mode: 0o700 });
-    const draft = await mkdtemp(join(parent, `${basename(directory)}${DRAFT}`));
+    const temporary = await mkdtemp(join(parent, `${basename(directory)}${TEMPORARY_MARKER}`));
     try {
       for (const [name, text] of Object.entries(files)) {
-        const path = join(draft, name);
+        const path = join(temporary, name);
         await mkdir(dirname(path), { recursive: true, mode: 0o700 });
         await writeFile(path, text, { mode: 0o600, flush: true });
       }
       // Fails if the directory exists and isn't empty.
-      await rename(draft, directory);
+      await rename(temporary, directory);
     } catch (error) {
-      await rm(draft, { recursive: true, force: true });
+      await rm(temporary, { recursive: true, force: true });
       throw error;
     }
   } catch (error) {
-    // It has files, or is the working directory or a mount point.
-    const isThere = ['ENOTEMPTY', 'EEXIST', 'EBUSY', 'EXDEV'].includes(systemCode(error) ?? '');
-    const why = isThere ? "expected a directory that doesn't exist yet" : messageOf(error);
-    throw new ConfetdError('usage', `can't create ${directory}: ${why}`, { cause: error });
+    // The directory isn't empty, or is the working directory or a mount point.
+    const exists = ['ENOTEMPTY', 'EEXIST', 'EBUSY', 'EXDEV'].includes(systemCode(error) ?? '');
+    const reason = exists ? "expected a directory that doesn't exist yet" : messageOf(error);
+    throw new ConfetdError('usage', `can't create ${directory}: ${reason}`, { cause: error });
   }
 }

@@ -1,33 +1,42 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '../../../lib/index.js';
-import type { Terms } from './authority.js';
+import type { CertificateProfile } from './authority.js';
 
-/** The common name of the certificates that members show each other. Clients' certificates have other names. */
-const PEER = 'confetd-peer';
+/** A host with its names and addresses, of which the first is advertised. */
+export interface CertifiedHost {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
 
-/** The certificates of a host, by the names of their files. */
-export function certificatesOf({ name, addresses }: CertifiedHost): Readonly<Record<string, Terms>> {
+/** The common name of the certificates that members present to each other. Clients' certificates have other names. */
+const PEER_COMMON_NAME = 'confetd-peer';
+
+/** Returns the certificates that a host needs, by file name without the extension. */
+export function hostProfiles({
+  name,
+  addresses,
+}: CertifiedHost): Readonly<Record<string, CertificateProfile>> {
   return {
     server: { subject: name, hosts: addresses, usages: ['server'] },
-    peer: { subject: PEER, hosts: addresses, usages: ['server', 'client'] },
+    peer: { subject: PEER_COMMON_NAME, hosts: addresses, usages: ['server', 'client'] },
     client: { subject: name, usages: ['client'] },
   };
 }
 
 export function clientUrl(host: CertifiedHost): string {
-  return `https://${authority(host.addresses[0])}:2379`;
+  return `https://${urlHost(host.addresses[0])}:2379`;
 }
 
 export function peerUrl(host: CertifiedHost): string {
-  return `https://${authority(host.addresses[0])}:2380`;
+  return `https://${urlHost(host.addresses[0])}:2380`;
 }
 
-/** The configuration of a host; etcd reads it, too. */
-export function configOf(host: CertifiedHost, members: readonly CertifiedHost[], joins: boolean): string {
+/** Builds a host's confetd.yml, which is also a valid configuration file for etcd. */
+export function hostConfig(host: CertifiedHost, members: readonly CertifiedHost[], joins: boolean): string {
   // A name may resolve to an address that isn't on this host, such as that of a load balancer.
-  const address = host.addresses.find((each) => isIP(each) !== 0) ?? '0.0.0.0';
-  const bound = authority(address);
-  // Programs on the host need no certificate. Hosts with loopback addresses share a machine, and so this port.
+  const address = host.addresses.find((candidate) => isIP(candidate) !== 0) ?? '0.0.0.0';
+  const bound = urlHost(address);
+  // Programs on the host need no certificate. Hosts with loopback addresses share a machine, so they would compete for this port.
   const local = address === '0.0.0.0' || isLoopback(address) ? '' : ',http://localhost:2379';
   return `name: ${JSON.stringify(host.name)}
 listen-client-urls: https://${bound}:2379${local}
@@ -49,16 +58,10 @@ peer-transport-security:
   trusted-ca-file: ca.crt
   client-cert-auth: true
   # Clients have certificates of the same CA, but must not act as members.
-  allowed-cn: [${PEER}]
+  allowed-cn: [${PEER_COMMON_NAME}]
 `;
 }
 
-function authority(address = ''): string {
+function urlHost(address = ''): string {
   return isIP(address) === 6 ? `[${address}]` : address;
-}
-
-/** A host with its names and addresses, of which others use the first one. */
-export interface CertifiedHost {
-  readonly name: string;
-  readonly addresses: readonly string[];
 }

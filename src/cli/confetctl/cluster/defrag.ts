@@ -1,15 +1,15 @@
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { failure } from '../../exit-error.js';
 import { command } from '../command.js';
-import { CLUSTER, endpointsOf } from './endpoint.js';
+import { CLUSTER_FLAG, targetEndpoints } from './endpoint.js';
 
 export const defrag = command({
   synopsis: '[--cluster]',
   description: 'Members serve requests meanwhile. Large ones need a longer --command-timeout.',
-  flags: CLUSTER,
+  flags: CLUSTER_FLAG,
   async run(invocation, flags) {
-    const endpoints = await endpointsOf(invocation, flags.cluster);
-    const client = await invocation.clientOf(endpoints);
+    const endpoints = await targetEndpoints(invocation, flags.cluster);
+    const client = await invocation.createClient(endpoints);
     const { clock } = invocation.ports;
     let failed = false;
     for (const endpoint of endpoints) {

@@ -4,11 +4,12 @@ import { failure } from '../../exit-error.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/printer.js';
 import { command, type Invocation } from '../command.js';
 
-export const CLUSTER = {
+export const CLUSTER_FLAG = {
   cluster: flag.boolean('use all client URLs that the members advertise'),
 };
 
-export async function endpointsOf(invocation: Invocation, cluster: boolean): Promise<readonly string[]> {
+/** Returns --endpoints or, with --cluster, the client URLs of all members. */
+export async function targetEndpoints(invocation: Invocation, cluster: boolean): Promise<readonly string[]> {
   if (!cluster) return invocation.globals.endpoints;
   const client = await invocation.client();
   const { members } = await client.memberList();
@@ -18,18 +19,17 @@ export async function endpointsOf(invocation: Invocation, cluster: boolean): Pro
 export const endpointStatus = command({
   synopsis: '[--cluster]',
   description:
-    'In the simple format: endpoint, ID, version, storage version, db size, in use, percentage not in use, quota, is\n' +
-    'leader, is learner, raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.',
-  flags: CLUSTER,
+    'Prints one line per endpoint, with commas between the values; -w table shows the same values with their names.',
+  flags: CLUSTER_FLAG,
   async run(invocation, flags) {
     const printer = await invocation.printer();
-    const endpoints = await endpointsOf(invocation, flags.cluster);
-    const client = await invocation.clientOf(endpoints);
-    const found: EndpointStatus[] = [];
+    const endpoints = await targetEndpoints(invocation, flags.cluster);
+    const client = await invocation.createClient(endpoints);
+    const statuses: EndpointStatus[] = [];
     let failed = false;
     for (const endpoint of endpoints) {
       try {
-        found.push({ endpoint, status: await client.status(endpoint) });
+        statuses.push({ endpoint, status: await client.status(endpoint) });
       } catch (error) {
         failed = true;
         await invocation.ports.stderr(
@@ -37,18 +37,18 @@ export const endpointStatus = command({
         );
       }
     }
-    if (found.length > 0 || !failed) await invocation.print(printer.endpointStatus(found));
+    if (statuses.length > 0 || !failed) await invocation.print(printer.endpointStatus(statuses));
     if (failed) throw failure();
   },
 });
 
 export const endpointHashKv = command({
   synopsis: '[--cluster] [--rev N]',
-  flags: { ...CLUSTER, rev: flag.integer('revision to use; 0 means the newest') },
+  flags: { ...CLUSTER_FLAG, rev: flag.integer('revision to use; 0 means the newest') },
   async run(invocation, flags) {
     const printer = await invocation.printer();
-    const endpoints = await endpointsOf(invocation, flags.cluster);
-    const client = await invocation.clientOf(endpoints);
+    const endpoints = await targetEndpoints(invocation, flags.cluster);
+    const client = await invocation.createClient(endpoints);
     const hashes: EndpointHash[] = [];
     for (const endpoint of endpoints) {
       try {
@@ -65,13 +65,15 @@ export const endpointHashKv = command({
 
 export const endpointHealth = command({
   synopsis: '[--cluster]',
-  flags: CLUSTER,
+  flags: CLUSTER_FLAG,
   async run(invocation, flags) {
     const printer = await invocation.printer();
     const healths: EndpointHealth[] = [];
-    const endpoints = await endpointsOf(invocation, flags.cluster);
+    const endpoints = await targetEndpoints(invocation, flags.cluster);
     // Listed in the order in which they respond, as in etcdctl.
-    await Promise.all(endpoints.map(async (endpoint) => healths.push(await healthOf(invocation, endpoint))));
+    await Promise.all(
+      endpoints.map(async (endpoint) => healths.push(await checkHealth(invocation, endpoint))),
+    );
     if (invocation.globals['write-out'] === 'simple') {
       await invocation.print(printer.endpointHealth(healths.filter(({ healthy }) => healthy)));
       const unhealthy = healths.filter(({ healthy }) => !healthy);
@@ -82,13 +84,13 @@ export const endpointHealth = command({
 });
 
 /** An endpoint is healthy if it responds to a linearizable read, even with permission denied. */
-async function healthOf(invocation: Invocation, endpoint: string): Promise<EndpointHealth> {
+async function checkHealth(invocation: Invocation, endpoint: string): Promise<EndpointHealth> {
   const { clock } = invocation.ports;
-  const client = await invocation.clientOf([endpoint]);
+  const client = await invocation.createClient([endpoint]);
   const startMs = clock.monotonicMs();
   const error = await client.range({ key: Buffer.from('health') }).then(
     () => undefined,
-    (refusal: unknown) => (codeOf(refusal) === 'permission_denied' ? undefined : messageOf(refusal)),
+    (cause: unknown) => (codeOf(cause) === 'permission_denied' ? undefined : messageOf(cause)),
   );
   return {
     endpoint,

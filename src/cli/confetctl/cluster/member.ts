@@ -2,16 +2,17 @@ import type { Method } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { ClusterService, type MemberListResponse } from '../../../proto/generated/etcd_rpc.js';
 import { parsePeerUrls } from '../../peer-urls.js';
-import { CONSISTENCY, isLinearizable, memberIdOf } from '../arguments.js';
+import { CONSISTENCY_FLAG, isLinearizable, parseMemberId } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 
-const PEER_URLS = {
+const PEER_URLS_FLAG = {
   'peer-urls': flag.string('peer URLs that the member advertises, comma-separated'),
 };
 
 export const memberList = command({
-  description: 'In the simple format: ID, status, name, peer URLs, client URLs, is learner.',
-  flags: CONSISTENCY,
+  description:
+    'Prints one line per member, with commas between the values; -w table shows the same values with their names.',
+  flags: CONSISTENCY_FLAG,
   async run(invocation, flags) {
     const linearizable = isLinearizable(flags.consistency);
     const client = await invocation.client();
@@ -25,14 +26,14 @@ export const memberAdd = command({
   description:
     'Prints, in the simple format, the variables with which to start the new member, in an empty data directory.',
   flags: {
-    ...PEER_URLS,
+    ...PEER_URLS_FLAG,
     learner: flag.boolean('add a non-voting member, which can’t affect the quorum until `member promote`'),
   },
   async run(invocation, flags) {
     const [name, ...more] = invocation.args;
     if (name === undefined) throw badArguments('member name not provided');
     if (more.length > 0) throw badArguments('too many arguments');
-    const peerURLs = givenPeerUrls(flags['peer-urls']);
+    const peerURLs = requirePeerUrls(flags['peer-urls']);
     const request = { peerURLs, isLearner: flags.learner };
     const response = await invocation.call(ClusterService.memberAdd, request, 'write');
     await invocation.print((await invocation.printer()).memberAdd(response, name));
@@ -43,41 +44,51 @@ export const memberRemove = command({
   synopsis: 'ID',
   description: 'The member stops, and its data directory can’t be used to rejoin the cluster.',
   run: (invocation) =>
-    change(invocation, ClusterService.memberRemove, { ID: onlyId(invocation) }, 'removed from'),
+    changeMember(
+      invocation,
+      ClusterService.memberRemove,
+      { ID: memberIdArgument(invocation) },
+      'removed from',
+    ),
 });
 
 export const memberUpdate = command({
   synopsis: 'ID --peer-urls=URL[,URL]',
-  flags: PEER_URLS,
+  flags: PEER_URLS_FLAG,
   run(invocation, flags) {
-    const request = { ID: onlyId(invocation), peerURLs: givenPeerUrls(flags['peer-urls']) };
-    return change(invocation, ClusterService.memberUpdate, request, 'updated in');
+    const request = { ID: memberIdArgument(invocation), peerURLs: requirePeerUrls(flags['peer-urls']) };
+    return changeMember(invocation, ClusterService.memberUpdate, request, 'updated in');
   },
 });
 
 export const memberPromote = command({
   synopsis: 'ID',
   run: (invocation) =>
-    change(invocation, ClusterService.memberPromote, { ID: onlyId(invocation) }, 'promoted in'),
+    changeMember(
+      invocation,
+      ClusterService.memberPromote,
+      { ID: memberIdArgument(invocation) },
+      'promoted in',
+    ),
 });
 
 /** Changes one member, and prints the response. */
-async function change<Request extends { readonly ID: bigint }>(
+async function changeMember<Request extends { readonly ID: bigint }>(
   invocation: Invocation,
   method: Method<Request, MemberListResponse>,
   request: Request,
-  what: string,
+  change: string,
 ): Promise<void> {
   const response = await invocation.call(method, request, 'write');
-  await invocation.print((await invocation.printer()).memberChange(response, request.ID, what));
+  await invocation.print((await invocation.printer()).memberChange(response, request.ID, change));
 }
 
-function onlyId({ args: [text, ...more] }: Invocation): bigint {
+function memberIdArgument({ args: [text, ...more] }: Invocation): bigint {
   if (text === undefined || more.length > 0) throw badArguments('member ID is not provided');
-  return memberIdOf(text, (why) => badArguments(`bad member ID arg (${why}), expecting ID in Hex`));
+  return parseMemberId(text, (reason) => badArguments(`bad member ID arg (${reason}), expecting ID in Hex`));
 }
 
-function givenPeerUrls(text: string): string[] {
+function requirePeerUrls(text: string): string[] {
   if (text === '') throw badArguments('member peer urls not provided');
   return parsePeerUrls(text);
 }

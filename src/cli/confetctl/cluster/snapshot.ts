@@ -1,5 +1,4 @@
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { type FlagSet, flag } from '../../../lib/flags/index.js';
+import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
@@ -13,7 +12,7 @@ export const snapshotSave = command({
   description:
     'Saves a snapshot of the running member at the given endpoint, in the format of etcd’s snapshots. The file gets its name only when it is complete and synced to disk.',
   async run(invocation) {
-    const path = onlyFile(invocation);
+    const path = fileArgument(invocation);
     const [endpoint, ...others] = invocation.globals.endpoints;
     if (endpoint === undefined || others.length > 0) {
       throw badArguments(
@@ -34,7 +33,7 @@ export const snapshotSave = command({
       throw new ExitError(EXIT.interrupted, messageOf(error));
     });
     await invocation.print(`Snapshot saved at ${path}\n`);
-    // etcd sends it since 3.6.
+    // etcd has sent its version only since 3.6.
     if (version !== '') await invocation.print(`Server version ${version}\n`);
   },
 });
@@ -42,11 +41,11 @@ export const snapshotSave = command({
 export const snapshotStatus = command({
   synopsis: 'FILE',
   description:
-    'Verifies the whole file, including its SHA-256. In the simple format: hash, revision, total keys, total size, version of the database (since etcd 3.6).',
+    'Verifies the whole file, including its SHA-256. Prints one line, with commas between the values; -w table shows the same values with their names.',
   async run(invocation) {
     const files = await invocation.ports.snapshots();
-    const status = await files.status(onlyFile(invocation));
-    await invocation.print(print(status, invocation.globals['write-out']));
+    const status = await files.status(fileArgument(invocation));
+    await invocation.print(formatStatus(status, invocation.globals['write-out']));
   },
 });
 
@@ -82,14 +81,14 @@ export const snapshotRestore = command({
     'drop-auth': flag.boolean('restore a snapshot that contains users, but not the users'),
   },
   async run(invocation, flags) {
-    const path = onlyFile(invocation);
+    const path = fileArgument(invocation);
     const bumpRevision = flags['bump-revision'];
     if (bumpRevision < 0) throw badArguments('--bump-revision must not be negative');
     if (bumpRevision > 0 !== flags['mark-compacted']) {
       throw badArguments('--bump-revision and --mark-compacted must be given together');
     }
     const files = await invocation.ports.snapshots();
-    const identity = identityOf(flags, files);
+    const identity = resolveIdentity(flags, files);
     const { directory, revision } = await files.restore(path, {
       ...identity,
       dataDir: flags['data-dir'] || `${identity.name}.etcd`,
@@ -101,7 +100,7 @@ export const snapshotRestore = command({
   },
 });
 
-function identityOf(
+function resolveIdentity(
   flags: FlagValues<typeof IDENTITY_FLAGS> & { readonly settings: string },
   files: SnapshotFiles,
 ): MemberIdentity {
@@ -113,20 +112,20 @@ function identityOf(
       advertisePeerUrls: flags['initial-advertise-peer-urls'],
     };
   }
-  for (const [name, { default: unset }] of Object.entries(IDENTITY_FLAGS)) {
-    if (String(flags[name as keyof typeof IDENTITY_FLAGS]) !== String(unset))
+  for (const [name, { default: defaultValue }] of Object.entries(IDENTITY_FLAGS)) {
+    if (String(flags[name as keyof typeof IDENTITY_FLAGS]) !== String(defaultValue))
       throw badArguments(`--settings and --${name} can't be given together: --settings sets it`);
   }
   return files.identity(flags.settings);
 }
 
-function onlyFile({ args: [path, ...more] }: Invocation): string {
+function fileArgument({ args: [path, ...more] }: Invocation): string {
   if (path === undefined || path === '' || more.length > 0) throw badArguments('expected one snapshot file');
   return path;
 }
 
-/** Prints the status as etcdutl does. */
-function print(status: SnapshotStatus, format: string): string {
+/** Formats the status as etcdutl does. */
+function formatStatus(status: SnapshotStatus, format: string): string {
   const { hash, revision, totalKey, totalSize, version } = status;
   const cells = [hash.toString(16), String(revision), String(totalKey), humanBytes(totalSize), version];
   switch (format) {

@@ -1,18 +1,25 @@
-import { relative } from 'node:path';
 import type { Client } from '../../../client/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { sleep } from '../../../lib/io/index.js';
+import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
+import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import type { Invocation } from '../command.js';
+import { ifImplemented } from '../request.js';
+import { shortenPath } from './paths.js';
 
 /** Longest wait that a single call may request from the daemon, in milliseconds. */
 const MAX_CALL_MS = 600_000;
 /** Tolerance for clock differences when deciding whether the daemon returned early. */
-const EARLY_MS = 5_000;
+const EARLY_RETURN_TOLERANCE_MS = 5_000;
 
-export const ANY_KEY = Buffer.alloc(0);
+export const NO_RENDERER =
+  'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a renderer (127.0.0.1:2389 for confetd-render.service)';
+
+/** Awaits a call to the renderer, and explains the error if the server has no renderer. */
+export function callRenderer<T>(call: Promise<T>): Promise<T> {
+  return ifImplemented(call, NO_RENDERER);
+}
 
 /** A file that changed during the wait. */
 export interface ChangedFile {
@@ -24,13 +31,14 @@ export interface ChangedFile {
 
 /**
  * Waits, for at most `timeoutMs`, until the daemon's renderer has processed everything up to a revision, and shows
- * progress on a terminal. Fails with `unimplemented` if the server has no renderer.
+ * progress on a terminal. `key` is the changed key; empty if there may be several.
+ * @throws `unimplemented` if the server has no renderer.
  */
 export async function awaitRender(
   invocation: Invocation,
   revision: number,
   timeoutMs: number,
-  key: Buffer = ANY_KEY,
+  key: Buffer = Buffer.alloc(0),
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.ports;
   const client = await invocation.client();
@@ -42,19 +50,20 @@ export async function awaitRender(
       pending = dests;
     });
   progress.show((elapsedMs) => {
-    const files = abbreviateList(pending.map(shownPath));
-    const what = files === '' ? '' : `: ${files}`;
-    return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${what}`;
+    const files = abbreviateList(pending.map(shortenPath));
+    const suffix = files === '' ? '' : `: ${files}`;
+    return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${suffix}`;
   });
-  const untilMs = clock.monotonicMs() + timeoutMs;
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
   try {
     for (;;) {
-      const leftMs = Math.max(1, Math.round(untilMs - clock.monotonicMs()));
-      const askedMs = Math.min(leftMs, MAX_CALL_MS);
-      const response = await client.renderWait(revision, askedMs, key);
+      const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
+      const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
+      const response = await client.renderWait(revision, requestedMs, key);
       // A daemon that is shutting down returns early; retrying immediately would be a busy loop.
-      const gaveUp = untilMs - clock.monotonicMs() > leftMs - askedMs + EARLY_MS;
-      if (!response.timedOut || leftMs <= MAX_CALL_MS || gaveUp) return response;
+      const returnedEarly =
+        deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
+      if (!response.timedOut || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
     }
   } finally {
     done.abort();
@@ -64,11 +73,11 @@ export async function awaitRender(
 
 /** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */
 export function fileLines(files: readonly ChangedFile[]): string {
-  const names = files.map(({ dest }) => shownPath(dest));
+  const names = files.map(({ dest }) => shortenPath(dest));
   const width = Math.max(...names.map(({ length }) => length));
-  const line = ({ revision, latencyMs }: ChangedFile, at: number): string => {
-    const latency = latencyMs === undefined ? '' : `  ${milliseconds(latencyMs)}`;
-    return `${(names[at] ?? '').padEnd(width)}  rev ${revision}${latency}\n`;
+  const line = ({ revision, latencyMs }: ChangedFile, index: number): string => {
+    const latency = latencyMs === undefined ? '' : `  ${formatMilliseconds(latencyMs)}`;
+    return `${(names[index] ?? '').padEnd(width)}  rev ${revision}${latency}\n`;
   };
   return files.map(line).join('');
 }
@@ -77,46 +86,21 @@ export function filesJson(files: readonly ChangedFile[]): GoJson {
   return files.map(({ dest, revision, latencyMs }) => ({ dest, revision, latency_ms: latencyMs ?? null }));
 }
 
-/** Shortens a path below this client's working directory to a relative one. */
-export function shownPath(dest: string): string {
-  const cwd = process.cwd();
-  const path = relative(cwd, dest);
-  return cwd === '/' || path === '' || path.startsWith('..') ? dest : path;
-}
-
-/**
- * Shortens the paths in an error from the daemon as {@link shownPath} does. The working directory may also occur in the
- * middle of a path, as in that of a backup, so it is removed only at the start of a word.
- */
-export function shownError(error: string): string {
-  const prefix = `${process.cwd()}/`;
-  if (prefix === '//') return error;
-  return error.replaceAll(prefix, (_, at: number) => {
-    const startsWord = at === 0 || /[\s"'`(]/.test(error.charAt(at - 1));
-    const hasName = /[^\s"'`)/:,]/.test(error.charAt(at + prefix.length));
-    return startsWord && hasName ? '' : prefix;
-  });
-}
-
-export function milliseconds(ms: number): string {
-  return `${ms.toFixed(1)} ms`;
-}
-
 /** Interval between two status requests, in milliseconds. */
-const POLL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** Polls the daemon for the files that are still pending, to show them while a command waits. */
 async function pollPending(
   client: Client,
   clock: Clock,
-  until: AbortSignal,
-  found: (dests: readonly string[]) => void,
+  signal: AbortSignal,
+  onPending: (dests: readonly string[]) => void,
 ): Promise<void> {
-  await sleep(clock, POLL_MS / 2, until);
-  while (!until.aborted) {
+  await sleep(clock, POLL_INTERVAL_MS / 2, signal);
+  while (!signal.aborted) {
     // The list is only displayed; errors are reported by the wait itself.
     const { resources } = await client.renderStatus().catch(() => ({ resources: [] }));
-    found(resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest));
-    await sleep(clock, POLL_MS, until);
+    onPending(resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest));
+    await sleep(clock, POLL_INTERVAL_MS, signal);
   }
 }

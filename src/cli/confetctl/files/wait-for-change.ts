@@ -2,9 +2,11 @@ import { formatDuration } from '../../../lib/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
+import { formatMilliseconds } from '../../output/time.js';
 import type { Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
-import { awaitRender, fileLines, filesJson, milliseconds, shownError } from './renderer.js';
+import { shortenPathsIn } from './paths.js';
+import { awaitRender, fileLines, filesJson } from './renderer.js';
 
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */
 export async function waitForRender(
@@ -13,13 +15,19 @@ export async function waitForRender(
   revision: number,
   timeoutMs: number,
 ): Promise<void> {
-  const response = await ifImplemented(awaitRender(invocation, revision, timeoutMs, key), NO_RENDERER);
-  await invocation.print(
-    invocation.globals['write-out'] === 'json' ? json(response) : lines(response, key.toString('utf8')),
+  const response = await ifImplemented(
+    awaitRender(invocation, revision, timeoutMs, key),
+    STORED_WITHOUT_RENDERER,
   );
-  for (const error of response.errors) await invocation.ports.stderr(`${shownError(error)}\n`);
+  await invocation.print(
+    invocation.globals['write-out'] === 'json'
+      ? formatJson(response)
+      : formatText(response, key.toString('utf8')),
+  );
+  for (const error of response.errors) await invocation.ports.stderr(`${shortenPathsIn(error)}\n`);
   // These may concern other keys; the change itself succeeded.
-  for (const warning of response.warnings) await invocation.ports.stderr(`warning: ${shownError(warning)}\n`);
+  for (const warning of response.warnings)
+    await invocation.ports.stderr(`warning: ${shortenPathsIn(warning)}\n`);
   if (response.timedOut) {
     const within = `within ${formatDuration(timeoutMs)}`;
     throw failure(`revision ${revision} was not rendered ${within}: see confetctl render status`);
@@ -28,16 +36,16 @@ export async function waitForRender(
     throw failure(`revision ${revision} is stored, but there are errors: see confetctl render status`);
 }
 
-const NO_RENDERER =
+const STORED_WITHOUT_RENDERER =
   'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do, as soon as `confetctl fleet status` lists them';
 
-function lines({ files, errors, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
+function formatText({ files, errors, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
   if (files.length > 0) return fileLines(files);
   if (errors.length > 0 || timedOut) return '';
-  return `no file changed: none depends on ${key || 'these keys'}, or their contents are the same  ${milliseconds(latencyMs)}\n`;
+  return `no file changed: none depends on ${key || 'these keys'}, or their contents are the same  ${formatMilliseconds(latencyMs)}\n`;
 }
 
-function json({ files, errors, warnings, timedOut, latencyMs }: RenderWaitResponse): string {
+function formatJson({ files, errors, warnings, timedOut, latencyMs }: RenderWaitResponse): string {
   const document = { files: filesJson(files), latency_ms: latencyMs, timed_out: timedOut, errors, warnings };
   return jsonLine(document);
 }

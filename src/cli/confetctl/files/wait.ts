@@ -1,5 +1,6 @@
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
+import { plural } from '../../../lib/text/index.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
@@ -7,13 +8,13 @@ import type {
 } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
+import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';
-import { revisionOf } from '../arguments.js';
+import { revisionArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { ifImplemented } from '../request.js';
-import { askRenderer } from './dest.js';
-import { awaitRender, type ChangedFile, fileLines, filesJson, shownError, shownPath } from './renderer.js';
-import { textOrJson } from './words.js';
+import { shortenPath, shortenPathsIn } from './paths.js';
+import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
 
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s]',
@@ -25,27 +26,27 @@ export const renderWait = command({
     timeout: flag.seconds('maximum time to wait', 30),
   },
   async run(invocation, { timeout }) {
-    const asked = revisionOf(invocation, 'render wait');
+    const requested = revisionArgument(invocation, 'render wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
-    const format = textOrJson(invocation.globals['write-out'], text, json);
+    const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
     const client = await invocation.client();
-    const before = await askRenderer(client.renderStatus());
-    const revision = asked ?? (await ifImplemented(client.newestRevision(), NO_STORE));
-    const answer = await askRenderer(awaitRender(invocation, revision, timeout));
-    const waited = outcomeOf(revision, answer, before, await askRenderer(client.renderStatus()));
-    await invocation.print(format(waited));
-    for (const error of waited.errors) await invocation.ports.stderr(`${shownError(error)}\n`);
-    if (waited.timedOut) throw failure(late(waited, timeout));
-    if (waited.errors.length > 0) {
-      if (waited.stuck === 0) throw failure('conf.d or a template has errors: see confetctl render status');
-      const many = waited.stuck === 1 ? '1 file' : `${waited.stuck} files`;
-      throw failure(`${many} could not be brought to revision ${revision}: see confetctl render status`);
+    const before = await callRenderer(client.renderStatus());
+    const revision = requested ?? (await ifImplemented(client.newestRevision(), NO_STORE));
+    const response = await callRenderer(awaitRender(invocation, revision, timeout));
+    const result = summarize(revision, response, before, await callRenderer(client.renderStatus()));
+    await invocation.print(format(result));
+    for (const error of result.errors) await invocation.ports.stderr(`${shortenPathsIn(error)}\n`);
+    if (result.timedOut) throw failure(timeoutMessage(result, timeout));
+    if (result.errors.length > 0) {
+      if (result.stuck === 0) throw failure('conf.d or a template has errors: see confetctl render status');
+      throw failure(
+        `${plural(result.stuck, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
+      );
     }
   },
 });
 
-/** Result of the wait. */
-interface Waited {
+interface WaitResult {
   readonly revision: number;
   readonly files: readonly ChangedFile[];
   readonly latencyMs: number;
@@ -57,23 +58,24 @@ interface Waited {
   /** Files that are still being processed. */
   readonly pending: readonly string[];
   /** The newest revision that the renderer has received. */
-  readonly seen: number;
+  readonly sourceRevision: number;
 }
 
 /**
  * Summarizes what this revision changed, what earlier revisions changed during the wait, and the files that had already
  * failed.
  */
-function outcomeOf(
+function summarize(
   revision: number,
   { files, latencyMs, timedOut }: RenderWaitResponse,
   before: RenderStatusResponse,
   after: RenderStatusResponse,
-): Waited {
-  const own = new Set(files.map(({ dest }) => dest));
+): WaitResult {
+  const changedByRevision = new Set(files.map(({ dest }) => dest));
   const swappedAt = new Map(before.resources.map((resource) => [resource.dest, resource.swappedAt]));
   const others = after.resources.filter(
-    (resource) => !own.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
+    (resource) =>
+      !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
   const stuck = after.resources.filter(isStuck).map(({ dest, lastError }) => `${dest}: ${lastError}`);
   return {
@@ -89,11 +91,14 @@ function outcomeOf(
     latencyMs,
     timedOut,
     stuck: stuck.length,
-    errors: [...stuck, ...after.configErrors.filter((error) => !stuck.some((one) => one.includes(error)))],
+    errors: [
+      ...stuck,
+      ...after.configErrors.filter((error) => !stuck.some((message) => message.includes(error))),
+    ],
     pending: after.resources
       .filter((resource) => resource.state === 'pending' && !isStuck(resource))
       .map(({ dest }) => dest),
-    seen: after.sourceRevision,
+    sourceRevision: after.sourceRevision,
   };
 
   /** Whether a file failed or is held before it reached the revision, or was installed but not reloaded. */
@@ -105,18 +110,18 @@ function outcomeOf(
 const NO_STORE =
   'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION';
 
-function late({ revision, pending, seen }: Waited, timeoutMs: number): string {
-  const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shownPath))}`;
-  const keys = seen < revision ? `, the renderer has the keys of revision ${seen}` : '';
+function timeoutMessage({ revision, pending, sourceRevision }: WaitResult, timeoutMs: number): string {
+  const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shortenPath))}`;
+  const keys = sourceRevision < revision ? `, the renderer has the keys of revision ${sourceRevision}` : '';
   return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}: see confetctl render status`;
 }
 
-function text({ files, errors, timedOut, revision }: Waited): string {
+function formatText({ files, errors, timedOut, revision }: WaitResult): string {
   if (files.length > 0) return fileLines(files);
   return errors.length > 0 || timedOut ? '' : `no file changed: all match the keys of revision ${revision}\n`;
 }
 
-function json({ revision, files, latencyMs, timedOut, errors, pending }: Waited): string {
+function formatJson({ revision, files, latencyMs, timedOut, errors, pending }: WaitResult): string {
   return jsonLine({
     revision,
     files: filesJson(files),

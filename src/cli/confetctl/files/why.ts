@@ -1,16 +1,27 @@
 import { resolve } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
-import { RenderService } from '../../../proto/generated/render.js';
+import { type GoJson, oneLine, plural, printableLine, TRIGGER_TEXT } from '../../../lib/text/index.js';
+import {
+  type CommandStatus,
+  type RenderCause,
+  type RenderPass,
+  RenderService,
+  type RenderWhyResponse,
+  type ServiceStatus,
+  type ServiceStep,
+} from '../../../proto/generated/render.js';
+import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { textOrJson } from '../../output/printer.js';
+import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
-import { askRenderer } from './dest.js';
-import { whyJson, whyText } from './why-output.js';
-import { textOrJson } from './words.js';
+import { commandJson, serviceJson, timeJson } from './json.js';
+import { callRenderer } from './renderer.js';
 
 export const renderWhy = command({
   synopsis: '[flags] DEST',
   description:
-    'DEST is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template asked\n' +
-    'for in its last render, and what else it read; the changes that caused that render; and what the last passes did.',
+    'DEST is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
+    'read in its last render, and what else it read; the changes that caused that render; and what the last passes did.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
@@ -23,9 +34,272 @@ export const renderWhy = command({
     if (more.length > 0) throw badArguments('render why takes one file');
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
     const request = { dest: resolve(name), resource: name, limit, reveal };
-    const response = await askRenderer(invocation.call(RenderService.why, request, 'read'));
+    const response = await callRenderer(invocation.call(RenderService.why, request, 'read'));
     await invocation.print(
       format({ ...response, diff: reveal ? response.diff : '' }, invocation.ports.clock.wallMs()),
     );
   },
 });
+
+/** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
+function whyText(response: RenderWhyResponse, nowMs: number): string {
+  return [
+    summaryLines(response),
+    historyLines(response, nowMs),
+    dependencyLines(response),
+    diffLines(response),
+  ]
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.map((line) => `${printableLine(line)}\n`).join(''))
+    .join('\n');
+}
+
+function diffLines({ diff }: RenderWhyResponse): string[] {
+  return diff === '' ? [] : diff.trimEnd().split('\n');
+}
+
+const STATES: Readonly<Record<string, string>> = { in_sync: 'in sync' };
+
+function summaryLines({ status, file, line, templateFiles, item }: RenderWhyResponse): string[] {
+  if (status === undefined) return [];
+  const { name, dest, state, appliedRevision, wantedRevision, pending, lastError, warning } = status;
+  const [template = status.src, ...partials] = templateFiles;
+  const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
+  return [
+    `${dest}: ${STATES[state] ?? state}${at}${at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : ''}`,
+    ...(lastError === '' ? [] : [field('because', oneLine(lastError))]),
+    ...(pending === '' ? [] : [field('to do', pending)]),
+    ...(warning === '' ? [] : [field('warning', oneLine(warning))]),
+    field('resource', `${name} (${file}:${line})`),
+    ...(item === '' ? [] : [field('item', item)]),
+    ...(status.sensitive
+      ? [field('sensitive', 'its content and the output of its commands are shown only with --reveal')]
+      : []),
+    field('template', template),
+    ...partials.map((path) => field('', path)),
+  ];
+}
+
+/** Describes the last changes, the render pass that they caused, its result, and later passes. */
+function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
+  const { status, cause, caused, newest, passes } = response;
+  const lines: string[] = [];
+  const shownError = status?.lastError ?? '';
+  const attempts = attemptsByRevision(response, nowMs);
+  const revision = (caused ?? passes[0])?.revision ?? 0;
+  if (cause !== undefined) {
+    lines.push(`last change: revision ${cause.revision}, ${formatTimeAndAge(cause.at, nowMs)}`);
+    lines.push(...changedKeyLines(cause));
+    if (caused !== undefined) lines.push(field('then', describePass(caused, shownError, nowMs)));
+  } else {
+    lines.push('no change has caused a render since the renderer started');
+    if (newest !== undefined && newest.revision > 0)
+      lines.push(field('newest key', `${newest.key}  revision ${newest.revision}`));
+  }
+  // A change that fails early leaves the results of an earlier one.
+  lines.push(...(attempts.get(revision) ?? []));
+  for (const [earlier, attemptLines] of [...attempts].sort(([a], [b]) => b - a))
+    if (earlier !== revision)
+      lines.push(`before that${earlier === 0 ? '' : `, at revision ${earlier}`}:`, ...attemptLines);
+  if (passes.length > 0) lines.push('last passes, the newest first:');
+  for (const pass of passes) lines.push(`  ${describePass(pass, shownError, nowMs)}`);
+  return lines;
+}
+
+/** Groups the results of the commands and of the service by the revision of the file. */
+function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number): Map<number, string[]> {
+  const attempts = new Map<number, string[]>();
+  const add = (revision: number, ...lines: readonly string[]): void => {
+    attempts.set(revision, [...(attempts.get(revision) ?? []), ...lines]);
+  };
+  const { check, reload, service, lines } = status ?? {};
+  if (lines !== undefined)
+    add(lines.revision, field('lines', `${lines.added} added, ${lines.removed} removed`));
+  const commands: readonly (readonly [string, CommandStatus | undefined])[] = [
+    ['check', check],
+    ['verify', verify],
+    // For a service, its steps below include the reload.
+    ['reload', service === undefined ? reload : undefined],
+  ];
+  for (const [name, record] of commands) {
+    if (record === undefined || record.at === 0) continue;
+    const { command, outcome, at, durationMs, revision } = record;
+    const result = command === '' ? outcome : `${command}: ${outcome}`;
+    add(
+      revision,
+      field(name, `${oneLine(result)}, ${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`),
+    );
+  }
+  if (service !== undefined) add(service.revision, ...serviceLines(service, nowMs));
+  return attempts;
+}
+
+const OUTCOMES: Readonly<Record<string, string>> = {
+  active: 'uses the file',
+  rejected: 'rejected the file',
+  stopped: 'was not running',
+  unverified: 'does not show whether it uses the file',
+};
+
+/** Describes what a service did with the new file, and with the previous one if that was restored. */
+function serviceLines(
+  { name, at, status, reason, output, steps, restored }: ServiceStatus,
+  nowMs: number,
+): string[] {
+  const describeOutcome = (outcome: string): string => OUTCOMES[outcome] ?? outcome;
+  return [
+    field(name, `${describeOutcome(status)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
+    ...stepLines(steps),
+    ...(output === ''
+      ? []
+      : output.split('\n').map((line, index) => field(index === 0 ? 'output' : '', line))),
+    ...(restored === undefined
+      ? []
+      : [
+          field('restored', `${name} ${describeOutcome(restored.status)}: ${oneLine(restored.reason)}`),
+          ...stepLines(restored.steps),
+        ]),
+  ];
+}
+
+function stepLines(steps: readonly ServiceStep[]): string[] {
+  return steps.map(({ type, ok, text, durationMs }) =>
+    field(`  ${type}`, `${oneLine(text)}${ok ? '' : ' (failed)'}, took ${formatTook(durationMs)}`),
+  );
+}
+
+function changedKeyLines({ count, keys }: RenderCause): string[] {
+  const lines = keys.map(({ key, revision, deleted, author, changedAt }) => {
+    const at = revision === 0 ? '' : `  revision ${revision}`;
+    const by = author === '' ? '' : `, by ${author} at ${formatTimestamp(changedAt)}`;
+    return field(deleted ? 'delete' : 'put', `${key}${at}${by}`);
+  });
+  const more = count - keys.length;
+  return more > 0 ? [...lines, field('', `and ${more} more`)] : lines;
+}
+
+const TRIGGERS: Readonly<Record<string, string>> = TRIGGER_TEXT;
+
+/**
+ * Describes a pass, such as `written at revision 7, 3m2s ago, took 1.7 ms (keys changed)`. Its reason is omitted if it
+ * equals `shownError`, which the summary already shows.
+ */
+function describePass(pass: RenderPass, shownError: string, nowMs: number): string {
+  const at = pass.revision === 0 ? '' : ` at revision ${pass.revision}`;
+  const times = pass.times > 1 ? `, ${pass.times} times` : '';
+  const reason = pass.reason === '' || pass.reason === shownError ? '' : `: ${oneLine(pass.reason)}`;
+  const trigger = TRIGGERS[pass.trigger] ?? pass.trigger;
+  return `${pass.outcome}${at}, ${formatAge(pass.at, nowMs)} ago, took ${formatTook(pass.durationMs)} (${trigger}${times})${reason}`;
+}
+
+function dependencyLines(response: RenderWhyResponse): string[] {
+  const { known, subtrees, keys, globs, directories, others, hasRevisions } = response;
+  const flags = response.sensitive ? '--limit, --reveal' : '--limit';
+  const revision = (value: number): string => (value === 0 || !hasRevisions ? '' : `  revision ${value}`);
+  if (!known)
+    return [
+      `not rendered yet: every key of ${subtrees.map((subtree) => (subtree.endsWith('//') ? `${subtree.slice(0, -2)}*` : `${subtree}/`)).join(', ')} counts`,
+    ];
+  return [
+    ...section('keys', flags, keys, ({ key, exists, revision: at }) =>
+      exists ? `${key}${revision(at)}` : `${key}  doesn't exist`,
+    ),
+    ...section(
+      'globs',
+      flags,
+      globs,
+      ({ glob, matches, revision: at }) =>
+        `${glob}  ${plural(matches, 'key')}${at === 0 || !hasRevisions ? '' : `, the newest of revision ${at}`}`,
+    ),
+    ...section(
+      'directories',
+      flags,
+      directories,
+      ({ directory, names }) => `${directory}  ${plural(names, 'name')}`,
+    ),
+    ...section('besides keys', flags, others, ({ kind, name, state }) =>
+      [kind === 'file-exists' ? 'file' : kind, name, ` ${oneLine(state)}`]
+        .filter((word) => word !== '')
+        .join(' '),
+    ),
+  ];
+}
+
+function section<T>(
+  name: string,
+  flags: string,
+  list: { readonly count: number; readonly list: readonly T[] } | undefined,
+  format: (item: T) => string,
+): string[] {
+  if (list === undefined || list.count === 0) return [];
+  const more = list.count - list.list.length;
+  const rest = more > 0 ? [`  and ${more} more (${flags})`] : [];
+  return [`${name}: ${list.count}`, ...list.list.map((item) => `  ${format(item)}`), ...rest];
+}
+
+/** Formats the JSON output: times are in RFC 3339, and names match the fields of the request. */
+function whyJson(response: RenderWhyResponse): string {
+  const { status, cause, caused, newest } = response;
+  const json: GoJson = {
+    dest: status?.dest,
+    resource: status?.name,
+    ...snakeCase(response, 'file', 'line'),
+    template: response.templateFiles[0],
+    template_files: response.templateFiles,
+    item: response.item === '' ? null : response.item,
+    ...(status && snakeCase(status, 'state', 'appliedRevision', 'wantedRevision')),
+    ...(status && snakeCase(status, 'pending', 'lastError', 'warning')),
+    ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
+    keys: listJson(response.keys, (item) => snakeCase(item, 'key', 'exists', 'revision')),
+    globs: listJson(response.globs, (item) => snakeCase(item, 'glob', 'matches', 'revision')),
+    directories: listJson(response.directories, (item) => snakeCase(item, 'directory', 'names')),
+    others: listJson(response.others, (item) => snakeCase(item, 'kind', 'name', 'state')),
+    newest: newest === undefined ? null : snakeCase(newest, 'key', 'revision'),
+    cause:
+      cause === undefined
+        ? null
+        : {
+            revision: cause.revision,
+            at: timeJson(cause.at),
+            count: cause.count,
+            keys: cause.keys.map(({ key, revision, deleted, author, changedAt }) => ({
+              key,
+              revision,
+              type: deleted ? 'delete' : 'put',
+              author: author === '' ? null : author,
+              changed_at: timeJson(changedAt),
+            })),
+          },
+    caused: caused === undefined ? null : passJson(caused),
+    passes: response.passes.map(passJson),
+    check: commandJson(status?.check),
+    verify: commandJson(response.verify),
+    reload: commandJson(status?.reload),
+    service: serviceJson(status?.service),
+    lines: status?.lines === undefined ? null : { ...status.lines },
+    ...(response.diff === '' ? {} : { diff: response.diff }),
+  };
+  return jsonLine(json);
+}
+
+function listJson<T>(
+  page: { readonly count: number; readonly list: readonly T[] } | undefined,
+  json: (item: T) => GoJson,
+): GoJson {
+  return { count: page?.count ?? 0, list: (page?.list ?? []).map(json) };
+}
+
+function passJson(pass: RenderPass): GoJson {
+  return {
+    at: timeJson(pass.at),
+    ...snakeCase(pass, 'durationMs', 'trigger', 'revision', 'outcome', 'reason', 'times'),
+  };
+}
+
+function field(name: string, value: string): string {
+  return `  ${name.padEnd(10)}  ${value}`;
+}
+
+function formatTimeAndAge(unixMs: number, nowMs: number): string {
+  return `${formatTimestamp(unixMs)} (${formatAge(unixMs, nowMs)} ago)`;
+}

@@ -11,12 +11,11 @@ export const fleetForget = command({
     const name = onlyArgument(invocation, 'fleet forget takes one host');
     const client = await invocation.client();
     const hosts = await readHosts(client);
-    const host = hosts.find((one) => one.name === name);
+    const host = hosts.find((other) => other.name === name);
     if (host === undefined)
-      throw failure(`no host ${name}; there are: ${hosts.map((one) => one.name).join(', ')}`);
+      throw failure(`no host ${name}; there are: ${hosts.map((other) => other.name).join(', ')}`);
     if (host.isAlive) throw failure(`${name} is running and would report again: stop its confetd first`);
-    for (const directory of [FILES_PREFIX, HOSTS_PREFIX])
-      await client.deleteRange({ key: utf8(directory + name) });
+    for (const prefix of [FILES_PREFIX, HOSTS_PREFIX]) await client.deleteRange({ key: utf8(prefix + name) });
     await invocation.print(`${name} removed\n`);
   },
 });

@@ -6,15 +6,18 @@ import { failure } from '../../exit-error.js';
 import { prefixRange } from '../arguments.js';
 
 /** The range of confetd's own keys. */
-export const RESERVED = prefixRange(toBytes(RESERVED_DIRECTORY));
+export const RESERVED_RANGE = prefixRange(toBytes(RESERVED_DIRECTORY));
 
 /** Reads the last report of every host. */
 export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
-  const { kvs } = await client.range(RESERVED).catch(explainDenial);
+  const { kvs } = await client.range(RESERVED_RANGE).catch(explainDenial);
   return parseHosts(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
 }
 
-/** Users who may change keys often can't read all those that the files of a host are made from. */
+/**
+ * Explains `permission_denied`, and rethrows any other error. A user who may change some keys often can't read all the
+ * keys from which a host's files are rendered.
+ */
 export function explainDenial(error: unknown): never {
   if (!(error instanceof ConfetdError && error.code === 'permission_denied')) throw error;
   throw failure(

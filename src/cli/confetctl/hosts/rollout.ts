@@ -10,11 +10,11 @@ import {
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { labeled, wrap } from '../../output/layout.js';
+import { textOrJson } from '../../output/printer.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { withText, wrapped } from '../files/status-text.js';
-import { textOrJson } from '../files/words.js';
-import { RESERVED } from './reports.js';
+import { RESERVED_RANGE } from './reports.js';
 
 export const rolloutStatus = command({
   description:
@@ -22,8 +22,8 @@ export const rolloutStatus = command({
     'halted. `fleet status` shows which hosts have the change.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
-    const format = textOrJson(invocation.globals['write-out'], text, json);
-    const { kvs } = await (await invocation.client()).range(RESERVED);
+    const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
+    const { kvs } = await (await invocation.client()).range(RESERVED_RANGE);
     const values = new Map(kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')]));
     await invocation.print(format(parseRollouts(values)));
   },
@@ -36,22 +36,22 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
   open: 'all hosts at once',
 };
 
-function text(rollouts: readonly Rollout[]): string {
+function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
   const lines = rollouts.flatMap(({ name, revision, state, reason, holders }) => [
-    ...withText(`${name}  rev ${revision}`, activity(state, holders)),
-    ...wrapped(reason, '    '),
+    ...labeled(`${name}  rev ${revision}`, activity(state, holders)),
+    ...wrap(reason, '    '),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-/** Nothing records the end of a rollout, because a host that was down may still need its turn. */
+/** Nothing records the end of a rollout, because a host that was down may still need a rollout slot. */
 function activity(state: RolloutRecord['state'], holders: readonly string[]): string {
   if (holders.length > 0) return `${STATES[state]}, changing now: ${holders.join(', ')}`;
   return state === 'running' ? 'no host is changing' : STATES[state];
 }
 
-function json(rollouts: readonly Rollout[]): string {
+function formatJson(rollouts: readonly Rollout[]): string {
   return jsonLine({
     rollouts: rollouts.map((rollout) => ({
       ...snakeCase(rollout, 'name', 'revision', 'state', 'reason'),
@@ -60,33 +60,33 @@ function json(rollouts: readonly Rollout[]): string {
   });
 }
 
-export const rolloutPause = change('pause', 'Lets no further host change until `rollout resume`.');
+export const rolloutPause = controlCommand('pause', 'Lets no further host change until `rollout resume`.');
 
-export const rolloutResume = change(
+export const rolloutResume = controlCommand(
   'resume',
-  'Continues a rollout that is paused, or that was halted because a host refused the change.',
+  'Continues a rollout that is paused, or that was halted because a host rejected the change.',
 );
 
-export const rolloutAbort = change(
+export const rolloutAbort = controlCommand(
   'abort',
   'Halts a rollout: hosts that don’t have the change yet keep their files until a newer change, or `rollout resume`.',
 );
 
-export const rolloutNow = change(
+export const rolloutNow = controlCommand(
   'now',
   'Lets all hosts change immediately. The next change is rolled out one host after another again.',
 );
 
-function change(verb: RolloutAction, description: string) {
+function controlCommand(action: RolloutAction, description: string) {
   return command({
     synopsis: 'NAME',
     description,
     async run(invocation) {
-      const name = onlyArgument(invocation, `rollout ${verb} takes the name of a rollout`);
+      const name = onlyArgument(invocation, `rollout ${action} takes the name of a rollout`);
       const store = registrationStore(remoteKeys(await invocation.client()));
-      const found = await controlRollout(store, name, verb);
-      if (found === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
-      await invocation.print(`${name}  rev ${found.revision}  ${STATES[found.state]}\n`);
+      const record = await controlRollout(store, name, action);
+      if (record === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
+      await invocation.print(`${name}  rev ${record.revision}  ${STATES[record.state]}\n`);
     },
   });
 }

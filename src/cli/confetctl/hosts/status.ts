@@ -1,19 +1,18 @@
-import type { FleetHost } from '../../../fleet/index.js';
-import { NewestChanges } from '../../../fleet/index.js';
+import { type FleetHost, NewestChanges } from '../../../fleet/index.js';
 import { withTimeout } from '../../../lib/io/index.js';
-import { printableLine } from '../../../lib/text/index.js';
+import { plural, printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { INDENT, labeled, type Mark, type Marks, marksFor, wrap } from '../../output/layout.js';
+import { textOrJson } from '../../output/printer.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { ASCII, isUnicode, type Marks, SIGNS, withText, wrapped } from '../files/status-text.js';
-import { textOrJson } from '../files/words.js';
 import { NO_HOSTS, readHosts } from './reports.js';
 
-/** How long the history is searched for changes that a host lacks. */
-const SEARCH_MS = 3_000;
+/** Timeout for searching the history for changes that a host hasn't applied. */
+const SEARCH_TIMEOUT_MS = 3_000;
 
-interface Shown extends FleetHost {
-  /** The revision of a change that the host hasn't dealt with yet; undefined if none is known. */
+interface HostStatus extends FleetHost {
+  /** The revision of a change that the host hasn't processed yet; undefined if none is known. */
   readonly wanted?: number;
 }
 
@@ -24,20 +23,23 @@ export const fleetStatus = command({
     'the list until it is removed with `fleet forget`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
-    const { env, isTerminal } = invocation.ports;
-    const marks = isTerminal && isUnicode(env) ? SIGNS : ASCII;
+    const marks = marksFor(invocation.ports);
     const format = textOrJson(
       invocation.globals['write-out'],
-      (hosts: readonly Shown[]) => text(hosts, marks),
-      json,
+      (hosts: readonly HostStatus[]) => formatText(hosts, marks),
+      formatJson,
     );
     const hosts = await readHosts(await invocation.client());
     if (hosts.length === 0) throw failure(NO_HOSTS);
-    await invocation.print(format(await withWanted(hosts, invocation)));
+    await invocation.print(format(await withWantedRevisions(hosts, invocation)));
   },
 });
 
-async function withWanted(hosts: readonly FleetHost[], invocation: Invocation): Promise<readonly Shown[]> {
+/** Finds the hosts that lag behind a change to their keys. */
+async function withWantedRevisions(
+  hosts: readonly FleetHost[],
+  invocation: Invocation,
+): Promise<readonly HostStatus[]> {
   const revisions = hosts.flatMap(({ report }) => report?.revision ?? []);
   const changes = new NewestChanges(await invocation.client(), 0, Math.min(...revisions) + 1);
   return Promise.all(
@@ -46,42 +48,41 @@ async function withWanted(hosts: readonly FleetHost[], invocation: Invocation): 
       if (report === undefined) return host;
       // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
       const search = changes.in(report.subtrees).catch(() => undefined);
-      const wanted = await withTimeout(invocation.ports.clock, SEARCH_MS, search);
+      const wanted = await withTimeout(invocation.ports.clock, SEARCH_TIMEOUT_MS, search);
       if (wanted === undefined) return host;
       if (wanted > report.revision) return { ...host, wanted };
-      // A host doesn't report revisions that change none of its keys, so it is as far as any other.
+      // A host doesn't report revisions that change none of its keys, so it counts as being at the newest reported revision.
       return isAlive ? { ...host, report: { ...report, revision: Math.max(...revisions) } } : host;
     }),
   );
 }
 
-type State = 'well' | 'failed' | 'held' | 'silent' | 'pending';
-const ORDER: readonly State[] = ['failed', 'held', 'silent', 'pending', 'well'];
+/** Hosts with a problem are listed first. */
+const ORDER: readonly Mark[] = ['failed', 'held', 'offline', 'pending', 'ok'];
 
-function stateOf({ isAlive, report, wanted }: Shown): State {
-  if (!isAlive || report === undefined) return 'silent';
+function hostMark({ isAlive, report, wanted }: HostStatus): Mark {
+  if (!isAlive || report === undefined) return 'offline';
   if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
   if (report.troubled > 0) return 'held';
-  return wanted === undefined && report.pending === 0 ? 'well' : 'pending';
+  return wanted === undefined && report.pending === 0 ? 'ok' : 'pending';
 }
 
-function text(hosts: readonly Shown[], marks: Marks): string {
+function formatText(hosts: readonly HostStatus[], marks: Marks): string {
   const width = Math.max(...hosts.map(({ name }) => name.length));
-  const signs = { ...marks, silent: marks.pending === ASCII.pending ? 'SILENT ' : '?' };
   const sorted = hosts
-    .map((host) => ({ host, state: stateOf(host) }))
+    .map((host) => ({ host, state: hostMark(host) }))
     .sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
   const lines = sorted.flatMap(({ host, state }) => [
-    ...withText(`${signs[state]} ${host.name.padEnd(width)}`, summary(host)),
+    ...labeled(`${marks[state]} ${host.name.padEnd(width)}`, summary(host)),
     ...details(host),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-function summary({ isAlive, report, wanted }: Shown): string {
+function summary({ isAlive, report, wanted }: HostStatus): string {
   if (report === undefined) return 'reports in the format of a newer version';
   const { total, troubled, pending, revision } = report;
-  const files = `${total} ${total === 1 ? 'file' : 'files'}`;
+  const files = plural(total, 'file');
   const state = troubled + pending === 0 ? files : `${troubled + pending} of ${files} not in sync`;
   const reached = wanted !== undefined && pending > 0 ? '' : `, rev ${revision}`;
   const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
@@ -92,19 +93,18 @@ function details({ report }: FleetHost): string[] {
   if (report === undefined) return [];
   const { files, troubled, waiting, pending, errors } = report;
   const shown = [...files, ...waiting.slice(0, MAX_WAITING)];
-  const rest = troubled + pending - shown.length;
+  const omitted = troubled + pending - shown.length;
   return [
-    ...errors.flatMap((error) => wrapped(error, INDENT)),
-    ...shown.flatMap(({ dest, revision, reason }) => wrapped(`${dest}, rev ${revision}: ${reason}`, INDENT)),
-    ...(rest > 0 ? [`${INDENT}and ${rest} more: see \`confetctl render status\` on this host`] : []),
+    ...errors.flatMap((error) => wrap(error, INDENT)),
+    ...shown.flatMap(({ dest, revision, reason }) => wrap(`${dest}, rev ${revision}: ${reason}`, INDENT)),
+    ...(omitted > 0 ? [`${INDENT}and ${omitted} more: see \`confetctl render status\` on this host`] : []),
   ];
 }
 
-const INDENT = '    ';
-/** In a rollout, most hosts wait with the same files. */
+/** Maximum number of waiting files that are listed per host: in a rollout, most hosts would list the same ones. */
 const MAX_WAITING = 3;
 
-function json(hosts: readonly Shown[]): string {
+function formatJson(hosts: readonly HostStatus[]): string {
   return jsonLine({
     hosts: hosts.map(({ name, isAlive, report, wanted }) => ({
       name,
@@ -118,7 +118,7 @@ function json(hosts: readonly Shown[]): string {
               files: report.total,
               not_in_sync: report.troubled,
               subtrees: report.subtrees,
-              troubles: report.files.map((file) => snakeCase(file, 'dest', 'state', 'revision', 'reason')),
+              problems: report.files.map((file) => snakeCase(file, 'dest', 'state', 'revision', 'reason')),
               pending: report.pending,
               waiting: report.waiting.map((file) => snakeCase(file, 'dest', 'revision', 'reason')),
               errors: report.errors,

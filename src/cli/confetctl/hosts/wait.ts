@@ -1,19 +1,24 @@
-import type { ProblemFile } from '../../../fleet/index.js';
-import { type FleetHost, hostProgress, NewestChanges, type Progress } from '../../../fleet/index.js';
+import {
+  type FleetHost,
+  hostProgress,
+  NewestChanges,
+  type ProblemFile,
+  type Progress,
+} from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
+import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
-import { revisionOf } from '../arguments.js';
+import { revisionArgument } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
-import { withText } from '../files/status-text.js';
 import { explainDenial, NO_HOSTS, readHosts } from './reports.js';
 
-const POLL_MS = 300;
-/** A host that has just been started is silent for about this long. */
-const STARTING_MS = 7_000;
+const POLL_INTERVAL_MS = 300;
+/** A host that has just been started counts as offline for about this long, until its first report. */
+const STARTUP_GRACE_MS = 7_000;
 
 export const fleetWait = command({
   synopsis: '[REVISION] [--timeout 60s]',
@@ -24,15 +29,15 @@ export const fleetWait = command({
     timeout: flag.seconds('maximum time to wait', 60),
   },
   async run(invocation, { timeout }) {
-    const asked = revisionOf(invocation, 'fleet wait');
+    const requested = revisionArgument(invocation, 'fleet wait');
     const client = await invocation.client();
-    const revision = asked ?? (await client.newestRevision());
+    const revision = requested ?? (await client.newestRevision());
     if (!(await awaitHosts(invocation, { revision }, timeout))) throw failure(NO_HOSTS);
   },
 });
 
 /**
- * Waits until every running host has dealt with the changes up to a revision, prints how far each has come, and fails
+ * Waits until every running host has processed the changes up to a revision, prints the progress of each, and fails
  * if one of them hasn't applied it. Changes before `since` don't matter. Returns false if no host reports.
  */
 export async function awaitHosts(
@@ -43,58 +48,65 @@ export async function awaitHosts(
   const { clock } = invocation.ports;
   const client = await invocation.client();
   const changes = new NewestChanges(client, revision, since);
-  const beganMs = clock.monotonicMs();
+  const startMs = clock.monotonicMs();
   const progress = invocation.progress();
   let waitingFor: readonly string[] = [];
   progress.show((elapsedMs) => `waiting for ${abbreviateList(waitingFor)} for ${formatElapsed(elapsedMs)}`);
-  let found: readonly Found[];
+  let results: readonly HostResult[];
   try {
     for (;;) {
       const hosts = await readHosts(client);
-      found = await Promise.all(hosts.map((host) => look(host, changes, revision))).catch(explainDenial);
-      const elapsedMs = clock.monotonicMs() - beganMs;
-      const awaited = elapsedMs < Math.min(STARTING_MS, timeoutMs) ? ['pending', 'offline'] : ['pending'];
-      waitingFor = found.filter((one) => awaited.includes(one.progress)).map(({ host }) => host.name);
+      results = await Promise.all(hosts.map((host) => checkHost(host, changes, revision))).catch(
+        explainDenial,
+      );
+      const elapsedMs = clock.monotonicMs() - startMs;
+      const awaitedStates =
+        elapsedMs < Math.min(STARTUP_GRACE_MS, timeoutMs) ? ['pending', 'offline'] : ['pending'];
+      waitingFor = results
+        .filter((result) => awaitedStates.includes(result.progress))
+        .map(({ host }) => host.name);
       if (waitingFor.length === 0 || elapsedMs >= timeoutMs) break;
-      await sleep(clock, POLL_MS);
+      await sleep(clock, POLL_INTERVAL_MS);
     }
   } finally {
     progress.done();
   }
-  if (found.length === 0) return false;
-  const width = Math.max(...found.map(({ host }) => host.name.length));
-  const lines = found.flatMap((one) => withText(one.host.name.padEnd(width), words(one)));
+  if (results.length === 0) return false;
+  const width = Math.max(...results.map(({ host }) => host.name.length));
+  const lines = results.flatMap((result) =>
+    labeled(result.host.name.padEnd(width), describeProgress(result)),
+  );
   await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
-  const behind = found.filter((one) => one.progress !== 'up to date');
+  const behind = results.filter((result) => result.progress !== 'up to date');
   const hasProblem = behind.some(
     ({ host, progress }) => progress !== 'pending' || (host.report?.errors.length ?? 0) > 0,
   );
   if (behind.length > 0)
     throw failure(
-      `${behind.length} of ${found.length} hosts ${behind.length === 1 ? "hasn't" : "haven't"} applied revision ${revision}${
+      `${behind.length} of ${results.length} hosts ${behind.length === 1 ? "hasn't" : "haven't"} applied revision ${revision}${
         waitingFor.length > 0 ? ` within ${formatDuration(timeoutMs)}` : ''
       }: see \`confetctl ${hasProblem ? 'fleet why' : 'rollout status'}\``,
     );
   return true;
 }
 
-interface Found {
+interface HostResult {
   readonly host: FleetHost;
-  /** The files that failed to take a change that matters. */
+  /** The failed or held files that lack one of the awaited changes. */
   readonly behind: readonly ProblemFile[];
   readonly progress: Progress;
 }
 
-async function look(host: FleetHost, changes: NewestChanges, revision: number): Promise<Found> {
+async function checkHost(host: FleetHost, changes: NewestChanges, revision: number): Promise<HostResult> {
   const { report } = host;
   if (report === undefined) return { host, behind: [], progress: hostProgress(host, revision, []) };
   const { files, subtrees } = report;
   const newest = await Promise.all(files.map((file) => changes.in(file.subtrees)));
-  const behind = files.filter((file, at) => file.revision < (newest[at] ?? 0));
+  const behind = files.filter((file, index) => file.revision < (newest[index] ?? 0));
   return { host, behind, progress: hostProgress(host, await changes.in(subtrees), behind) };
 }
 
-function words({ host: { report }, behind, progress }: Found): string {
+function describeProgress({ host: { report }, behind, progress }: HostResult): string {
   const error = report?.errors[0]?.split('\n')[0];
   const first = report?.waiting[0];
   switch (progress) {

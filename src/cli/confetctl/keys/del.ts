@@ -1,20 +1,18 @@
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import { goQuote } from '../../output/text.js';
-import { RANGE_FLAGS, selection, utf8 } from '../arguments.js';
+import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { ANY_KEY } from '../files/renderer.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
+import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
-/** How long a range is not deleted yet, as in etcdctl: a forgotten --prefix often looks like one. */
-const SECOND_THOUGHTS_MS = 2_000;
+/** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
+const RANGE_DELETE_DELAY_MS = 2_000;
 
 /** Flags that are also valid for a del inside a transaction. */
 export const DEL_FLAGS = {
   ...RANGE_FLAGS,
-  'prev-kv': flag.boolean('print the deleted key-value pairs'),
+  'prev-kv': flag.boolean('also show each key that was deleted, with its last value'),
 };
 
 /** Builds the request for `del <key> [range_end]`. */
@@ -23,7 +21,7 @@ export function delRequest(args: readonly Buffer[], flags: FlagValues<typeof DEL
   if (key === undefined || args.length > 2) {
     throw badArguments('del command needs one argument as key and an optional argument as range_end');
   }
-  return { ...selection(key, end, flags), prevKv: flags['prev-kv'] };
+  return { ...keyRange(key, end, flags), prevKv: flags['prev-kv'] };
 }
 
 export const del = command({
@@ -35,19 +33,24 @@ export const del = command({
   },
   async run(invocation, flags) {
     const { args, ports } = invocation;
-    checkWait(flags);
+    validateWaitFlags(flags);
     const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
       await ports.stderr(
         `Warning: Keys between ${goQuote(args[0] ?? '')} and ${goQuote(args[1] ?? '')} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
       );
-      await sleep(ports.clock, SECOND_THOUGHTS_MS);
+      await sleep(ports.clock, RANGE_DELETE_DELAY_MS);
     }
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.deleteRange(request);
     await invocation.print(printer.del(response));
-    const isOne = request.rangeEnd.length === 0;
-    await waitIfAsked(invocation, flags, response.header?.revision ?? 0, isOne ? request.key : ANY_KEY);
+    const isSingleKey = request.rangeEnd.length === 0;
+    await waitIfRequested(
+      invocation,
+      flags,
+      response.header?.revision ?? 0,
+      isSingleKey ? request.key : ANY_KEY,
+    );
   },
 });

@@ -1,12 +1,12 @@
 import { flag } from '../../../lib/flags/index.js';
+import { Mutex } from '../../../lib/index.js';
 import { silentLog } from '../../../lib/io/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { HookBatch, HookEvent } from '../../../render/hooks/index.js';
-import { HookRunner } from '../../../render/hooks/index.js';
+import { type HookBatch, type HookEvent, HookRunner } from '../../../render/hooks/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { selection, utf8 } from '../arguments.js';
+import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 
 /** Maximum delay of a Node.js timer, about 25 days. */
@@ -21,7 +21,7 @@ export const execWatch = command({
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     recursive: flag.boolean('the key and all keys under <key>/'),
-    rev: flag.integer('revision to start from; 0 means now'),
+    rev: flag.integer('replay the changes since this revision; 0 means only new ones'),
     timeout: flag.seconds('time limit for each run; 0 means no limit'),
   },
   async run(invocation, flags) {
@@ -34,51 +34,52 @@ export const execWatch = command({
     const { clock } = ports;
     const interrupted = ports.interruption();
     const client = await invocation.client();
-    const output = sequence();
+    // Keeps messages and the output of the command in order.
+    const output = new Mutex();
     const runner = new HookRunner({
       name: 'exec-watch',
       command: exec,
       timeoutMs: flags.timeout > 0 ? Math.min(flags.timeout, MAX_TIMER_MS) : MAX_TIMER_MS,
       run: commandRunner(clock),
       clock,
-      log: { ...silentLog, warn: (_fields, message) => void output(() => ports.stderr(`${message}\n`)) },
+      log: { ...silentLog, warn: (_fields, message) => void output.run(() => ports.stderr(`${message}\n`)) },
       retry: 'never',
-      onOutput: (chunk) => void output(() => ports.stdout(chunk)),
+      onOutput: (chunk) => void output.run(() => ports.stdout(chunk)),
       onResult: ({ ok, outcome }, { revision }) => {
         if (!ok && !interrupted.aborted) {
-          void output(() => ports.stderr(`${exec[0]} failed for revision ${revision}: ${outcome}\n`));
+          void output.run(() => ports.stderr(`${exec[0]} failed for revision ${revision}: ${outcome}\n`));
         }
       },
     });
-    const range = selection(utf8(key), undefined, { prefix: flags.prefix || flags.recursive });
+    const range = keyRange(utf8(key), undefined, { prefix: flags.prefix || flags.recursive });
     // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
-    const belongs = (text: string): boolean =>
-      !flags.recursive || text === key || text.startsWith(directoryOf(key));
+    const matches = (text: string): boolean =>
+      !flags.recursive || text === key || text.startsWith(withTrailingSlash(key));
     const end = await client.watchUntil(
       { ...range, startRevision: flags.rev },
       interrupted,
       async (response) => {
-        runner.push(batchOf(response, belongs));
+        runner.push(toBatch(response, matches));
         return false;
       },
-      (reason) => void output(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+      (reason) => void output.run(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
     );
-    // When interrupted, the running command ends with this process; otherwise pending changes are still delivered.
+    // When interrupted, the running command is killed; otherwise pending changes are still delivered.
     if (end === undefined) await runner.close();
     else await runner.idle();
-    await output(() => Promise.resolve());
+    await output.idle();
     if (end !== undefined)
       throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
   },
 });
 
-function directoryOf(key: string): string {
+function withTrailingSlash(key: string): string {
   return key.endsWith('/') ? key : `${key}/`;
 }
 
-function batchOf(response: WatchResponse, belongs: (key: string) => boolean): HookBatch {
+function toBatch(response: WatchResponse, matches: (key: string) => boolean): HookBatch {
   const events = response.events.flatMap(({ type, kv }): HookEvent[] => {
-    if (kv === undefined || !belongs(kv.key.toString('utf8'))) return [];
+    if (kv === undefined || !matches(kv.key.toString('utf8'))) return [];
     const { modRevision, createRevision } = kv;
     const key = kv.key.toString('utf8');
     if (type === Event_EventType.DELETE) return [{ type: 'delete', key, value: '', modRevision }];
@@ -86,13 +87,4 @@ function batchOf(response: WatchResponse, belongs: (key: string) => boolean): Ho
   });
   const revision = Math.max(0, ...response.events.map(({ kv }) => kv?.modRevision ?? 0));
   return { revision, events };
-}
-
-/** Returns a function that runs tasks one after the other; each call resolves when its task is done. */
-function sequence(): (task: () => Promise<void>) => Promise<void> {
-  let queue: Promise<void> = Promise.resolve();
-  return (task) => {
-    queue = queue.then(task, task);
-    return queue;
-  };
 }

@@ -1,22 +1,21 @@
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
   RangeRequest_SortTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { CONSISTENCY, isLinearizable, RANGE_FLAGS, selection, utf8 } from '../arguments.js';
+import { CONSISTENCY_FLAG, isLinearizable, keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 
 /** Flags that are also valid for a get inside a transaction. */
 export const GET_FLAGS = {
-  ...CONSISTENCY,
-  order: flag.string('ASCEND or DESCEND', { suggestions: ['ASCEND', 'DESCEND'] }),
-  'sort-by': flag.string('CREATE, KEY, MODIFY, VALUE or VERSION', {
+  ...CONSISTENCY_FLAG,
+  order: flag.string('direction of the sort: ASCEND or DESCEND', { suggestions: ['ASCEND', 'DESCEND'] }),
+  'sort-by': flag.string('field to sort by: KEY, VALUE, VERSION, or the revision of CREATE or MODIFY', {
     suggestions: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
   }),
-  limit: flag.integer('maximum number of results; 0 means no limit'),
+  limit: flag.integer('return at most this many keys; 0 means no limit'),
   ...RANGE_FLAGS,
   rev: flag.integer('revision to use; 0 means the newest'),
   'keys-only': flag.boolean('print only the keys'),
@@ -34,19 +33,19 @@ export function getRequest(args: readonly Buffer[], flags: FlagValues<typeof GET
   if (key === undefined) {
     throw badArguments('get command needs one argument as key and an optional argument as range_end');
   }
-  const range = selection(key, end, flags);
+  const range = keyRange(key, end, flags);
   if (flags['keys-only'] && flags['count-only'])
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
-  const sortTarget = flags['sort-by'] === '' ? Target.Key : TARGETS[flags['sort-by'].toUpperCase()];
+  const sortTarget = flags['sort-by'] === '' ? Target.Key : SORT_TARGETS[flags['sort-by'].toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(EXIT.badFeature, `bad sort target ${flags['sort-by']}`);
-  const sortOrder = flags.order === '' ? Order.None : ORDERS[flags.order.toUpperCase()];
+  const sortOrder = flags.order === '' ? Order.None : SORT_ORDERS[flags.order.toUpperCase()];
   if (sortOrder === undefined) throw new ExitError(EXIT.badFeature, `bad sort order ${flags.order}`);
-  for (const what of ['create', 'mod'] as const) {
-    const [min, max] = [flags[`min-${what}-rev`], flags[`max-${what}-rev`]];
+  for (const field of ['create', 'mod'] as const) {
+    const [min, max] = [flags[`min-${field}-rev`], flags[`max-${field}-rev`]];
     if (max > 0 && min > max)
       throw new ExitError(
         EXIT.badFeature,
-        `--min-${what}-rev (${min}) is greater than --max-${what}-rev (${max})`,
+        `--min-${field}-rev (${min}) is greater than --max-${field}-rev (${max})`,
       );
   }
   return {
@@ -65,7 +64,7 @@ export function getRequest(args: readonly Buffer[], flags: FlagValues<typeof GET
   };
 }
 
-const TARGETS: Readonly<Record<string, Target>> = {
+const SORT_TARGETS: Readonly<Record<string, Target>> = {
   CREATE: Target.Create,
   KEY: Target.Key,
   MODIFY: Target.Mod,
@@ -73,7 +72,7 @@ const TARGETS: Readonly<Record<string, Target>> = {
   VERSION: Target.Version,
 };
 
-const ORDERS: Readonly<Record<string, Order>> = { ASCEND: Order.Ascend, DESCEND: Order.Descend };
+const SORT_ORDERS: Readonly<Record<string, Order>> = { ASCEND: Order.Ascend, DESCEND: Order.Descend };
 
 export const get = command({
   synopsis: '[flags] <key> [range_end]',

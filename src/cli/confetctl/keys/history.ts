@@ -1,16 +1,22 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
+import { authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import {
+  type ChangeOrigin,
   ChangesRequest,
   type ChangesResponse,
   HistoryService,
   type KeyChange,
+  KeyChange_Kind,
 } from '../../../proto/generated/history.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { onlyArgument, selection, utf8 } from '../arguments.js';
+import { hexId } from '../../output/columns.js';
+import { jsonLine } from '../../output/json-line.js';
+import { table } from '../../output/table.js';
+import { asLines, goQuote, hexBytes } from '../../output/text.js';
+import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
 import { ifImplemented } from '../request.js';
-import { changeLines, changesJson, changesTable, type HistoryEnd, historyEnd } from './history-output.js';
 
 export const history = command({
   synopsis: '[flags] <key>',
@@ -20,7 +26,7 @@ export const history = command({
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),
-    limit: flag.integer('maximum number of changes; 0 means no limit', { default: 100, min: 0 }),
+    limit: flag.integer('show at most this many changes; 0 means no limit', { default: 100, min: 0 }),
     consistency: flag.string('l: linearizable; s: serializable (may be stale, but needs no quorum)', {
       default: 'l',
     }),
@@ -34,7 +40,7 @@ export const history = command({
     if (format !== 'simple' && format !== 'table' && format !== 'json')
       throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);
     const request = ChangesRequest.fromPartial({
-      ...selection(utf8(key), undefined, { prefix }),
+      ...keyRange(utf8(key), undefined, { prefix }),
       revision: rev,
       serializable: consistency === 's',
     });
@@ -42,7 +48,7 @@ export const history = command({
     const changes: KeyChange[] = [];
     let count = 0;
     let end: HistoryEnd = { more: false, compactRevision: 0 };
-    for await (const page of pagesOf(await invocation.client(), request, limit)) {
+    for await (const page of readHistory(await invocation.client(), request, limit)) {
       count += page.changes.length;
       end = { more: page.next !== undefined, compactRevision: page.compactRevision };
       if (format === 'simple') await invocation.print(changeLines(page.changes, options));
@@ -50,20 +56,20 @@ export const history = command({
     }
     if (format === 'json') return await invocation.print(changesJson(changes, end));
     if (format === 'table' && count > 0) await invocation.print(changesTable(changes, options));
-    await invocation.print(historyEnd(count, end));
+    await invocation.print(historyFooter(count, end));
   },
 });
 
-/** The pages of a history, up to `limit` changes; 0 for all. */
-async function* pagesOf(
+/** Reads the history page by page, up to `limit` changes; 0 means no limit. */
+async function* readHistory(
   client: Client,
   request: ChangesRequest,
   limit: number,
 ): AsyncGenerator<ChangesResponse, void, undefined> {
   let count = 0;
   for (let next = request.next; ; ) {
-    const wanted = { ...request, next, limit: limit && limit - count };
-    const page = await ifImplemented(client.call(HistoryService.changes, wanted, 'read'), NO_HISTORY);
+    const pageRequest = { ...request, next, limit: limit && limit - count };
+    const page = await ifImplemented(client.call(HistoryService.changes, pageRequest, 'read'), NO_HISTORY);
     yield page;
     next = page.next;
     count += page.changes.length;
@@ -73,3 +79,152 @@ async function* pagesOf(
 
 const NO_HISTORY =
   'this server records no authors of changes: it is etcd; `watch --rev` shows its past changes';
+
+interface ChangeOptions {
+  readonly hex: boolean;
+  /** Whether to name the key of each change. */
+  readonly withKeys: boolean;
+}
+
+/** Says whether there are older changes than those that were read. */
+interface HistoryEnd {
+  readonly more: boolean;
+  /** 0 if nothing was compacted. */
+  readonly compactRevision: number;
+}
+
+/** Longer values are truncated to this many bytes. */
+const MAX_VALUE_BYTES = 60;
+/** Number of bytes that are shown before the first difference between two long values. */
+const CONTEXT_BYTES = 15;
+
+const TITLES = ['revision', 'time', 'author', 'key', 'change'];
+const KEY_COLUMN = TITLES.indexOf('key');
+
+/** Formats one line for each change, with aligned columns. */
+function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
+  const rows = changes.map((change) => changeRow(change, options));
+  const widths = TITLES.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const padded = (cell: string, column: number) => cell.padEnd(widths[column] ?? 0);
+  return asLines(rows.map((row) => row.map(padded).join('  ').trimEnd()));
+}
+
+function changesTable(changes: readonly KeyChange[], options: ChangeOptions): string {
+  const titles = TITLES.filter((_, column) => options.withKeys || column !== KEY_COLUMN);
+  return table(
+    titles,
+    changes.map((change) => changeRow(change, options)),
+    'left',
+  );
+}
+
+/** Keys and values are in base64, as in the output of `get`. */
+function changesJson(changes: readonly KeyChange[], { more, compactRevision }: HistoryEnd): string {
+  const json = {
+    changes: changes.map(({ kind, key, revision, value, previousValue, origin }) => ({
+      revision,
+      type: CHANGE_TYPES[kind] ?? String(kind),
+      key,
+      value,
+      prev_value: previousValue,
+      ...(origin === undefined
+        ? {}
+        : {
+            time: new Date(origin.timeMs).toISOString(),
+            user: origin.user,
+            certificate: origin.certificate,
+            member: hexId(origin.member),
+            member_name: origin.memberName,
+            by_member: origin.byMember,
+          }),
+    })),
+    more,
+    compact_revision: compactRevision,
+  };
+  return jsonLine(json);
+}
+
+const CHANGE_TYPES: Readonly<Record<number, string>> = {
+  [KeyChange_Kind.PUT]: 'put',
+  [KeyChange_Kind.DELETE]: 'delete',
+  [KeyChange_Kind.LEASE_END]: 'lease_end',
+};
+
+/** Explains why the output has no older changes. Empty if it shows the whole history. */
+function historyFooter(count: number, { more, compactRevision }: HistoryEnd): string {
+  if (more) return 'there are older changes: --limit 0 shows all\n';
+  if (compactRevision > 0) return `older changes were compacted at revision ${compactRevision}\n`;
+  return count === 0 ? 'no changes\n' : '';
+}
+
+function changeRow(change: KeyChange, { hex, withKeys }: ChangeOptions): string[] {
+  const { revision, origin, key } = change;
+  const format = hex ? hexBytes : goQuote;
+  return [
+    String(revision),
+    origin === undefined ? 'unknown time' : localTime(origin.timeMs),
+    origin === undefined ? 'unknown author' : authorText(namedAuthor(origin)),
+    ...(withKeys ? [hex ? hexBytes(key) : quotedIfNeeded(key)] : []),
+    describeChange(change, format),
+  ];
+}
+
+/** Quotes only keys that contain unprintable characters. */
+function quotedIfNeeded(key: Buffer): string {
+  const text = key.toString();
+  const quoted = goQuote(key);
+  return quoted === `"${text}"` ? text : quoted;
+}
+
+function namedAuthor(origin: ChangeOrigin): NamedAuthor {
+  return { ...origin, member: origin.memberName || `member ${hexId(origin.member)}` };
+}
+
+/** Formats a time in the local time zone, such as `2026-12-23 03:12:07`. */
+function localTime(unixMs: number): string {
+  // Sweden writes dates as in ISO 8601.
+  return new Date(unixMs).toLocaleString('sv-SE');
+}
+
+function describeChange(
+  { kind, value, previousValue }: KeyChange,
+  format: (bytes: Buffer) => string,
+): string {
+  const { before, after } = excerpts(previousValue, value, format);
+  if (kind === KeyChange_Kind.PUT) return before === undefined ? `created: ${after}` : `${before} → ${after}`;
+  const deleted = kind === KeyChange_Kind.LEASE_END ? 'deleted (lease ended)' : 'deleted';
+  return before === undefined ? deleted : `${deleted}: ${before}`;
+}
+
+/** Extracts the parts of two values around their first difference. Short values are shown whole. */
+function excerpts(
+  before: Buffer | undefined,
+  after: Buffer | undefined,
+  format: (bytes: Buffer) => string,
+): { before: string | undefined; after: string | undefined } {
+  const isLong = Math.max(before?.length ?? 0, after?.length ?? 0) > MAX_VALUE_BYTES;
+  const common =
+    isLong && before !== undefined && after !== undefined ? commonPrefixLength(before, after) : 0;
+  const excerpt = (value: Buffer | undefined): string | undefined => {
+    if (value === undefined) return undefined;
+    const from = characterStart(value, Math.max(0, common - CONTEXT_BYTES));
+    const to =
+      value.length - from <= MAX_VALUE_BYTES ? value.length : characterStart(value, from + MAX_VALUE_BYTES);
+    const text = `${from > 0 ? '…' : ''}${format(value.subarray(from, to))}${to < value.length ? '…' : ''}`;
+    return from > 0 || to < value.length ? `${text} (${value.length} bytes)` : text;
+  };
+  return { before: excerpt(before), after: excerpt(after) };
+}
+
+function commonPrefixLength(a: Buffer, b: Buffer): number {
+  let length = 0;
+  while (length < a.length && length < b.length && a[length] === b[length]) length++;
+  return length === a.length && length === b.length ? 0 : length;
+}
+
+/** Returns the offset of the UTF-8 character that contains this byte. */
+function characterStart(bytes: Buffer, offset: number): number {
+  let start = offset;
+  while (start > 0 && offset - start < 3 && ((bytes[start] ?? 0) & 0xc0) === 0x80) start--;
+  return start;
+}

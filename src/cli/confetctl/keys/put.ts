@@ -1,15 +1,14 @@
 import { buffer } from 'node:stream/consumers';
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
-import { leaseId, utf8 } from '../arguments.js';
+import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
+import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
   lease: flag.string('lease to attach the key to, in hex', { default: '0' }),
-  'prev-kv': flag.boolean('print the previous key-value pair'),
+  'prev-kv': flag.boolean('also show the key with the value that was overwritten'),
   'ignore-value': flag.boolean("keep the key's value"),
   'ignore-lease': flag.boolean("keep the key's lease"),
 };
@@ -22,15 +21,15 @@ export async function putRequest(
 ): Promise<PutRequest> {
   const [key, value] = args;
   const ignoreValue = flags['ignore-value'];
-  if (key === undefined) throw badArguments(NEEDS_VALUE);
+  if (key === undefined) throw badArguments(MISSING_VALUE);
   if (ignoreValue && value !== undefined) {
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
   }
-  const lease = leaseId(flags.lease, 'bad lease ID');
+  const lease = parseLeaseId(flags.lease, 'bad lease ID');
   let bytes = value ?? Buffer.alloc(0);
   if (value === undefined && !ignoreValue) {
     bytes = await readValue();
-    if (bytes.length === 0) throw badArguments(NEEDS_VALUE);
+    if (bytes.length === 0) throw badArguments(MISSING_VALUE);
   }
   return {
     key,
@@ -42,7 +41,7 @@ export async function putRequest(
   };
 }
 
-const NEEDS_VALUE = 'put command needs 1 argument and input from stdin or 2 arguments';
+const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 arguments';
 
 export const put = command({
   synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
@@ -54,12 +53,12 @@ export const put = command({
     ...WAIT_FLAGS,
   },
   async run(invocation, flags) {
-    checkWait(flags);
+    validateWaitFlags(flags);
     const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.ports.stdin));
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.put(request);
     await invocation.print(printer.put(response));
-    await waitIfAsked(invocation, flags, response.header?.revision ?? 0, request.key);
+    await waitIfRequested(invocation, flags, response.header?.revision ?? 0, request.key);
   },
 });

@@ -1,15 +1,13 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import type { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
-import { onlyArgument, prefixRange, type Selection, utf8 } from '../arguments.js';
+import { type KeyRange, onlyArgument, prefixRange, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { ANY_KEY } from '../files/renderer.js';
-import { pagesOf, transactionsOf } from './bulk.js';
-import { type Restoration, restorations } from './restorations.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
+import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 const MAX_KEYS = 1_000_000;
 
@@ -30,12 +28,12 @@ export const rollback = command({
   async run(invocation, flags) {
     const prefix = onlyArgument(invocation, 'rollback needs one prefix, and --revision');
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
-    checkWait(flags);
+    validateWaitFlags(flags);
     const client = await invocation.client();
     const range = prefixRange(utf8(prefix));
-    const now = await read(client, range, 0);
-    const then = await read(client, range, flags.revision);
-    const { changes, leased } = restorations(then, now);
+    const latest = await readRange(client, range, 0);
+    const earlier = await readRange(client, range, flags.revision);
+    const { changes, leased } = planRollback(earlier, latest);
     for (const key of leased)
       await invocation.ports.stderr(
         `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
@@ -47,17 +45,17 @@ export const rollback = command({
         );
       return;
     }
-    const revisions = await apply(client, changes, flags['max-txn-ops']);
-    await report(invocation, changes, revisions);
+    const revisions = await applyChanges(client, changes, flags['max-txn-ops']);
+    await printSummary(invocation, changes, revisions);
     const last = revisions.at(-1);
-    if (last !== undefined) await waitIfAsked(invocation, flags, last, ANY_KEY, revisions[0]);
+    if (last !== undefined) await waitIfRequested(invocation, flags, last, ANY_KEY, revisions[0]);
   },
 });
 
 /** Reads all pairs of a range at one revision; 0 means the newest. */
-async function read(client: Client, range: Selection, revision: number): Promise<readonly KeyValue[]> {
+async function readRange(client: Client, range: KeyRange, revision: number): Promise<readonly KeyValue[]> {
   const pairs: KeyValue[] = [];
-  for await (const kvs of pagesOf(client, range, revision)) {
+  for await (const kvs of readPages(client, range, revision)) {
     for (const pair of kvs) pairs.push(pair);
     if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
   }
@@ -65,42 +63,46 @@ async function read(client: Client, range: Selection, revision: number): Promise
 }
 
 /** Applies the changes and returns the revisions that it created. */
-async function apply(client: Client, changes: readonly Restoration[], maxOps: number): Promise<number[]> {
+async function applyChanges(
+  client: Client,
+  changes: readonly Restoration[],
+  maxOps: number,
+): Promise<number[]> {
   const revisions: number[] = [];
-  let done = 0;
-  for (const part of transactionsOf(changes, maxOps, sizeOf)) {
+  let restoredCount = 0;
+  for (const batch of splitIntoTransactions(changes, maxOps, restorationBytes)) {
     const { succeeded, header } = await client.txn({
-      compare: part.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
-      success: part.map(requestOf),
+      compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
+      success: batch.map(restorationOp),
     });
     if (!succeeded) {
       throw failure(
-        `a key changed meanwhile: ${done} of ${changes.length} keys are restored; run the command again`,
+        `a key changed meanwhile: ${restoredCount} of ${changes.length} keys are restored; run the command again`,
       );
     }
-    done += part.length;
+    restoredCount += batch.length;
     revisions.push(header?.revision ?? 0);
   }
   return revisions;
 }
 
 /** The key counts twice, because the comparison contains it as well. */
-function sizeOf({ key, put }: Restoration): number {
+function restorationBytes({ key, put }: Restoration): number {
   return 2 * key.length + (put?.value.length ?? 0);
 }
 
-function requestOf({ key, put }: Restoration) {
+function restorationOp({ key, put }: Restoration) {
   return put === undefined
     ? deleteOp({ key })
     : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
 }
 
-async function report(
+async function printSummary(
   invocation: Invocation,
   changes: readonly Restoration[],
   revisions: readonly number[],
 ): Promise<void> {
-  const put = changes.filter(({ put: wanted }) => wanted !== undefined).length;
+  const put = changes.filter(({ put: restored }) => restored !== undefined).length;
   const deleted = changes.length - put;
   if (invocation.globals['write-out'] === 'json') {
     await invocation.print(jsonLine({ put, deleted, revisions: [...revisions] }));
@@ -113,4 +115,91 @@ async function report(
   }
   const where = first === last ? `revision ${first}` : `revisions ${first} to ${last}`;
   await invocation.print(`${where}: ${put} put, ${deleted} deleted\n`);
+}
+
+const PAGE_KEYS = 1_000;
+/** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
+const MAX_TXN_BYTES = 1024 * 1024;
+
+/** Reads a range page by page, all at one revision; 0 means the newest. */
+async function* readPages(
+  client: Pick<Client, 'range'>,
+  { key, rangeEnd }: KeyRange,
+  revision = 0,
+): AsyncGenerator<RangeResponse['kvs'], void> {
+  let [startKey, pinnedRevision] = [key, revision];
+  for (;;) {
+    const page = await client.range({ key: startKey, rangeEnd, revision: pinnedRevision, limit: PAGE_KEYS });
+    pinnedRevision ||= page.header?.revision ?? 0;
+    yield page.kvs;
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return;
+    startKey = Buffer.concat([last.key, Buffer.of(0)]);
+  }
+}
+
+/** Divides changes, in order, into as few transactions as possible. */
+function* splitIntoTransactions<Change>(
+  changes: Iterable<Change>,
+  maxOps: number,
+  sizeInBytes: (change: Change) => number,
+): Generator<Change[], void> {
+  let batch: Change[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const size = sizeInBytes(change);
+    if (batch.length > 0 && (batch.length >= maxOps || bytes + size > MAX_TXN_BYTES)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(change);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** The change that restores one key. */
+interface Restoration {
+  readonly key: Buffer;
+  /**
+   * Current mod revision of the key, or 0 if it doesn't exist. If it differs when the change is applied, the key was
+   * changed meanwhile.
+   */
+  readonly modRevision: number;
+  /** The value to restore; undefined if the key must be deleted. */
+  readonly put: { readonly value: Buffer; readonly keepsLease: boolean } | undefined;
+}
+
+/**
+ * Computes the changes that restore the earlier pairs; both lists are in key order. An existing key keeps its lease. A
+ * missing key that was attached to a lease expired with it or was deleted later; without the lease it would exist
+ * forever, so it isn't restored but listed in `leased`.
+ */
+function planRollback(
+  earlier: readonly KeyValue[],
+  latest: readonly KeyValue[],
+): { readonly changes: readonly Restoration[]; readonly leased: readonly Buffer[] } {
+  const changes: Restoration[] = [];
+  const leased: Buffer[] = [];
+  let index = 0;
+  const planDeletion = (pair: KeyValue): void => {
+    changes.push({ key: pair.key, modRevision: pair.modRevision, put: undefined });
+  };
+  for (const pair of earlier) {
+    let current = latest[index];
+    for (; current !== undefined && current.key.compare(pair.key) < 0; current = latest[++index])
+      planDeletion(current);
+    if (current?.key.equals(pair.key) === true) {
+      index++;
+      if (current.value.equals(pair.value)) continue;
+      const put = { value: pair.value, keepsLease: current.lease !== 0n };
+      changes.push({ key: pair.key, modRevision: current.modRevision, put });
+    } else if (pair.lease !== 0n) {
+      leased.push(pair.key);
+    } else {
+      changes.push({ key: pair.key, modRevision: 0, put: { value: pair.value, keepsLease: false } });
+    }
+  }
+  for (const pair of latest.slice(index)) planDeletion(pair);
+  return { changes, leased };
 }

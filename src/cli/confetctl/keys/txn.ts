@@ -1,22 +1,25 @@
-import { flag } from '../../../lib/flags/index.js';
-import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
+import { flag, parseInteger } from '../../../lib/flags/index.js';
+import {
+  Compare,
+  type RequestOp,
+  Compare_CompareResult as Result,
+  Compare_CompareTarget as Target,
+} from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import { compareOf } from '../cluster/compare.js';
 import { badArguments, command } from '../command.js';
-import { ANY_KEY } from '../files/renderer.js';
-import { linesOf } from '../lines.js';
-import { parseWords, wordsOf } from '../tokenize.js';
+import { readLines } from '../lines.js';
+import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
 import { PUT_FLAGS, putRequest } from './put.js';
-import { checkWait, WAIT_FLAGS, waitIfAsked } from './wait-flags.js';
+import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',
   description:
     'Reads three parts from standard input, each ended by an empty line: comparisons, requests to run if all are true,\n' +
     'and requests to run otherwise. For example:\n' +
-    '  mod("key1") > "0"\n\n  put key1 "overwrote key1"\n\n  put key1 "created key1"\n\n' +
+    '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
     'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.',
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
@@ -24,54 +27,54 @@ export const txn = command({
   },
   async run(invocation, flags) {
     if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
-    checkWait(flags);
+    validateWaitFlags(flags);
     const printer = await invocation.printer();
-    const lines = linesOf(invocation.ports.stdin);
+    const lines = readLines(invocation.ports.stdin);
     const prompt = (text: string): Promise<void> =>
       flags.interactive ? invocation.print(`${text}\n`) : Promise.resolve();
     await prompt('compares:');
-    const compare = (await part(lines)).map(compareOf);
+    const compare = (await readSection(lines)).map(parseCompare);
     await prompt('success requests (get, put, del):');
-    const success = await requests(await part(lines));
+    const success = await parseRequests(await readSection(lines));
     await prompt('failure requests (get, put, del):');
-    const failure = await requests(await part(lines));
+    const failure = await parseRequests(await readSection(lines));
     const client = await invocation.client();
     const response = await client.txn({ compare, success, failure });
     await invocation.print(printer.txn(response));
-    await waitIfAsked(invocation, flags, response.header?.revision ?? 0, ANY_KEY);
+    await waitIfRequested(invocation, flags, response.header?.revision ?? 0, ANY_KEY);
   },
 });
 
 /** Reads lines up to the next empty line. */
-async function part(lines: AsyncGenerator<string, void>): Promise<string[]> {
-  const found: string[] = [];
+async function readSection(lines: AsyncGenerator<string, void>): Promise<string[]> {
+  const section: string[] = [];
   for (;;) {
     const next = await lines.next();
     if (next.done === true) throw new ExitError(EXIT.invalidInput, 'EOF');
     const line = next.value.trim();
-    if (line === '') return found;
-    found.push(line);
+    if (line === '') return section;
+    section.push(line);
   }
 }
 
-function requests(lines: readonly string[]): Promise<RequestOp[]> {
-  return Promise.all(lines.map(requestOf));
+function parseRequests(lines: readonly string[]): Promise<RequestOp[]> {
+  return Promise.all(lines.map(parseRequest));
 }
 
-async function requestOf(line: string): Promise<RequestOp> {
-  const [verb = Buffer.alloc(0), ...words] = wordsOf(line);
+async function parseRequest(line: string): Promise<RequestOp> {
+  const [verb = Buffer.alloc(0), ...words] = tokenize(line);
   if (words.length === 0) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
   switch (verb.toString('utf8')) {
     case 'put': {
-      const { args, flags } = parseWords(PUT_FLAGS, words);
+      const { args, flags } = parseTokens(PUT_FLAGS, words);
       return { request: { $case: 'requestPut', value: await putRequest(args, flags, NO_INPUT) } };
     }
     case 'get': {
-      const { args, flags } = parseWords(GET_FLAGS, words);
+      const { args, flags } = parseTokens(GET_FLAGS, words);
       return { request: { $case: 'requestRange', value: getRequest(args, flags) } };
     }
     case 'del': {
-      const { args, flags } = parseWords(DEL_FLAGS, words);
+      const { args, flags } = parseTokens(DEL_FLAGS, words);
       return { request: { $case: 'requestDeleteRange', value: delRequest(args, flags) } };
     }
     default:
@@ -81,3 +84,55 @@ async function requestOf(line: string): Promise<RequestOp> {
 
 /** A put can't read its value from standard input, because that holds the transaction itself. */
 const NO_INPUT = (): Promise<Buffer> => Promise.resolve(Buffer.alloc(0));
+
+const OPERATORS: Readonly<Record<string, Result>> = {
+  '=': Result.Equal,
+  '!=': Result.NotEqual,
+  '<': Result.Less,
+  '>': Result.Greater,
+};
+
+/** Parses a comparison such as `mod("key") > "0"`. Throws an error that quotes the line if it is malformed. */
+export function parseCompare(line: string): Compare {
+  const malformed = (reason = ''): ExitError =>
+    new ExitError(EXIT.invalidInput, `malformed comparison: ${line}${reason === '' ? '' : ` (${reason})`}`);
+  const [match, target, quotedKey = '', operator = '', quotedValue = ''] = COMPARISON.exec(line) ?? [];
+  if (match === undefined) throw malformed('expected target("key") operator "value"');
+  const key = goUnquote(quotedKey);
+  const value = goUnquote(quotedValue);
+  if (key === undefined || value === undefined) throw malformed('invalid escape sequence in a quoted string');
+  const result = Object.hasOwn(OPERATORS, operator) ? OPERATORS[operator] : undefined;
+  if (result === undefined) throw malformed(`unknown operator ${operator}: expected =, !=, < or >`);
+  const number = (): number => {
+    const parsed = parseInteger(value.toString('utf8'));
+    if (parsed === undefined) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
+    return parsed;
+  };
+  const build = (kind: Target, targetUnion: Compare['targetUnion']): Compare =>
+    Compare.fromPartial({ result, target: kind, key, targetUnion });
+  switch (target) {
+    case 'ver':
+    case 'version':
+      return build(Target.Version, { $case: 'version', value: number() });
+    case 'c':
+    case 'create':
+      return build(Target.Create, { $case: 'createRevision', value: number() });
+    case 'm':
+    case 'mod':
+      return build(Target.Mod, { $case: 'modRevision', value: number() });
+    case 'val':
+    case 'value':
+      return build(Target.Value, { $case: 'value', value });
+    case 'lease': {
+      const hex = value.toString('utf8');
+      if (!/^[0-9a-f]{1,16}$/i.test(hex)) throw malformed('expected a lease ID in hex');
+      return build(Target.Lease, { $case: 'lease', value: BigInt.asIntN(64, BigInt(`0x${hex}`)) });
+    }
+    default:
+      throw malformed(`unknown target ${target}`);
+  }
+}
+
+/** A Go string literal. */
+const QUOTED = '("(?:[^"\\\\]|\\\\.)*"|`[^`]*`)';
+const COMPARISON = new RegExp(`^([^(]*)\\(\\s*${QUOTED}\\)\\s+(\\S+)\\s+${QUOTED}`);

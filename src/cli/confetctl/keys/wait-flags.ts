@@ -1,5 +1,4 @@
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { type FlagSet, flag } from '../../../lib/flags/index.js';
+import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
 import { badArguments, type Invocation } from '../command.js';
 
 /** Flags of all commands that change keys. */
@@ -9,17 +8,20 @@ export const WAIT_FLAGS = {
   'wait-timeout': flag.duration('maximum time to wait with --wait', { default: 30_000 }),
 } satisfies FlagSet;
 
+/** Stands for the changed key if a change may affect several. */
+export const ANY_KEY = Buffer.alloc(0);
+
 type WaitFlags = FlagValues<typeof WAIT_FLAGS>;
 
-export function checkWait({ fleet, wait }: WaitFlags): void {
+export function validateWaitFlags({ fleet, wait }: WaitFlags): void {
   if (fleet && !wait) throw badArguments('--fleet needs --wait');
 }
 
 /**
- * Waits as the flags say for the revision of a change. `key`: the changed one; empty if there may be several. `since`:
- * the first revision, if there are several.
+ * With --wait, waits until a change has been rendered. `key` is the changed key, or {@link ANY_KEY}. If the change spans
+ * several revisions, `since` is the first and `revision` the last.
  */
-export async function waitIfAsked(
+export async function waitIfRequested(
   invocation: Invocation,
   { wait, fleet, 'wait-timeout': timeoutMs }: WaitFlags,
   revision: number,

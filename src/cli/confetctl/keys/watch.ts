@@ -1,25 +1,25 @@
 import type { Client, WatchEnd, WatchHandle, WatchOptions } from '../../../client/index.js';
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.js';
+import { Mutex } from '../../../lib/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Printer } from '../../output/printer.js';
 import { goQuote } from '../../output/text.js';
-import { selection, utf8 } from '../arguments.js';
+import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { linesOf } from '../lines.js';
+import { readLines } from '../lines.js';
 import type { CommandExit, Ports } from '../ports.js';
-import { parseWords, wordsOf } from '../tokenize.js';
+import { parseTokens, tokenize } from '../tokenize.js';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
-  rev: flag.integer('revision to start from; 0 means now'),
-  'prev-kv': flag.boolean('also print the previous key-value pair'),
+  rev: flag.integer('replay the changes since this revision; 0 means only new ones'),
+  'prev-kv': flag.boolean('also show the value that each change replaced'),
   'progress-notify': flag.boolean('print the revision from time to time while nothing changes'),
 };
 
-interface Wanted extends WatchOptions {
+interface WatchRequest extends WatchOptions {
   /** Command to run for each event; empty if there is none. */
   readonly exec: readonly string[];
 }
@@ -36,7 +36,7 @@ export const watch = command({
   async run(invocation, flags) {
     const printer = await invocation.printer();
     if (flags.interactive) {
-      await interactive(invocation, printer);
+      await runInteractive(invocation, printer);
       return;
     }
     const { args, argsBeforeDashes, ports } = invocation;
@@ -49,25 +49,25 @@ export const watch = command({
     if (argsBeforeDashes !== undefined && exec.length === 0) {
       throw badArguments('bad number of arguments (found separator --, but no commands)');
     }
-    const wanted = wantedOf(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
-    const end = await follow(await invocation.client(), wanted, printer, ports).ended;
-    await tellEnd(end, printer, ports);
+    const request = watchRequest(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
+    const end = await startWatch(await invocation.client(), request, printer, ports).ended;
+    await printEnd(end, printer, ports);
     throw new ExitError(EXIT.interrupted, 'watch is canceled by the server');
   },
 });
 
-function wantedOf(
+function watchRequest(
   keys: readonly Buffer[],
   exec: readonly string[],
   flags: FlagValues<typeof WATCH_FLAGS>,
-): Wanted {
+): WatchRequest {
   const [key, end] = keys;
   if (key === undefined || keys.length > 2)
     throw badArguments('watch needs a key, and at most the end of a range: see confetctl watch --help');
   if (end !== undefined && flags.prefix)
     throw badArguments('`range_end` and `--prefix` are mutually exclusive');
   return {
-    ...selection(key, end, flags),
+    ...keyRange(key, end, flags),
     startRevision: flags.rev,
     prevKv: flags['prev-kv'],
     progressNotify: flags['progress-notify'],
@@ -75,36 +75,41 @@ function wantedOf(
   };
 }
 
-interface Followed {
-  readonly watching: WatchHandle;
+interface ActiveWatch {
+  readonly handle: WatchHandle;
   readonly ended: Promise<WatchEnd>;
 }
 
 /** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
-function follow(client: Client, wanted: Wanted, printer: Printer, ports: Ports): Followed {
-  let queue: Promise<void> = Promise.resolve();
-  let watching!: WatchHandle;
+function startWatch(client: Client, request: WatchRequest, printer: Printer, ports: Ports): ActiveWatch {
+  const output = new Mutex();
+  let hasFailed = false;
+  let handle!: WatchHandle;
   const ended = new Promise<WatchEnd>((resolve, reject) => {
-    const next = (task: () => Promise<void>): Promise<void> => {
-      queue = queue.then(task);
-      queue.catch(reject);
-      return queue;
-    };
-    watching = client.watch(wanted, {
-      events: (response) => next(() => show(response, wanted.exec, printer, ports)),
+    const enqueue = (task: () => Promise<void>): Promise<void> =>
+      output.run(async () => {
+        try {
+          if (!hasFailed) await task();
+        } catch (error) {
+          hasFailed = true;
+          reject(error);
+        }
+      });
+    handle = client.watch(request, {
+      events: (response) => enqueue(() => handleEvents(response, request.exec, printer, ports)),
       progress: (response) =>
-        void next(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
-      lost: (reason) => void next(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
-      ended: (end) => void next(async () => resolve(end)),
+        void enqueue(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
+      lost: (reason) => void enqueue(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+      ended: (end) => void enqueue(async () => resolve(end)),
     });
   });
   // The caller that awaits the promise handles the failure; this prevents an unhandled rejection while an interactive
   // watch reads the next line.
   ended.catch(() => {});
-  return { ended, watching };
+  return { ended, handle };
 }
 
-async function show(
+async function handleEvents(
   response: WatchResponse,
   exec: readonly string[],
   printer: Printer,
@@ -113,17 +118,17 @@ async function show(
   await ports.stdout(printer.watch(response));
   if (exec.length === 0) return;
   for (const event of response.events) {
-    const end = await ports.execute(exec, environmentOf(event, response.header?.revision ?? 0));
-    if ('exitCode' in end && end.exitCode === 0) continue;
+    const exit = await ports.execute(exec, eventVariables(event, response.header?.revision ?? 0));
+    if ('exitCode' in exit && exit.exitCode === 0) continue;
     await ports.stderr(
-      `command [${exec.map((word) => goQuote(word)).join(' ')}] error (${failureOf(end)})\n`,
+      `command [${exec.map((word) => goQuote(word)).join(' ')}] error (${describeExit(exit)})\n`,
     );
     throw failure();
   }
 }
 
 /** Values are quoted, as in etcdctl; exec-watch passes them unquoted. */
-function environmentOf({ type, kv }: Event, revision: number): Record<string, string> {
+function eventVariables({ type, kv }: Event, revision: number): Record<string, string> {
   return {
     ETCD_WATCH_REVISION: String(revision),
     ETCD_WATCH_EVENT_TYPE: type === Event_EventType.DELETE ? '"DELETE"' : '"PUT"',
@@ -132,28 +137,29 @@ function environmentOf({ type, kv }: Event, revision: number): Record<string, st
   };
 }
 
-export function failureOf(end: CommandExit): string {
-  if ('failure' in end) return end.failure;
-  return 'signal' in end ? `signal: ${end.signal}` : `exit status ${end.exitCode}`;
+/** Describes a failed command as Go's os/exec does. */
+export function describeExit(exit: CommandExit): string {
+  if ('failure' in exit) return exit.failure;
+  return 'signal' in exit ? `signal: ${exit.signal}` : `exit status ${exit.exitCode}`;
 }
 
-async function tellEnd(end: WatchEnd, printer: Printer, ports: Ports): Promise<void> {
+async function printEnd(end: WatchEnd, printer: Printer, ports: Ports): Promise<void> {
   if (end.kind !== 'replaced') await ports.stdout(printer.watch(end.response));
   await ports.stderr(`watch was canceled (${end.reason})\n`);
 }
 
 /** Reads `watch …` and `progress` commands until standard input ends. */
-async function interactive(invocation: Invocation, printer: Printer): Promise<void> {
+async function runInteractive(invocation: Invocation, printer: Printer): Promise<void> {
   const { ports } = invocation;
   const client = await invocation.client();
-  const followed: Followed[] = [];
+  const watches: ActiveWatch[] = [];
   const failed = new AbortController();
-  for await (const line of linesOf(ports.stdin)) {
+  for await (const line of readLines(ports.stdin)) {
     if (failed.signal.aborted) break;
-    const [first, ...words] = wordsOf(line);
+    const [first, ...words] = tokenize(line);
     const verb = first?.toString('utf8');
     if (verb === 'progress' && words.length === 0) {
-      for (const each of followed) each.watching.requestProgress();
+      for (const active of watches) active.handle.requestProgress();
     } else if (verb === undefined) {
       await ports.stderr(`Invalid command: ${line} (watch and progress supported)\n`);
     } else if (verb !== 'watch') {
@@ -161,17 +167,17 @@ async function interactive(invocation: Invocation, printer: Printer): Promise<vo
     } else if (words.length === 0) {
       await ports.stderr(`Invalid command ${line} (command type or key is not provided)\n`);
     } else {
-      const { flags, args, argsBeforeDashes } = parseWords(WATCH_FLAGS, words);
+      const { flags, args, argsBeforeDashes } = parseTokens(WATCH_FLAGS, words);
       const keys = args.slice(0, argsBeforeDashes);
       const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
-      const each = follow(client, wantedOf(keys, exec, flags), printer, ports);
-      followed.push(each);
-      each.ended.then(
-        (end) => tellEnd(end, printer, ports),
+      const active = startWatch(client, watchRequest(keys, exec, flags), printer, ports);
+      watches.push(active);
+      active.ended.then(
+        (end) => printEnd(end, printer, ports),
         () => failed.abort(),
       );
     }
   }
-  for (const each of followed) each.watching.close();
+  for (const active of watches) active.handle.close();
   throw new ExitError(EXIT.invalidInput, 'Error reading watch request line: EOF');
 }

@@ -3,10 +3,10 @@ import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { prefixRange } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { awaitEvent, inTurn, isDeletion, oldestOf } from './session.js';
+import { awaitEvent, isDeletion, oldestKeyRequest, withLock } from './session.js';
 
 /** Seconds until the others elect a new leader if this process dies; as in etcdctl. */
-const SESSION_TTL = 60;
+const SESSION_TTL_SECONDS = 60;
 
 export const elect = command({
   synopsis: '<election-name> <proposal> | -l <election-name>',
@@ -29,11 +29,11 @@ export const elect = command({
     const session = {
       name,
       value: proposal,
-      ttl: SESSION_TTL,
-      awaited: `the leader of ${name} to resign`,
-      expired: 'elect: session expired',
+      ttl: SESSION_TTL_SECONDS,
+      waitingFor: `the leader of ${name} to resign`,
+      expiryMessage: 'elect: session expired',
     };
-    await inTurn(invocation, session, ({ hold }) => hold());
+    await withLock(invocation, session, ({ hold }) => hold());
   },
 });
 
@@ -42,21 +42,21 @@ async function observe(invocation: Invocation, prefix: Buffer): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
   const interrupted = invocation.ports.interruption();
-  const show = (header: ResponseHeader | undefined, kv: KeyValue): Promise<void> =>
+  const printLeader = (header: ResponseHeader | undefined, kv: KeyValue): Promise<void> =>
     invocation.print(printer.get({ header, kvs: [kv], more: false, count: 0 }));
   while (!interrupted.aborted) {
-    const { header, kvs } = await client.range(oldestOf(prefix));
+    const { header, kvs } = await client.range(oldestKeyRequest(prefix));
     const startRevision = (header?.revision ?? 0) + 1;
     const [leader] = kvs;
     if (leader === undefined) {
       await awaitEvent(client, { ...prefixRange(prefix), startRevision }, interrupted, () => true);
       continue;
     }
-    await show(header, leader);
+    await printLeader(header, leader);
     await awaitEvent(client, { key: leader.key, startRevision }, interrupted, async (event) => {
       if (isDeletion(event)) return true;
       const { kv } = event;
-      if (kv !== undefined) await show(header && { ...header, revision: kv.modRevision }, kv);
+      if (kv !== undefined) await printLeader(header && { ...header, revision: kv.modRevision }, kv);
       return false;
     });
   }

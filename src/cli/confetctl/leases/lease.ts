@@ -1,11 +1,11 @@
 import { flag, parseInteger } from '../../../lib/flags/index.js';
-import { etcdMessage, messageOf } from '../../../lib/index.js';
-import { LeaseService } from '../../../proto/generated/etcd_rpc.js';
+import { etcdMessage, Mutex, messageOf } from '../../../lib/index.js';
+import { type LeaseKeepAliveResponse, LeaseService } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { hexLease } from '../../output/columns.js';
-import { leaseId, onlyArgument } from '../arguments.js';
+import { onlyArgument, parseLeaseId } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { show } from '../request.js';
+import { printMessage } from '../request.js';
 
 export const leaseGrant = command({
   synopsis: '<ttl>   (seconds)',
@@ -27,12 +27,12 @@ export const leaseRevoke = command({
   synopsis: '<leaseID>',
   async run(invocation) {
     const text = onlyArgument(invocation, 'lease revoke command needs 1 argument');
-    const id = leaseId(text);
+    const id = parseLeaseId(text);
     const client = await invocation.client();
     const response = await client.leaseRevoke(id).catch((error: unknown) => {
       throw failure(`failed to revoke lease (${messageOf(error)})`);
     });
-    await show(invocation, response, {
+    await printMessage(invocation, response, {
       text: `lease ${hexLease(id)} revoked\n`,
       fields: '',
     });
@@ -44,7 +44,7 @@ export const leaseTimeToLive = command({
   flags: { keys: flag.boolean('also print the attached keys') },
   async run(invocation, flags) {
     const text = onlyArgument(invocation, 'lease timetolive command needs lease ID as argument');
-    const id = leaseId(text);
+    const id = parseLeaseId(text);
     const response = await invocation.call(
       LeaseService.leaseTimeToLive,
       { ID: id, keys: flags.keys },
@@ -66,23 +66,28 @@ export const leaseKeepAlive = command({
   flags: { once: flag.boolean('renew once and exit') },
   async run(invocation, flags) {
     const text = onlyArgument(invocation, 'lease keep-alive command needs lease ID as argument');
-    const id = leaseId(text);
+    const id = parseLeaseId(text);
     const { ports } = invocation;
     const client = await invocation.client();
     const printer = await invocation.printer();
     const stop = new AbortController();
-    let printed: Promise<void> = Promise.resolve();
+    const output = new Mutex();
+    const print = async (response: LeaseKeepAliveResponse): Promise<void> => {
+      try {
+        await invocation.print(printer.leaseKeepAlive(response));
+      } catch (error) {
+        stop.abort(error);
+      }
+    };
     const end = await client.keepAlive({
       id,
       once: flags.once,
       signal: stop.signal,
-      renewed: (response) => {
-        printed = printed.then(() => invocation.print(printer.leaseKeepAlive(response)));
-        printed.catch(() => stop.abort());
-      },
+      renewed: (response) => void output.run(() => print(response)),
       lost: (reason) => void ports.stderr(`keep-alive interrupted, retrying: ${reason}\n`),
     });
-    await printed;
+    await output.idle();
+    stop.signal.throwIfAborted();
     if (end !== 'expired') return;
     if (flags.once) throw new ExitError(EXIT.badConnection, etcdMessage('leaseNotFound'));
     await invocation.print(`lease ${hexLease(id)} expired or revoked.\n`);

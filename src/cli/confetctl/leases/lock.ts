@@ -1,8 +1,8 @@
 import { flag } from '../../../lib/flags/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
-import { failureOf } from '../keys/watch.js';
-import { inTurn } from './session.js';
+import { describeExit } from '../keys/watch.js';
+import { withLock } from './session.js';
 
 export const lock = command({
   synopsis: '[--ttl N] <lockname> [-- cmd args…]',
@@ -20,16 +20,16 @@ export const lock = command({
       name,
       value: '',
       ttl: flags.ttl,
-      awaited: `the lock ${name}`,
-      expired: 'session expired: the lock may be held by another',
+      waitingFor: `the lock ${name}`,
+      expiryMessage: 'session expired: the lock may be held by another',
     };
-    await inTurn(invocation, session, async ({ key, revision, hold }) => {
+    await withLock(invocation, session, async ({ key, revision, hold }) => {
       if (exec.length === 0) return await hold();
-      const end = await ports.execute(exec, {
+      const exit = await ports.execute(exec, {
         ETCD_LOCK_KEY: key.toString('utf8'),
         ETCD_LOCK_REV: String(revision),
       });
-      if (!('exitCode' in end) || end.exitCode !== 0) throw failure(failureOf(end));
+      if (!('exitCode' in exit) || exit.exitCode !== 0) throw failure(describeExit(exit));
     });
   },
 });

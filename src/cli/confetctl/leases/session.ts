@@ -1,8 +1,7 @@
 import type { Client } from '../../../client/index.js';
 import { ConfetdError } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { Event, KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
+import { type Event, Event_EventType, type KeyValue } from '../../../proto/generated/etcd_kv.js';
 import {
   PutRequest,
   RangeRequest,
@@ -17,13 +16,13 @@ import { formatElapsed } from '../../progress.js';
 import { prefixRange } from '../arguments.js';
 import type { Invocation } from '../command.js';
 
-export interface Turn {
+export interface HeldLock {
   readonly key: Buffer;
-  /** The revision at which the turn began. */
+  /** The revision at which the lock was acquired. */
   readonly revision: number;
   /**
-   * Prints the key, and resolves when the user interrupts the command; rejects if the session expires, because others
-   * may then follow.
+   * Prints the key, and resolves when the user interrupts the command; rejects if the session expires, because another
+   * client may then acquire the lock.
    */
   readonly hold: () => Promise<void>;
 }
@@ -33,46 +32,46 @@ export interface SessionOptions {
   readonly name: string;
   /** Value of this session's key. */
   readonly value: string;
-  /** Seconds until the others go on if this process dies. */
+  /** Seconds until the lock is released if this process dies. */
   readonly ttl: number;
-  /** What the status line says that the command waits for. */
-  readonly awaited: string;
-  /** What is lost when the session expires. */
-  readonly expired: string;
+  /** Completes `waiting for …` in the status line. */
+  readonly waitingFor: string;
+  /** The error message if the session's lease expires. */
+  readonly expiryMessage: string;
 }
 
 /**
- * Waits for its turn in a queue as etcd's clients do, and then runs `body`: the key with the lowest create revision
- * holds the lock or leads. It is attached to a lease, which is revoked at the end.
+ * Acquires a lock or wins an election, and then runs `body`. As in etcd's `concurrency` package, each contender puts a key
+ * under a common prefix, and the key with the lowest create revision wins. The key's lease is revoked afterwards.
  */
-export async function inTurn(
+export async function withLock(
   invocation: Invocation,
-  { name, value, ttl, awaited, expired }: SessionOptions,
-  body: (turn: Turn) => Promise<void>,
+  { name, value, ttl, waitingFor, expiryMessage }: SessionOptions,
+  body: (lock: HeldLock) => Promise<void>,
 ): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
   const interrupted = invocation.ports.interruption();
   const { ID: lease } = await client.leaseGrant({ TTL: ttl });
   const session = new AbortController();
-  // Rejects if the lease expires; resolves only at the end.
-  const gone = client.keepAlive({ id: lease, signal: session.signal }).then((end): undefined => {
-    if (end === 'expired') throw failure(expired);
+  // Rejects if the lease expires; resolves only when the session is closed.
+  const leaseExpiry = client.keepAlive({ id: lease, signal: session.signal }).then((end): undefined => {
+    if (end === 'expired') throw failure(expiryMessage);
   });
-  gone.catch(() => {});
+  leaseExpiry.catch(() => {});
   const progress = invocation.progress();
-  progress.show((elapsedMs) => `waiting for ${awaited} for ${formatElapsed(elapsedMs)}`);
+  progress.show((elapsedMs) => `waiting for ${waitingFor} for ${formatElapsed(elapsedMs)}`);
   try {
     const prefix = Buffer.from(`${name}/`, 'utf8');
     const key = Buffer.from(`${name}/${hexId(lease)}`, 'utf8');
     const request = PutRequest.fromPartial({ key, value: Buffer.from(value, 'utf8'), lease });
-    const revision = await Promise.race([firstInLine(client, prefix, request, interrupted), gone]);
+    const revision = await Promise.race([acquire(client, prefix, request, interrupted), leaseExpiry]);
     progress.done();
-    // Interrupted while waiting, so it was never this session's turn.
+    // The user interrupted the command before it acquired the lock.
     if (revision === undefined) throw failure('context canceled');
     const hold = async (): Promise<void> => {
       await invocation.print(printer.get(await client.range({ key })));
-      await unlessAborted(gone, interrupted);
+      await unlessAborted(leaseExpiry, interrupted);
     };
     await body({ key, revision, hold });
   } finally {
@@ -84,35 +83,37 @@ export async function inTurn(
 }
 
 /** Puts the key and waits until it is the oldest of the prefix. Returns undefined if interrupted. */
-async function firstInLine(
+async function acquire(
   client: Client,
   prefix: Buffer,
   put: PutRequest,
   interrupted: AbortSignal,
 ): Promise<number | undefined> {
   const { key } = put;
-  const oldest = rangeOp(oldestOf(prefix));
+  const oldest = rangeOp(oldestKeyRequest(prefix));
   const response = await client.txn({
     compare: [createdAt(key, 0)],
     success: [putOp(put), oldest],
     failure: [rangeOp({ key }), oldest],
   });
   const revision = response.header?.revision ?? 0;
-  const mine = response.succeeded ? revision : (kvsOf(response, 0)[0]?.createRevision ?? revision);
-  const [holder] = kvsOf(response, 1);
-  if (holder === undefined || holder.createRevision === mine) return revision;
-  const last = await waitForOlder(client, prefix, mine - 1, interrupted);
-  if (last === undefined) return undefined;
+  const ownRevision = response.succeeded
+    ? revision
+    : (rangeResult(response, 0)[0]?.createRevision ?? revision);
+  const [holder] = rangeResult(response, 1);
+  if (holder === undefined || holder.createRevision === ownRevision) return revision;
+  const releaseRevision = await waitForPredecessors(client, prefix, ownRevision - 1, interrupted);
+  if (releaseRevision === undefined) return undefined;
   const { kvs, header } = await client.range({ key });
   if (kvs.length === 0) throw failure('session is expired');
-  return header?.revision ?? last;
+  return header?.revision ?? releaseRevision;
 }
 
 /**
  * Waits until the prefix has no key created at or before `maxCreateRevision`; returns the revision at which that was
  * the case.
  */
-async function waitForOlder(
+async function waitForPredecessors(
   client: Client,
   prefix: Buffer,
   maxCreateRevision: number,
@@ -120,14 +121,14 @@ async function waitForOlder(
 ): Promise<number | undefined> {
   while (!interrupted.aborted) {
     const { kvs, header } = await client.range({
-      ...oldestOf(prefix),
+      ...oldestKeyRequest(prefix),
       maxCreateRevision,
       sortOrder: RangeRequest_SortOrder.Descend,
     });
     const revision = header?.revision ?? 0;
-    const [next] = kvs;
-    if (next === undefined) return revision;
-    await awaitEvent(client, { key: next.key, startRevision: revision + 1 }, interrupted, isDeletion);
+    const [predecessor] = kvs;
+    if (predecessor === undefined) return revision;
+    await awaitEvent(client, { key: predecessor.key, startRevision: revision + 1 }, interrupted, isDeletion);
   }
   return undefined;
 }
@@ -138,7 +139,7 @@ export function isDeletion({ type }: Event): boolean {
 
 /**
  * Passes the events of a key or range to `isLast` until it returns true. Also resolves when interrupted, and if the
- * start was compacted, so that the caller reads again.
+ * start revision was compacted, so that the caller reads again.
  */
 export async function awaitEvent(
   client: Client,
@@ -154,8 +155,8 @@ export async function awaitEvent(
   if (end !== undefined && end.kind !== 'compacted') throw new ConfetdError('unavailable', end.reason);
 }
 
-/** Reads the key of the prefix with the lowest create revision. */
-export function oldestOf(prefix: Buffer): RangeRequest {
+/** Builds the request for the key of the prefix with the lowest create revision. */
+export function oldestKeyRequest(prefix: Buffer): RangeRequest {
   return RangeRequest.fromPartial({
     ...prefixRange(prefix),
     limit: 1,
@@ -164,7 +165,7 @@ export function oldestOf(prefix: Buffer): RangeRequest {
   });
 }
 
-function kvsOf({ responses }: TxnResponse, at: number): readonly KeyValue[] {
-  const op = responses[at]?.response;
+function rangeResult({ responses }: TxnResponse, index: number): readonly KeyValue[] {
+  const op = responses[index]?.response;
   return op?.$case === 'responseRange' ? op.value.kvs : [];
 }

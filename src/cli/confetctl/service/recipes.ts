@@ -1,11 +1,17 @@
 import { flag } from '../../../lib/flags/index.js';
-import type { Recipe, RecipeOrError, Recipes } from '../../../render/confdir/index.js';
-import { defaultDirectory, formatProblem, readCustomRecipes } from '../../../render/confdir/index.js';
+import {
+  defaultDirectory,
+  formatProblem,
+  type Recipe,
+  type RecipeOrError,
+  type Recipes,
+  readCustomRecipes,
+} from '../../../render/confdir/index.js';
 import { jsonLine } from '../../output/json-line.js';
+import { textOrJson } from '../../output/printer.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { textOrJson } from '../files/words.js';
 
-export const CONFDIR = {
+export const CONFDIR_FLAG = {
   confdir: flag.string(
     'directory that contains conf.d/ and services/; default /etc/confetd, or /etc/confd if only that has resources',
   ),
@@ -13,10 +19,10 @@ export const CONFDIR = {
 
 export const serviceList = command({
   description: 'Lists the names that `service = "NAME"` can have in conf.d, besides those of systemd units.',
-  flags: CONFDIR,
+  flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
-    const recipes = await recipesIn(confdir, invocation);
+    const recipes = await loadRecipes(confdir, invocation);
     const found = recipes.names.map((name) => recipes.find(name)).filter(isRecipe);
     const width = Math.max(...found.map(({ name }) => name.length));
     const lines = found.map(({ name, title, tested }) => {
@@ -30,11 +36,12 @@ export const serviceList = command({
 
 export const serviceShow = command({
   synopsis: 'NAME',
-  description: 'Shows how confetd checks, reloads and proves a service: the files of its recipe.',
-  flags: CONFDIR,
+  description:
+    'Prints the files of a recipe, which say how confetd checks and reloads the service, and how it verifies the reload.',
+  flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
-    const name = nameIn(invocation);
-    const recipes = await recipesIn(confdir, invocation);
+    const name = serviceNameArgument(invocation);
+    const recipes = await loadRecipes(confdir, invocation);
     const recipe = recipes.find(name);
     if ('error' in recipe) throw badArguments(recipe.error);
     const { ports } = invocation;
@@ -43,15 +50,15 @@ export const serviceShow = command({
   },
 });
 
-export function nameIn({ args }: Invocation): string {
+export function serviceNameArgument({ args }: Invocation): string {
   const [name, ...others] = args;
   if (name === undefined) throw badArguments('expected the name of a service: see `confetctl service list`');
   if (others.length > 0) throw badArguments('too many arguments');
   return name;
 }
 
-/** Warns of the recipes that have an error. */
-export async function recipesIn(confdir: string, { ports }: Invocation): Promise<Recipes> {
+/** Loads the built-in recipes and those in the configuration directory, and warns about invalid ones. */
+export async function loadRecipes(confdir: string, { ports }: Invocation): Promise<Recipes> {
   const { directory, warnings } = confdir === '' ? defaultDirectory() : { directory: confdir, warnings: [] };
   const { recipes, problems } = await readCustomRecipes(directory, []);
   for (const warning of [...warnings, ...problems.map(formatProblem)])

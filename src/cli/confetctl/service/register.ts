@@ -6,14 +6,12 @@ import {
   registrationStore,
   remoteKeys,
 } from '../../../fleet/index.js';
-import type { FlagValues } from '../../../lib/flags/index.js';
-import { flag } from '../../../lib/flags/index.js';
-import { sleep } from '../../../lib/io/index.js';
-import type { ChildExit, Probe } from '../../../render/service/index.js';
-import { PROBE_ADDRESSES, shellExitCode } from '../../../render/service/index.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.js';
+import { type Clock, sleep } from '../../../lib/io/index.js';
+import { type ChildExit, PROBE_ADDRESSES, type Probe, shellExitCode } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { StopRequests } from './stop-requests.js';
+import type { Ports, ServicePorts } from '../ports.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
@@ -25,12 +23,12 @@ const FLAGS = {
   drain: flag.seconds('minimum time between removing the key and stopping the command', 2),
 };
 
-/** Time limit for removing the key. Without an answer it expires. */
-const REMOVAL_MS = 5_000;
+/** Timeout for removing the key. If the store doesn't respond, the key expires with its lease. */
+const REMOVAL_TIMEOUT_MS = 5_000;
 /** Grace period for processes that the command has left running. */
-const LEFT_BEHIND_MS = 1_000;
-/** Limits for a request. A renewal must leave time to try other endpoints before the lease expires. */
-const MIN_REQUEST_MS = 500;
+const PROCESS_GROUP_GRACE_MS = 1_000;
+/** These two bound the timeout of a request. A renewal must leave time to try other endpoints before the lease expires. */
+const MIN_REQUEST_TIMEOUT_MS = 500;
 const REQUESTS_PER_TTL = 5;
 
 export const register = command({
@@ -44,24 +42,24 @@ export const register = command({
   async run(invocation, flags) {
     const { args, argsBeforeDashes = args.length, ports, globals } = invocation;
     const [key, value, ...others] = args.slice(0, argsBeforeDashes);
-    const words = args.slice(argsBeforeDashes);
+    const exec = args.slice(argsBeforeDashes);
     if (key === undefined || key === '' || value === undefined || others.length > 0)
       throw badArguments('register needs a key and a value: register [flags] KEY VALUE [-- cmd args…]');
-    const { ttl, probe } = settingsOf(flags);
-    const requestMs = Math.min(
+    const { ttl, probe } = parseSettings(flags);
+    const requestTimeoutMs = Math.min(
       globals['command-timeout'],
-      Math.max(MIN_REQUEST_MS, (ttl * 1_000) / REQUESTS_PER_TTL),
+      Math.max(MIN_REQUEST_TIMEOUT_MS, (ttl * 1_000) / REQUESTS_PER_TTL),
     );
-    const client = await invocation.client(requestMs);
+    const client = await invocation.client(requestTimeoutMs);
     const services = await ports.services();
     const requests = new StopRequests(ports, services, (signal) => child?.signal(signal));
-    const child = words.length === 0 ? undefined : services.start(words);
+    const child = exec.length === 0 ? undefined : services.start(exec);
     if (child !== undefined && child.pid === undefined) {
-      const end = await child.exited;
-      throw new ExitError(shellExitCode(end), end.failure ?? '');
+      const exit = await child.exited;
+      throw new ExitError(shellExitCode(exit), exit.failure ?? '');
     }
 
-    const tell = (text: string): void => void ports.stderr(`${key}: ${text}\n`);
+    const report = (text: string): void => void ports.stderr(`${key}: ${text}\n`);
     const { clock, random } = ports;
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
@@ -70,33 +68,33 @@ export const register = command({
         leases: new ProcessLeases(services.process, random.uint32()),
         clock,
         random,
-        onChange: (state) => tell(describeRegistration(state)),
+        onChange: (state) => report(describeRegistration(state)),
       },
     );
-    const ended = child?.exited ?? new Promise<ChildExit>(() => undefined);
-    const early = await Promise.race([ended, requests.first.then(() => undefined)]);
-    if (early !== undefined) tell(`the command has ended: ${endText(early)}`);
-    const revision = await registration.remove(REMOVAL_MS);
-    if (revision === undefined) tell(describeFailedRemoval(registration.state));
-    else tell(revision === 0 ? 'there is no key to remove' : 'removed');
-    if (early === undefined && revision !== 0) {
-      const change = { key, revision, leastMs: flags.drain };
-      await Promise.race([drained(invocation, change, requestMs), ended, requests.second]);
+    const exited = child?.exited ?? new Promise<ChildExit>(() => undefined);
+    const earlyExit = await Promise.race([exited, requests.first.then(() => undefined)]);
+    if (earlyExit !== undefined) report(`the command has exited: ${describeChildExit(earlyExit)}`);
+    const revision = await registration.remove(REMOVAL_TIMEOUT_MS);
+    if (revision === undefined) report(describeFailedRemoval(registration.state));
+    else report(revision === 0 ? 'there is no key to remove' : 'removed');
+    if (earlyExit === undefined && revision !== 0) {
+      const removal = { key, revision, minDrainMs: flags.drain };
+      await Promise.race([waitUntilDrained(invocation, removal, requestTimeoutMs), exited, requests.second]);
     }
     if (child === undefined) return;
-    const signal = await Promise.race([ended.then(() => undefined), requests.first]);
-    requests.passOnAll();
+    const signal = await Promise.race([exited.then(() => undefined), requests.first]);
+    requests.forwardAll();
     if (signal !== undefined) child.signal(signal);
-    const end = await ended;
-    await child.killProcessGroup(LEFT_BEHIND_MS);
-    // A command that ends by the signal that it was sent has done what was asked.
-    const exitCode = signal !== undefined && end.signal === signal ? 0 : shellExitCode(end);
+    const exit = await exited;
+    await child.killProcessGroup(PROCESS_GROUP_GRACE_MS);
+    // It counts as success if the command is killed by the signal that was forwarded to it.
+    const exitCode = signal !== undefined && exit.signal === signal ? 0 : shellExitCode(exit);
     if (exitCode !== 0) throw new ExitError(exitCode, '');
   },
 });
 
-/** Fails with a message that names the flag. */
-function settingsOf(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Probe | undefined } {
+/** Validates the flags, and returns the TTL in seconds and the probe. */
+function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Probe | undefined } {
   const { ttl, drain, 'probe-timeout': timeoutMs } = flags;
   if (ttl < 1_000) throw badArguments('--ttl must be at least 1s');
   if (flags['probe-interval'] < 100) throw badArguments('--probe-interval must be at least 100ms');
@@ -116,43 +114,88 @@ function settingsOf(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Prob
   return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...parts, timeoutMs } : undefined };
 }
 
-function endText(end: ChildExit): string {
-  return end.failure ?? (end.signal === undefined ? `exit ${end.exitCode}` : `killed by ${end.signal}`);
+function describeChildExit(exit: ChildExit): string {
+  return exit.failure ?? (exit.signal === undefined ? `exit ${exit.exitCode}` : `killed by ${exit.signal}`);
 }
 
-/** Time limit for renderers that take longer than asked, for example because they wait for their next reload. */
-const RENDERING_MS = 15_000;
+/** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
+const RENDER_TIMEOUT_MS = 15_000;
 
-/** A key was removed; `revision` is undefined if the store didn't answer. */
+/** The removal of a key; `revision` is undefined if the store didn't respond. */
 interface Removal {
   readonly key: string;
   readonly revision: number | undefined;
-  readonly leastMs: number;
+  readonly minDrainMs: number;
 }
 
 /**
- * Waits for `leastMs`, and until the renderers at all endpoints have applied a removed key, so that no load balancer
+ * Waits for `minDrainMs`, and until the renderers at all endpoints have applied a removed key, so that no load balancer
  * uses the server any more.
  */
-async function drained(
+async function waitUntilDrained(
   invocation: Invocation,
-  { key, revision, leastMs }: Removal,
-  requestMs: number,
+  { key, revision, minDrainMs }: Removal,
+  requestTimeoutMs: number,
 ): Promise<void> {
   const { endpoints } = invocation.globals;
   await Promise.all([
-    sleep(invocation.ports.clock, leastMs),
-    ...(revision === undefined ? [] : endpoints.map((endpoint) => rendered(endpoint, revision))),
+    sleep(invocation.ports.clock, minDrainMs),
+    ...(revision === undefined ? [] : endpoints.map((endpoint) => waitUntilRendered(endpoint, revision))),
   ]);
 
-  async function rendered(endpoint: string, revision: number): Promise<void> {
-    const client = await invocation.clientOf([endpoint], requestMs);
+  async function waitUntilRendered(endpoint: string, revision: number): Promise<void> {
+    const client = await invocation.createClient([endpoint], requestTimeoutMs);
     try {
-      await client.renderWait(revision, RENDERING_MS, Buffer.from(key, 'utf8'));
+      await client.renderWait(revision, RENDER_TIMEOUT_MS, Buffer.from(key, 'utf8'));
     } catch {
-      // An etcd has no renderer, and a host that is down needs none.
+      // etcd has no renderer, and a host that is down needs none.
     } finally {
       client.close();
     }
+  }
+}
+
+/** A terminal also sends Ctrl-C to npx, which forwards it. Equal signals within this time count as one request. */
+const DEBOUNCE_MS = 500;
+
+/**
+ * Intercepts the first two signals that request a service to stop, so that it can be drained first. Later ones, and all
+ * other signals, are forwarded to the service immediately.
+ */
+export class StopRequests {
+  /** `first` and `second` resolve with the signal of that request. */
+  readonly first: Promise<NodeJS.Signals>;
+  readonly second: Promise<NodeJS.Signals>;
+  readonly #clock: Clock;
+  #resolvers: ((signal: NodeJS.Signals) => void)[] = [];
+  #last: { readonly signal: NodeJS.Signals; readonly atMs: number } | undefined;
+
+  constructor(
+    { clock, isTerminal }: Pick<Ports, 'clock' | 'isTerminal'>,
+    { onSignal }: Pick<ServicePorts, 'onSignal'>,
+    forward: (signal: NodeJS.Signals) => void,
+  ) {
+    this.#clock = clock;
+    this.first = new Promise((resolve) => this.#resolvers.push(resolve));
+    this.second = new Promise((resolve) => this.#resolvers.push(resolve));
+    onSignal((signal) => {
+      // On a terminal, SIGHUP means that it was closed. Otherwise it asks a service to reload.
+      const stops = signal === 'SIGTERM' || signal === 'SIGINT' || (signal === 'SIGHUP' && isTerminal);
+      if (!stops) forward(signal);
+      else if (!this.#isRepeated(signal)) (this.#resolvers.shift() ?? forward)(signal);
+    });
+  }
+
+  /** Forwards every signal from now on. */
+  forwardAll(): void {
+    this.#resolvers = [];
+  }
+
+  #isRepeated(signal: NodeJS.Signals): boolean {
+    const atMs = this.#clock.monotonicMs();
+    const last = this.#last;
+    if (last?.signal === signal && atMs - last.atMs < DEBOUNCE_MS) return true;
+    this.#last = { signal, atMs };
+    return false;
   }
 }

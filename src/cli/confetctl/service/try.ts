@@ -3,53 +3,64 @@ import { flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import { commandTitle } from '../../../lib/subprocess/index.js';
-import type { FilledRecipe, Problem, Recipes } from '../../../render/confdir/index.js';
-import { openDocument, readService } from '../../../render/confdir/index.js';
-import type { Host, ServiceSpec } from '../../../render/service/index.js';
+import { oneLine } from '../../../lib/text/index.js';
+import {
+  type FilledRecipe,
+  openDocument,
+  type Problem,
+  type Recipes,
+  readService,
+} from '../../../render/confdir/index.js';
 import {
   createProofStrategy,
-  type ProcessLookup as FoundMain,
   findMainProcess,
+  type Host,
+  type ProcessLookup,
   probe,
+  type ServiceSpec,
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
+import { marksFor } from '../../output/layout.js';
+import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
-import { ASCII, isUnicode, SIGNS } from '../files/status-text.js';
-import { oneLine, textOrJson } from '../files/words.js';
 import type { Ports } from '../ports.js';
-import { CONFDIR, nameIn, recipesIn } from './recipes.js';
+import { CONFDIR_FLAG, loadRecipes, serviceNameArgument } from './recipes.js';
 
 const COMMAND_TIMEOUT_MS = 30_000;
-/** Of the output of a check that fails. */
-const MAX_LINES = 5;
+/** Number of lines that are shown from the end of a failed check's output. */
+const MAX_OUTPUT_LINES = 5;
 
 export const serviceTry = command({
   synopsis: 'NAME [--set KEY=VALUE]…',
   description:
-    'Shows whether a service is installed and running here, whether its configuration passes its check, whether confetd will see that it has taken a new one, and the line for conf.d. Nothing is changed. Exits with 0 only if all of that works.',
+    'Shows whether a service is installed and running here, whether its configuration passes its check, whether confetd can verify a reload, and the line for conf.d. Nothing is changed. Exits with 0 only if all of that works.',
   flags: {
-    ...CONFDIR,
+    ...CONFDIR_FLAG,
     set: flag.list('a setting of the service, such as config=/srv/nginx.conf'),
   },
   async run(invocation, { confdir, set }) {
     const { ports, globals } = invocation;
-    const line = lineFor(nameIn(invocation), set);
-    const recipe = recipeFor(line, await recipesIn(confdir, invocation), ports.env);
-    const findings = await examine(recipe, await ports.serviceHost());
-    const marks = ports.isTerminal && isUnicode(ports.env) ? SIGNS : ASCII;
+    const line = serviceLine(serviceNameArgument(invocation), set);
+    const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), ports.env);
+    const findings = await runChecks(recipe, await ports.serviceHost());
+    const marks = marksFor(ports);
     const lines = findings.map(
-      ({ about, ok, text }) => `${ok ? marks.well : marks.failed} ${about.padEnd(WIDTH)}  ${text}\n`,
+      ({ about, ok, text }) => `${ok ? marks.ok : marks.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,
     );
-    const json = { ok: findings.every(({ ok }) => ok), findings: findings.map((one) => ({ ...one })), line };
+    const json = {
+      ok: findings.every(({ ok }) => ok),
+      findings: findings.map((finding) => ({ ...finding })),
+      line,
+    };
     const simple = `${lines.join('')}\nFor a resource in conf.d:\n${line}\n`;
     await invocation.print(textOrJson(globals['write-out'], simple, jsonLine(json)));
     if (!json.ok) throw failure();
   },
 });
 
-/** The line for conf.d. */
-function lineFor(name: string, set: readonly string[]): string {
+/** Builds the `service = …` line for a resource in conf.d. */
+function serviceLine(name: string, set: readonly string[]): string {
   if (set.length === 0) return `service = ${JSON.stringify(name)}`;
   const settings = set.map((text) => {
     const [, key, value] = /^(\w+)=(.*)$/s.exec(text) ?? [];
@@ -60,8 +71,8 @@ function lineFor(name: string, set: readonly string[]): string {
   return `service = { ${[`name = ${JSON.stringify(name)}`, ...settings].join(', ')} }`;
 }
 
-/** Reads the line as conf.d does, so that it has the same errors. */
-function recipeFor(line: string, recipes: Recipes, env: Ports['env']): FilledRecipe {
+/** Parses the line with the parser of conf.d, so that the user gets the same errors. */
+function parseServiceLine(line: string, recipes: Recipes, env: Ports['env']): FilledRecipe {
   const problems: Problem[] = [];
   const root = openDocument(Buffer.from(line), '', problems)?.root;
   const recipe = root && readService(root, { recipes, cwd: resolve('.'), env });
@@ -70,42 +81,42 @@ function recipeFor(line: string, recipes: Recipes, env: Ports['env']): FilledRec
   return recipe;
 }
 
-interface ProcessLookup {
+interface Finding {
   readonly about: 'installed' | 'running' | 'configuration' | 'proof' | 'probe';
   readonly ok: boolean;
   readonly text: string;
 }
 
-const WIDTH = 'configuration'.length;
+const LABEL_WIDTH = 'configuration'.length;
 
-async function examine(recipe: FilledRecipe, host: Host): Promise<readonly ProcessLookup[]> {
+async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Finding[]> {
   const spec = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
   const { signal } = new AbortController();
-  const found = await findMainProcess(spec, host, undefined, signal);
-  const findings: ProcessLookup[] = [
-    { about: 'installed', ...(await installed(recipe, host)) },
-    { about: 'running', ...running(found) },
-    { about: 'configuration', ...(await configuration(recipe, host)) },
-    { about: 'proof', ...(await proof(spec, host, found)) },
+  const lookup = await findMainProcess(spec, host, undefined, signal);
+  const findings: Finding[] = [
+    { about: 'installed', ...(await checkInstalled(recipe, host)) },
+    { about: 'running', ...checkRunning(lookup) },
+    { about: 'configuration', ...(await checkConfiguration(recipe, host)) },
+    { about: 'proof', ...(await checkProof(spec, host, lookup)) },
   ];
   if (spec.probe !== undefined) findings.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
   return findings.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
 
-type Outcome = Pick<ProcessLookup, 'ok' | 'text'>;
+type CheckResult = Pick<Finding, 'ok' | 'text'>;
 
-function running(found: FoundMain): Outcome {
-  switch (found.state) {
+function checkRunning(lookup: ProcessLookup): CheckResult {
+  switch (lookup.state) {
     case 'running':
-      return { ok: true, text: `process ${found.main.pid} (${found.main.program})` };
+      return { ok: true, text: `process ${lookup.main.pid} (${lookup.main.program})` };
     case 'oneshot':
-      return { ok: true, text: `${found.unit.name} is active, and needs no process` };
+      return { ok: true, text: `${lookup.unit.name} is active, and needs no process` };
     default:
-      return { ok: false, text: found.reason };
+      return { ok: false, text: lookup.reason };
   }
 }
 
-async function installed({ spec, versionCmd }: FilledRecipe, host: Host): Promise<Outcome> {
+async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
   const [program = spec.name] = spec.programs;
   if (versionCmd === undefined) {
     const ok = await host.files.hasProgram(program);
@@ -116,30 +127,30 @@ async function installed({ spec, versionCmd }: FilledRecipe, host: Host): Promis
   return { ok, text: ok ? (version ?? program) : `${commandTitle(versionCmd)}: ${outcome}` };
 }
 
-/** Checks the files as they are now. */
-async function configuration({ config, verifyCmd }: FilledRecipe, host: Host): Promise<Outcome> {
+/** Runs the recipe's check on the installed files. */
+async function checkConfiguration({ config, verifyCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
   const { ok, outcome, output } = await host.run(verifyCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
   const subject = config ?? commandTitle(verifyCmd);
   if (ok) return { ok, text: `${subject} passes its check` };
-  const lines = output.trimEnd().split('\n').slice(-MAX_LINES);
+  const lines = output.trimEnd().split('\n').slice(-MAX_OUTPUT_LINES);
   return { ok, text: [`${subject} fails its check (${outcome})`, ...lines].join('\n') };
 }
 
 /**
- * Whether the proof can be read: as if the service had just been started, it must have taken its configuration. A log
- * shows that only after a reload.
+ * Checks that the recipe's proof strategy works here: polled without a baseline, as after a start, it must find the
+ * configuration active. A log has nothing to show before a reload, so only its baseline is captured.
  */
-async function proof(spec: ServiceSpec, host: Host, found: FoundMain): Promise<Outcome> {
-  // The reload command says whether it has succeeded.
-  if (found.state === 'oneshot') return { ok: true, text: 'can be read' };
-  if (found.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
-  return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (limit) => {
-    const evidence = createProofStrategy(spec, host);
-    await evidence.captureBaseline(found.main, limit);
+async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup): Promise<CheckResult> {
+  // For a oneshot unit, the exit code of the reload command is the proof.
+  if (lookup.state === 'oneshot') return { ok: true, text: 'can be read' };
+  if (lookup.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
+  return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (signal) => {
+    const strategy = createProofStrategy(spec, host);
+    await strategy.captureBaseline(lookup.main, signal);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
-    const judge = await evidence.captureBaseline(undefined, limit);
-    const { state, reason } = await judge(found.main, limit);
+    const poll = await strategy.captureBaseline(undefined, signal);
+    const { state, reason } = await poll(lookup.main, signal);
     return state === 'active' ? { ok: true, text: 'can be read' } : { ok: false, text: reason };
   }).catch((error: unknown) => ({ ok: false, text: messageOf(error) }));
 }

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { confetctl } from '../../../support/confetctl.js';
 
-/** The words that are offered at the end of a command line. */
-async function offered(...words: string[]): Promise<string[]> {
+/** The completions at the end of a command line. */
+async function completions(...words: string[]): Promise<string[]> {
   const { stdout } = await confetctl(['__complete', ...words]);
   return stdout
     .split('\n')
@@ -28,10 +28,10 @@ test.each([
   [['lock', 'l', '--', '--'], []],
   [['nonsense', ''], []],
 ])('%j', async (words, expected) => {
-  expect(await offered(...words)).toEqual(expected);
+  expect(await completions(...words)).toEqual(expected);
 });
 
-test('the first word: each command or group once, with its description', async () => {
+test('the first word completes to each command or group once, with its description', async () => {
   const { stdout } = await confetctl(['__complete', '']);
   expect(stdout).toContain('put\tstores a key\n');
   expect(stdout.match(/^user\t/gm)).toHaveLength(1);
@@ -39,12 +39,12 @@ test('the first word: each command or group once, with its description', async (
 
 test('the script works in bash', async () => {
   const { stdout: script } = await confetctl(['completion', 'bash']);
-  const { stdout: answer } = await confetctl(['__complete', 'get', '--write-out', '=', 'j']);
+  const { stdout: output } = await confetctl(['__complete', 'get', '--write-out', '=', 'j']);
   const session = `
-    confetctl() { printf %s "$ANSWER"; }
+    confetctl() { printf %s "$COMPLETIONS"; }
     ${script}
     COMP_WORDS=(confetctl get --write-out = j); COMP_CWORD=4
     _confetctl confetctl; echo "\${COMPREPLY[@]}"`;
-  const env = { PATH: process.env.PATH, ANSWER: answer };
+  const env = { PATH: process.env.PATH, COMPLETIONS: output };
   expect(execFileSync('bash', ['--norc', '-c', session], { encoding: 'utf8', env })).toBe('json\n');
 });

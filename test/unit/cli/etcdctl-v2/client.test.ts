@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { confetctl } from '../../../support/confetctl.js';
 import { event, serveV2 } from './fake-server.js';
 
-const NOBODY = 'http://127.0.0.1:1';
+const UNREACHABLE = 'http://127.0.0.1:1';
 const REFUSED = 'dial tcp 127.0.0.1:1: connect: connection refused\n';
 const UNAVAILABLE = 'Error:  client: etcd cluster is unavailable or misconfigured; ';
 const serveValue = () => serveV2((_request, response) => response.end(event('set', { value: 'v' })));
 
-test('the endpoints are tried in turn', async () => {
+test('the endpoints are tried in order', async () => {
   const server = await serveValue();
-  expect(await confetctl(['set', 'k', 'v', '--endpoints', `${NOBODY},${server.url}`])).toMatchObject({
+  expect(await confetctl(['set', 'k', 'v', '--endpoints', `${UNREACHABLE},${server.url}`])).toMatchObject({
     exitCode: 0,
     stdout: 'v\n',
   });
@@ -34,23 +34,27 @@ test('endpoints that the members publish take over when the given one fails', as
   expect((await confetctl(['set', 'k', 'v', '-C', first.url, '--no-sync'])).exitCode).toBe(4);
 });
 
-test('where nothing listens, the exit code is 2, or 4 without the list of members', async () => {
+test('if no endpoint is reachable, the exit code is 2, or 4 without the list of members', async () => {
   const stderr = `${UNAVAILABLE}error #0: ${REFUSED}\nerror #0: ${REFUSED}\n`;
-  expect(await confetctl(['ls', '-C', NOBODY])).toEqual({ exitCode: 2, stdout: '', stderr });
-  expect(await confetctl(['ls', '-C', NOBODY, '--no-sync'])).toEqual({ exitCode: 4, stdout: '', stderr });
+  expect(await confetctl(['ls', '-C', UNREACHABLE])).toEqual({ exitCode: 2, stdout: '', stderr });
+  expect(await confetctl(['ls', '-C', UNREACHABLE, '--no-sync'])).toEqual({
+    exitCode: 4,
+    stdout: '',
+    stderr,
+  });
   expect(await confetctl(['ls', '-C', 'ftp://h'])).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining('"ftp://h"'),
   });
 });
 
-test('an endpoint that does not respond in time', async () => {
-  const silent = await serveV2((request, response) => {
+test('an endpoint that does not respond times out', async () => {
+  const hung = await serveV2((request, response) => {
     if (request.includes('half')) response.write('{"action"');
   });
-  const argv = ['ls', '--no-sync', '-C', silent.url];
+  const argv = ['ls', '--no-sync', '-C', hung.url];
   expect((await confetctl([...argv, '--timeout=10ms'])).stderr).toContain(
-    `error #0: client: endpoint ${silent.url} exceeded header timeout\n`,
+    `error #0: client: endpoint ${hung.url} exceeded header timeout\n`,
   );
   for (const directory of ['/', '/half']) {
     const { stderr } = await confetctl([...argv, directory, '--timeout=0', '--total-timeout=50ms']);
@@ -69,7 +73,7 @@ test('redirects are followed, but not forever', async () => {
   expect((await confetctl(['ls', 'loop', '-C', server.url])).stderr).toContain('too many redirects');
 });
 
-test('responses that are no answer of the API', async () => {
+test('malformed responses and error responses are reported', async () => {
   const replies: [number, string, string][] = [
     [200, 'hello', 'response is invalid json'],
     [200, '[]', 'response is invalid json'],
@@ -92,7 +96,7 @@ test('responses that are no answer of the API', async () => {
   }
 });
 
-test('user and password, and the requests as curl commands', async () => {
+test('sends basic authentication, and --debug prints the requests as curl commands', async () => {
   let authorization: string | undefined;
   const server = await serveV2((_request, response, { headers }) => {
     authorization = headers.authorization;

@@ -52,7 +52,7 @@ test('a value can come from standard input', async () => {
   });
 });
 
-test('the output formats', async () => {
+test('prints the simple, extended and JSON formats', async () => {
   const previous = { key: '/k', value: 'old', createdIndex: 3, modifiedIndex: 5 };
   const server = await serveV2((request, response) => {
     response.setHeader('X-Etcd-Index', '9');
@@ -72,7 +72,7 @@ test('the output formats', async () => {
       '"expiration":"2026-01-02T03:04:05.6Z","ttl":4},' +
       '"prevNode":{"key":"/k","value":"old","nodes":null,"createdIndex":3,"modifiedIndex":5}}\n',
   );
-  // A format that doesn't exist is refused before anything is changed.
+  // A format that doesn't exist is rejected before anything is changed.
   const sent = server.requests.length;
   expect((await confetctl(['set', 'k', 'v', '-o', 'yaml', '-C', server.url])).exitCode).toBe(1);
   expect(server.requests).toHaveLength(sent);
@@ -100,7 +100,7 @@ test('ETCDCTL_API=2 selects the commands that both APIs have', async () => {
   });
 });
 
-test('commands that only etcd has say what to do', async () => {
+test('commands that only etcd has name the alternative', async () => {
   expect(await confetctl(['backup', '--data-dir=x'], '', API_2)).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining('snapshot save FILE'),
@@ -168,7 +168,7 @@ test('exec-watch runs a command for each change', async () => {
   expect(await running.result).toMatchObject({ exitCode: 0, stderr: 'Ignored dir /k change\n' });
 });
 
-test('exec-watch ends if its command can’t be started', async () => {
+test('exec-watch exits if its command can’t be started', async () => {
   const changes = [event('set')];
   const server = await serveV2((_request, response) => {
     const change = changes.shift();
@@ -178,22 +178,22 @@ test('exec-watch ends if its command can’t be started', async () => {
   expect(missing).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('ENOENT') });
 });
 
-test('cluster-health asks each member, and its exit code tells whether all are healthy', async () => {
-  const sick = await serveV2((_request, response) => response.writeHead(503).end('{"health":"false"}'));
+test('cluster-health checks each member, and its exit code shows whether all are healthy', async () => {
+  const unhealthy = await serveV2((_request, response) => response.writeHead(503).end('{"health":"false"}'));
   const members: { id: string; clientURLs: string[] }[] = [];
-  const well = await serveV2((_request, response) => response.end('{"health":"true"}'), { members });
-  members.push({ id: 'a', clientURLs: ['http://127.0.0.1:1', well.url] });
-  const health = () => confetctl(['cluster-health', '--endpoints', well.url]);
+  const healthy = await serveV2((_request, response) => response.end('{"health":"true"}'), { members });
+  members.push({ id: 'a', clientURLs: ['http://127.0.0.1:1', healthy.url] });
+  const health = () => confetctl(['cluster-health', '--endpoints', healthy.url]);
   const first =
     'failed to check the health of member a on http://127.0.0.1:1: Get "http://127.0.0.1:1/health": ' +
-    `dial tcp 127.0.0.1:1: connect: connection refused\nmember a is healthy: got healthy result from ${well.url}\n`;
+    `dial tcp 127.0.0.1:1: connect: connection refused\nmember a is healthy: got healthy result from ${healthy.url}\n`;
   expect(await health()).toEqual({ ...ok, stdout: `${first}cluster is healthy\n` });
-  members.push({ id: 'b', clientURLs: [sick.url] }, { id: 'c', clientURLs: [] });
+  members.push({ id: 'b', clientURLs: [unhealthy.url] }, { id: 'c', clientURLs: [] });
   expect(await health()).toEqual({
     exitCode: 5,
     stderr: '',
     stdout:
-      `${first}member b is unhealthy: got unhealthy result from ${sick.url}\n` +
+      `${first}member b is unhealthy: got unhealthy result from ${unhealthy.url}\n` +
       'member c is unreachable: no available published client urls\ncluster is degraded\n',
   });
 });

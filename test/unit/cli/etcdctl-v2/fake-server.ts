@@ -3,8 +3,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 
-/** What a test wants to see of a request, such as `PUT /v2/keys/a?dir=true ttl=5`. */
-export type Exchange = (request: string, response: ServerResponse, message: IncomingMessage) => void;
+/** Handles a request, which is summarized like `PUT /v2/keys/a?dir=true ttl=5`. */
+export type RequestHandler = (request: string, response: ServerResponse, message: IncomingMessage) => void;
 
 export interface FakeV2 {
   readonly url: string;
@@ -12,8 +12,8 @@ export interface FakeV2 {
   readonly requests: readonly string[];
 }
 
-/** An HTTP server in this process that speaks as much of the v2 API as `answer` does, until the test ends. */
-export async function serveV2(answer: Exchange, members: object = { members: [] }): Promise<FakeV2> {
+/** An HTTP server in this process that passes v2 requests to `handler`, until the test ends. */
+export async function serveV2(handler: RequestHandler, members: object = { members: [] }): Promise<FakeV2> {
   const requests: string[] = [];
   const server = createServer((message, response) => {
     void text(message).then((body) => {
@@ -23,7 +23,7 @@ export async function serveV2(answer: Exchange, members: object = { members: [] 
         return;
       }
       requests.push(request);
-      answer(request, response, message);
+      handler(request, response, message);
     });
   });
   server.listen(0, '127.0.0.1');

@@ -6,9 +6,9 @@ import {
   ResourceStatus,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
-import { type FakeServer, NOBODY, serve } from '../../../client/servers.js';
+import { type FakeServer, serve, UNREACHABLE } from '../../../client/servers.js';
 
-/** A daemon with a source that was seen 90 s ago, and has been as it is for 30 s. */
+/** A daemon with a source that was seen 90 s ago, and has been in its state for 30 s. */
 async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer> {
   const now = Date.now();
   const status = RenderStatusResponse.fromPartial({
@@ -30,7 +30,7 @@ async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer
   ]);
 }
 
-/** What `render status` prints of a source. */
+/** Returns the output of `render status` for a source. */
 async function printed(source: Partial<RenderStatusResponse>, ...args: readonly string[]): Promise<string> {
   const server = await daemon(source);
   try {
@@ -44,23 +44,23 @@ async function printed(source: Partial<RenderStatusResponse>, ...args: readonly 
 
 const cutOff = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
 
-test('says where keys come from, how new they are, and since when none came', async () => {
+test('shows the source, the age of its revision, and since when it is lost', async () => {
   expect(await printed({ sourceState: 'connected' }, '-w', 'table')).toMatch(
     /^source etcdv3 at revision 57, seen 1m3\ds ago: connected to h1:2379\n/,
   );
   expect(await printed(cutOff, '-w', 'table')).toMatch(
-    /^source etcdv3 at revision 57, seen 1m3\ds ago: lost since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ \(3\ds\): cut off; from the leader\n/,
+    /^source etcdv3 at revision 57, seen 1m3\ds ago: lost since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ \(3\ds\): breakStream off; from the leader\n/,
   );
   expect(
     await printed({ sourceState: 'connecting', sourceRevision: 0, sourceRevisionAt: 0 }, '-w', 'table'),
   ).toMatch(/^source etcdv3 at revision 0: connecting since \S+ \(3\ds\)\n/);
 });
 
-test('says that nothing is followed where no resource wants a key', async () => {
+test('shows an idle source if no resource needs a key', async () => {
   expect(await printed({ sourceState: 'idle' })).toMatch(/^source etcdv3: no keys are needed\n/);
 });
 
-test('the same as JSON and as fields', async () => {
+test('shows the source as JSON and as fields', async () => {
   const time = expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/);
   expect(JSON.parse(await printed(cutOff, '-w', 'json'))).toMatchObject({
     source: 'etcdv3',
@@ -95,23 +95,23 @@ test('shows only the files that are named, by path or resource, and says which t
   });
 });
 
-test('shows every host in --endpoints, and fails if one doesn’t answer', async () => {
+test('shows every host in --endpoints, and fails if one doesn’t respond', async () => {
   const servers = [await daemon({ sourceRevision: 3 }), await daemon({ sourceRevision: 4 }), await serve([])];
   const [a = '', b = '', etcd = ''] = servers.map(({ endpoint }) => endpoint);
   const status = (...args: readonly string[]) =>
-    confetctl(['render', 'status', '--endpoints', [a, NOBODY, b, etcd].join(), ...args]);
+    confetctl(['render', 'status', '--endpoints', [a, UNREACHABLE, b, etcd].join(), ...args]);
   try {
     const { exitCode, stdout } = await status();
     expect(stdout).toMatch(
       new RegExp(
-        `^${a}\nsource etcdv3 at revision 3,.*\n\n${NOBODY}\n.*ECONNREFUSED.*\n\n${b}\nsource etcdv3 at revision 4,.*\n\n${etcd}\nthis server renders no files: .*\n$`,
+        `^${a}\nsource etcdv3 at revision 3,.*\n\n${UNREACHABLE}\n.*ECONNREFUSED.*\n\n${b}\nsource etcdv3 at revision 4,.*\n\n${etcd}\nthis server renders no files: .*\n$`,
         's',
       ),
     );
     expect(exitCode).toBe(1);
     expect(JSON.parse((await status('-w', 'json')).stdout)).toEqual([
       expect.objectContaining({ endpoint: a, source_revision: 3 }),
-      { endpoint: NOBODY, error: expect.stringContaining('ECONNREFUSED') },
+      { endpoint: UNREACHABLE, error: expect.stringContaining('ECONNREFUSED') },
       expect.objectContaining({ endpoint: b, source_revision: 4 }),
       { endpoint: etcd, error: expect.stringContaining('renders no files') },
     ]);

@@ -11,12 +11,12 @@ import {
 import { confetctl } from '../../../../support/confetctl.js';
 import { serve } from '../../../client/servers.js';
 
-/** A file that is what revision 7 says. */
+/** A file that is up to date at revision 7. */
 const good = ResourceStatus.fromPartial({ dest: '/etc/a', state: 'in_sync', appliedRevision: 7 });
-const settled = { before: [good], after: [good] };
+const upToDate = { before: [good], after: [good] };
 
 interface Daemon {
-  readonly answer?: Partial<RenderWaitResponse>;
+  readonly response?: Partial<RenderWaitResponse>;
   readonly before: readonly ResourceStatus[];
   readonly after: readonly ResourceStatus[];
   readonly configErrors?: string[];
@@ -26,11 +26,11 @@ interface Daemon {
 }
 
 async function wait(daemon: Daemon, ...args: readonly string[]) {
-  const { answer = {}, before, after, configErrors = [], seen = 7 } = daemon;
+  const { response = {}, before, after, configErrors = [], seen = 7 } = daemon;
   const newest = 'newest' in daemon ? daemon.newest : 7;
-  const asked: RenderWaitRequest[] = [];
+  const requests: RenderWaitRequest[] = [];
   const ranges: RangeRequest[] = [];
-  let looks = 0;
+  let statusCalls = 0;
   const server = await serve([
     [
       KVService,
@@ -46,11 +46,11 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
       RenderService,
       {
         wait: (call: { request: RenderWaitRequest }, callback: sendUnaryData<RenderWaitResponse>) => {
-          asked.push(call.request);
-          callback(null, RenderWaitResponse.fromPartial(answer));
+          requests.push(call.request);
+          callback(null, RenderWaitResponse.fromPartial(response));
         },
         status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) => {
-          const resources = [...(looks++ === 0 ? before : after)];
+          const resources = [...(statusCalls++ === 0 ? before : after)];
           callback(null, RenderStatusResponse.fromPartial({ resources, configErrors, sourceRevision: seen }));
         },
       },
@@ -58,47 +58,47 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
   ]);
   try {
     const run = await confetctl(['render', 'wait', ...args, '--endpoints', server.endpoint]);
-    return { ...run, asked, ranges };
+    return { ...run, requests, ranges };
   } finally {
     server.stop();
   }
 }
 
 describe('render wait', () => {
-  test('asks for the newest revision by a linearizable read, and says that all was well', async () => {
-    const run = await wait(settled);
+  test('gets the newest revision by a linearizable read, and reports that no file changed', async () => {
+    const run = await wait(upToDate);
     expect(run).toMatchObject({
       exitCode: 0,
       stdout: 'no file changed: all match the keys of revision 7\n',
       stderr: '',
-      asked: [{ revision: 7, timeoutMs: 30_000 }],
+      requests: [{ revision: 7, timeoutMs: 30_000 }],
     });
     expect(run.ranges).toMatchObject([{ serializable: false, revision: 0 }]);
   });
 
-  test('errors of the configuration are failures, and no files', async () => {
-    expect(await wait({ ...settled, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
+  test('configuration errors fail the command, but don’t count as files', async () => {
+    expect(await wait({ ...upToDate, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
       exitCode: 1,
       stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors: see confetctl render status\n',
     });
   });
 
-  test('a revision that is given asks no store', async () => {
-    const run = await wait({ ...settled, newest: undefined }, '5', '--timeout', '2s');
-    expect(run).toMatchObject({ exitCode: 0, asked: [{ revision: 5, timeoutMs: 2_000 }], ranges: [] });
+  test('an explicit revision needs no store', async () => {
+    const run = await wait({ ...upToDate, newest: undefined }, '5', '--timeout', '2s');
+    expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5, timeoutMs: 2_000 }], ranges: [] });
   });
 
   test('a daemon without a store says that a revision has to be given', async () => {
-    expect(await wait({ ...settled, newest: undefined })).toMatchObject({
+    expect(await wait({ ...upToDate, newest: undefined })).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('use confetctl render wait REVISION'),
-      asked: [],
+      requests: [],
     });
   });
 
   test('prints what the revision changed, and what earlier ones changed during the wait', async () => {
     const daemon = {
-      answer: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
+      response: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
       before: [
         good,
         { ...good, dest: '/etc/bb', state: 'pending', swappedAt: 5 },
@@ -128,7 +128,7 @@ describe('render wait', () => {
     });
   });
 
-  test('files that failed, now or before, that are held, or whose reload failed are exit 1', async () => {
+  test('files that failed, now or before, that are held, or whose reload failed cause exit code 1', async () => {
     const after = [
       { ...good, dest: '/etc/a', state: 'failed', appliedRevision: 5, lastError: 'check failed: exit 1' },
       { ...good, dest: '/etc/b', state: 'held', appliedRevision: 6, lastError: 'paused' },
@@ -143,19 +143,19 @@ describe('render wait', () => {
     expect(run.stderr).toContain('3 files could not be brought to revision 7: see confetctl render status\n');
   });
 
-  test('a failure that came after the revision, or is over, is none', async () => {
+  test('a failure after the revision, or one that is resolved, is ignored', async () => {
     const failed = { ...good, state: 'failed', lastError: 'check failed: exit 1' };
-    const answer = { errors: ['/etc/b: the source was away'] };
+    const response = { errors: ['/etc/b: the source was away'] };
     const after = [
       { ...failed, appliedRevision: 7 },
       { ...good, dest: '/etc/b' },
     ];
-    expect(await wait({ answer, before: after, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(await wait({ response, before: after, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
-  test('a timeout has a sentence of its own, with what is still to do', async () => {
+  test('a timeout has its own message, which lists the pending files', async () => {
     const after = [good, { ...good, dest: '/etc/b', state: 'pending', pending: 'render' }];
-    const daemon = { answer: { timedOut: true }, before: after, after, seen: 6 };
+    const daemon = { response: { timedOut: true }, before: after, after, seen: 6 };
     expect(await wait(daemon, '--timeout', '50ms')).toMatchObject({
       exitCode: 1,
       stdout: '',
@@ -169,9 +169,9 @@ describe('render wait', () => {
     });
   });
 
-  test('a daemon that gives up before its time is not asked again', async () => {
-    const { asked } = await wait({ ...settled, answer: { timedOut: true } }, '7', '--timeout', '1h');
-    expect(asked).toMatchObject([{ revision: 7, timeoutMs: 600_000 }]);
+  test('a wait that the daemon ends early is not retried', async () => {
+    const { requests } = await wait({ ...upToDate, response: { timedOut: true } }, '7', '--timeout', '1h');
+    expect(requests).toMatchObject([{ revision: 7, timeoutMs: 600_000 }]);
   });
 
   test.each([
@@ -179,13 +179,13 @@ describe('render wait', () => {
     [['0'], '"0" is not a revision'],
     [['1', '2'], 'render wait takes one revision'],
     [['--timeout', '-1s'], '--timeout must not be negative'],
-  ])('%j is refused', async (args, sentence) => {
-    const run = await wait(settled, ...args);
-    expect(run).toMatchObject({ exitCode: 128, asked: [] });
-    expect(run.stderr).toContain(sentence);
+  ])('%j is rejected', async (args, message) => {
+    const run = await wait(upToDate, ...args);
+    expect(run).toMatchObject({ exitCode: 128, requests: [] });
+    expect(run.stderr).toContain(message);
   });
 
-  test('another output format than text and JSON is refused before anything is asked', async () => {
-    expect(await wait(settled, '-w', 'protobuf')).toMatchObject({ exitCode: 4, asked: [] });
+  test('another output format than text and JSON is rejected before any request', async () => {
+    expect(await wait(upToDate, '-w', 'protobuf')).toMatchObject({ exitCode: 4, requests: [] });
   });
 });

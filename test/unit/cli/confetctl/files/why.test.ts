@@ -12,7 +12,6 @@ import { serve } from '../../../client/servers.js';
 
 const NOW = Date.now();
 
-/** An answer as it comes over the wire: what isn't given is left out. */
 const held = ResourceStatus.fromPartial({
   name: 'web',
   src: 'w.hbs',
@@ -21,7 +20,7 @@ const held = ResourceStatus.fromPartial({
   appliedRevision: 5,
   wantedRevision: 7,
 });
-const answer = RenderWhyResponse.fromPartial({
+const response = RenderWhyResponse.fromPartial({
   file: '/c/conf.d/web.toml',
   line: 3,
   templateFiles: ['/c/templates/w.hbs'],
@@ -30,30 +29,30 @@ const answer = RenderWhyResponse.fromPartial({
 });
 
 async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[]) {
-  const asked: RenderWhyRequest[] = [];
+  const requests: RenderWhyRequest[] = [];
   const server = await serve([
     [
       RenderService,
       {
         why: (call: { request: RenderWhyRequest }, callback: sendUnaryData<RenderWhyResponse>) => {
-          asked.push(call.request);
-          callback(null, { ...answer, status: held, ...more });
+          requests.push(call.request);
+          callback(null, { ...response, status: held, ...more });
         },
       },
     ],
   ]);
   try {
     const run = await confetctl(['render', 'why', ...args, '--endpoints', server.endpoint]);
-    return { ...run, asked };
+    return { ...run, requests };
   } finally {
     server.stop();
   }
 }
 
 describe('render why', () => {
-  test('asks for a path from this directory, and for a name', async () => {
-    const { asked } = await why({}, 'web', '--limit', '7');
-    expect(asked).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
+  test('sends the argument both as an absolute path and as a resource name', async () => {
+    const { requests } = await why({}, 'web', '--limit', '7');
+    expect(requests).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
   });
 
   test('says why a file is held, and how far it is behind', async () => {
@@ -64,7 +63,7 @@ describe('render why', () => {
     );
   });
 
-  test('tells each step of a service, and what it said', async () => {
+  test('shows each step of a service, and its output', async () => {
     const reload = { type: 'reload', ok: true, text: 'SIGHUP to 12', durationMs: 1 };
     const proof = { type: 'proof', ok: false, text: 'no new workers', durationMs: 3001 };
     const service = ServiceStatus.fromPartial({
@@ -84,14 +83,14 @@ describe('render why', () => {
       [
         '    reload    SIGHUP to 12, took 1.0 ms',
         '    proof     no new workers (failed), took 3.0 s',
-        '  it said     bind() failed',
+        '  output      bind() failed',
         '              still could not bind()',
         '  restored    nginx uses the file: 2 new workers',
         '    reload    SIGHUP to 12, took 1.0 ms',
         '',
       ].join('\n'),
     );
-    expect(stdout).toMatch(/^ {2}nginx {7}refused the file, 1\ds ago: no new workers after 3 s$/m);
+    expect(stdout).toMatch(/^ {2}nginx {7}rejected the file, 1\ds ago: no new workers after 3 s$/m);
   });
 
   test('keeps attempts of different revisions apart, and names the commands', async () => {
@@ -128,7 +127,7 @@ describe('render why', () => {
     );
   });
 
-  test('counts what is left out of lists and causes', async () => {
+  test('counts the entries that are omitted from lists and causes', async () => {
     const { stdout } = await why(
       {
         keys: { count: 100_000, list: [{ key: '/a', exists: true, revision: 3 }] },
@@ -155,7 +154,7 @@ describe('render why', () => {
     );
   });
 
-  test('lets no name steer the terminal', async () => {
+  test('replaces control characters in names', async () => {
     const key = '/\u001b[2J\nkeys: 0';
     const { stdout } = await why({ keys: { count: 1, list: [{ key, exists: false, revision: 0 }] } }, 'web');
     expect(Buffer.from(stdout, 'latin1').toString('utf8')).toContain(
@@ -163,12 +162,12 @@ describe('render why', () => {
     );
   });
 
-  test('says so where no render has told what the file depends on', async () => {
+  test('lists whole subtrees as dependencies before the first render', async () => {
     const { stdout } = await why({ known: false, subtrees: ['/app', ''] }, 'web');
     expect(stdout).toContain('not rendered yet: every key of /app/, / counts\n');
   });
 
-  test('leaves revisions out where the source has none', async () => {
+  test('omits revisions if the source has none', async () => {
     const keys = { count: 1, list: [{ key: '/a', exists: true, revision: 0 }] };
     const globs = { count: 1, list: [{ glob: '/b/*', matches: 2, revision: 0 }] };
     const { stdout } = await why({ hasRevisions: false, keys, globs }, 'web');
@@ -176,7 +175,7 @@ describe('render why', () => {
     expect(stdout).toContain('globs: 1\n  /b/*  2 keys\n');
   });
 
-  test('refuses a missing path, a second one, and formats that it does not have', async () => {
+  test('rejects a missing path, a second one, and unsupported formats', async () => {
     expect((await why({})).stderr).toContain('render why needs the path of a file');
     expect((await why({}, 'a', 'b')).stderr).toContain('render why takes one file');
     expect((await why({}, 'a', '-w', 'fields')).stderr).toContain('fields not supported as output format');

@@ -14,7 +14,7 @@ import { serve } from '../../../client/servers.js';
 const REVISION = 57;
 /** The revision of the newest change below /old. */
 const OLD = 50;
-const WELL: HostReport = {
+const HEALTHY: HostReport = {
   revision: REVISION,
   total: 4,
   subtrees: ['/web'],
@@ -26,15 +26,15 @@ const WELL: HostReport = {
 };
 
 /**
- * Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of a silent one.
- * The host `restarted` is back at the second look.
+ * Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of an offline host.
+ * The host `restarted` is back at the second poll.
  */
 async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...args: readonly string[]) {
   let reads = 0;
   const keys = Object.entries(hosts).flatMap(([host, report]) => {
     const name = host.replace('!', '');
     return [
-      [`/_confetd/hosts/${name}`, JSON.stringify({ ...WELL, ...report })],
+      [`/_confetd/hosts/${name}`, JSON.stringify({ ...HEALTHY, ...report })],
       ...(host === name ? [[`/_confetd/alive/${name}`, '1']] : []),
     ];
   });
@@ -72,7 +72,7 @@ test('fleet wait: a problem of many lines, with control characters, takes one li
   );
 });
 
-test('fleet wait: if hosts are still working, no problem is looked for', async () => {
+test('fleet wait: if hosts are still working, the error refers to rollout status', async () => {
   const { stderr } = await fleet({ m1: {}, m2: { revision: 3 } }, 'fleet', 'wait', '--timeout', '0s');
   expect(stderr).toContain('see `confetctl rollout status`');
 });
@@ -105,7 +105,7 @@ test('put --wait --fleet waits for the first report of a host that has just been
   });
 });
 
-test('put --wait --fleet: a file that failed earlier is no failure of another key', async () => {
+test('put --wait --fleet: a file that failed earlier does not fail the change of another key', async () => {
   const failed = {
     dest: '/old.conf',
     state: 'failed',
@@ -136,7 +136,7 @@ test.each([
   expect(stdout).toContain('not running, or cut off');
 });
 
-test('put --wait --fleet: a user who may not see other hosts is told what is missing', async () => {
+test('put --wait --fleet: a user who may not see other hosts gets an error that names the permission', async () => {
   const server = await serve([
     [
       KVService,

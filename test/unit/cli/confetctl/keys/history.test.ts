@@ -21,22 +21,22 @@ const put = KeyChange.fromPartial({ key: bytes('/a'), revision: 7, value: bytes(
 
 /** Runs the command against a server that returns these pages, one after the other. */
 async function history(pages: readonly Partial<ChangesResponse>[], ...args: readonly string[]) {
-  const asked: ChangesRequest[] = [];
-  const answer = (call: { request: ChangesRequest }, done: sendUnaryData<ChangesResponse>): void => {
-    const page = pages[asked.length] ?? {};
-    asked.push(call.request);
+  const requests: ChangesRequest[] = [];
+  const respond = (call: { request: ChangesRequest }, done: sendUnaryData<ChangesResponse>): void => {
+    const page = pages[requests.length] ?? {};
+    requests.push(call.request);
     done(null, { ...ChangesResponse.fromPartial({}), ...page });
   };
-  const server = await serve([[HistoryService, { changes: answer }]]);
+  const server = await serve([[HistoryService, { changes: respond }]]);
   try {
     const { stdout } = await confetctl(['history', ...args, '--endpoints', server.endpoint]);
-    return { stdout: Buffer.from(stdout, 'latin1').toString(), asked };
+    return { stdout: Buffer.from(stdout, 'latin1').toString(), requests };
   } finally {
     server.stop();
   }
 }
 
-test('shows who did what, and when', async () => {
+test('shows the author, time and content of each change', async () => {
   const changes = [
     { ...put, previousValue: bytes('old'), origin: { ...origin, user: 'alice', certificate: 'web-1' } },
     { ...put, revision: 6, origin: { ...origin, certificate: 'web-1' } },
@@ -45,7 +45,7 @@ test('shows who did what, and when', async () => {
   ];
   if (changes[2]?.origin)
     changes[2] = { ...changes[2], origin: { ...origin, byMember: true, memberName: '' } };
-  const { stdout, asked } = await history([{ changes, compactRevision: 3 }], '/a', '--rev', '9');
+  const { stdout, requests } = await history([{ changes, compactRevision: 3 }], '/a', '--rev', '9');
   expect(stdout).toBe(
     [
       '7  2026-12-23 03:12:07  alice through m1              "old" → "new"',
@@ -56,7 +56,7 @@ test('shows who did what, and when', async () => {
       '',
     ].join('\n'),
   );
-  expect(asked).toMatchObject([{ key: bytes('/a'), rangeEnd: bytes(''), revision: 9, limit: 100 }]);
+  expect(requests).toMatchObject([{ key: bytes('/a'), rangeEnd: bytes(''), revision: 9, limit: 100 }]);
 });
 
 test('reads page after page, up to the limit', async () => {
@@ -64,14 +64,14 @@ test('reads page after page, up to the limit', async () => {
     changes: [{ ...put, revision }],
     next: { revision, sub: 0 },
   }));
-  const { stdout, asked } = await history(pages, '/a', '--prefix', '--limit', '2');
+  const { stdout, requests } = await history(pages, '/a', '--prefix', '--limit', '2');
   expect(stdout.split('\n')).toEqual([
     '8  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
     '7  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
     'there are older changes: --limit 0 shows all',
     '',
   ]);
-  expect(asked).toMatchObject([
+  expect(requests).toMatchObject([
     { rangeEnd: bytes('/b'), limit: 2 },
     { limit: 1, next: { revision: 8 } },
   ]);
@@ -80,9 +80,9 @@ test('reads page after page, up to the limit', async () => {
 test('reads all pages without a limit', async () => {
   const next = { revision: 7, sub: 0 };
   const pages = [{ changes: [put], next }, { changes: [put], next }, { changes: [put] }];
-  const { stdout, asked } = await history(pages, '/a', '--limit', '0');
+  const { stdout, requests } = await history(pages, '/a', '--limit', '0');
   expect(stdout.split('\n')).toHaveLength(4);
-  expect(asked.map(({ limit }) => limit)).toEqual([0, 0, 0]);
+  expect(requests.map(({ limit }) => limit)).toEqual([0, 0, 0]);
 });
 
 test('shows where long values differ', async () => {
@@ -94,7 +94,7 @@ test('shows where long values differ', async () => {
   );
 });
 
-test('has all values in JSON', async () => {
+test('JSON output has the complete values', async () => {
   const { stdout } = await history([{ changes: [put], compactRevision: 3 }], '/a', '-w', 'json');
   expect(JSON.parse(stdout)).toEqual({
     changes: [
@@ -116,7 +116,7 @@ test('has all values in JSON', async () => {
   });
 });
 
-test('says what etcd lacks', async () => {
+test('explains that etcd records no authors', async () => {
   const server = await serve([]);
   const { stderr, exitCode } = await confetctl(['history', '/a', '--endpoints', server.endpoint]);
   server.stop();

@@ -136,7 +136,7 @@ describe('service try', () => {
     [['try', 'web', '--set', 'port'], '--set port: expected KEY=VALUE'],
     [['try', 'web', '--set', 'prot=1'], 'unknown key prot: did you mean port?'],
     [['try', 'systemd'], 'systemd needs a unit'],
-  ])('%j is refused', async (argv, expected) => {
+  ])('%j is rejected', async (argv, expected) => {
     const { exitCode, stderr } = await service(...argv);
     expect([exitCode, stderr]).toEqual([128, expect.stringContaining(expected)]);
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it, test } from 'vitest';
-import { StopRequests } from '../../../../../src/cli/confetctl/service/stop-requests.js';
+import { StopRequests } from '../../../../../src/cli/confetctl/service/register.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { confetctl } from '../../../../support/confetctl.js';
 
@@ -13,7 +13,7 @@ test.each([
   [['register', '/a', 'b', '--probe-timeout', '0'], '--probe-timeout must be positive'],
   [['register', '/a', 'b', '--probe-interval', '0'], '--probe-interval must be at least 100ms'],
   [['register', '/a', 'b', '--drain=-1s'], '--drain must not be negative'],
-])('%j is refused', async (argv, message) => {
+])('%j is rejected', async (argv, message) => {
   const { exitCode, stderr } = await confetctl(argv);
   expect([exitCode, stderr]).toEqual([128, expect.stringContaining(message)]);
 });
@@ -23,7 +23,7 @@ test("a command that can't be run is an error, and nothing is registered", async
   expect([exitCode, stderr]).toEqual([127, expect.stringContaining("can't run /no/such/server")]);
 });
 
-describe('requests to stop', () => {
+describe('stop requests', () => {
   function requests(isTerminal: boolean) {
     const clock = new VirtualClock();
     const seen: string[] = [];
@@ -32,7 +32,7 @@ describe('requests to stop', () => {
     const onSignal = (listener: typeof signalled): void => {
       signalled = listener;
     };
-    const stops = new StopRequests(ports, { onSignal }, (signal) => seen.push(`passed on ${signal}`));
+    const stops = new StopRequests(ports, { onSignal }, (signal) => seen.push(`forwarded ${signal}`));
     void stops.first.then((signal) => seen.push(`first ${signal}`));
     void stops.second.then((signal) => seen.push(`second ${signal}`));
     const send = async (signal: NodeJS.Signals, afterMs = 0): Promise<void> => {
@@ -43,28 +43,28 @@ describe('requests to stop', () => {
     return { seen, send, stops };
   }
 
-  it('are held back twice and then passed on; a repetition by npx counts once', async () => {
+  it('are intercepted twice and then forwarded; a repetition by npx counts once', async () => {
     const { seen, send } = requests(true);
     await send('SIGUSR1');
     await send('SIGINT');
     await send('SIGINT', 50);
     await send('SIGINT', 1_000);
     await send('SIGTERM', 10);
-    expect(seen).toEqual(['passed on SIGUSR1', 'first SIGINT', 'second SIGINT', 'passed on SIGTERM']);
+    expect(seen).toEqual(['forwarded SIGUSR1', 'first SIGINT', 'second SIGINT', 'forwarded SIGTERM']);
   });
 
-  it('reach the service at once when it has been told to stop', async () => {
+  it('reach the service immediately after forwardAll()', async () => {
     const { seen, send, stops } = requests(true);
     await send('SIGINT');
-    stops.passOnAll();
+    stops.forwardAll();
     await send('SIGINT', 1_000);
-    expect(seen).toEqual(['first SIGINT', 'passed on SIGINT']);
+    expect(seen).toEqual(['first SIGINT', 'forwarded SIGINT']);
   });
 
   it('include SIGHUP if the terminal was closed; otherwise the service gets it', async () => {
     const [terminal, service] = [requests(true), requests(false)];
     await terminal.send('SIGHUP');
     await service.send('SIGHUP');
-    expect([terminal.seen, service.seen]).toEqual([['first SIGHUP'], ['passed on SIGHUP']]);
+    expect([terminal.seen, service.seen]).toEqual([['first SIGHUP'], ['forwarded SIGHUP']]);
   });
 });

@@ -47,36 +47,38 @@ test('each host gets certificates for its addresses, which only their owner can 
     ['c/client', undefined, [2]],
     ['admin/client', undefined, [2]],
   ] as const) {
-    const made = certificate(`${path}.crt`);
-    expect(made.checkIssued(ca) && made.verify(ca.publicKey)).toBe(true);
-    expect(made.checkPrivateKey(createPrivateKey(text(`${path}.key`)))).toBe(true);
-    expect(made.subjectAltName).toBe(names);
-    expect(made.keyUsage).toEqual(usages.map((usage) => `1.3.6.1.5.5.7.3.${usage}`));
+    const issued = certificate(`${path}.crt`);
+    expect(issued.checkIssued(ca) && issued.verify(ca.publicKey)).toBe(true);
+    expect(issued.checkPrivateKey(createPrivateKey(text(`${path}.key`)))).toBe(true);
+    expect(issued.subjectAltName).toBe(names);
+    expect(issued.keyUsage).toEqual(usages.map((usage) => `1.3.6.1.5.5.7.3.${usage}`));
   }
   expect(certificate('admin/client.crt').subject).toBe('CN=root');
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }))
     expect(statSync(join(directory, name)).mode & 0o077).toBe(0);
 });
 
-test('a user gets a certificate with his name, and variables that work wherever the directory is', async () => {
+test('a user gets a certificate with their name, and variables that work wherever the directory is', async () => {
   const user = (...args: readonly string[]) => confetctl(['certs', 'user', '--dir', directory, ...args]);
   expect((await user('alice')).stderr).toContain('ca is missing: run `certs init` first');
   await init('a=10.0.0.1', 'b=10.0.0.2');
   expect((await user('alice')).stdout).toContain('cd alice && . ./env');
-  const made = certificate('alice/client.crt');
-  expect(made.subject).toBe('CN=alice');
-  expect(made.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
-  expect(made.verify(certificate('ca/ca.crt').publicKey)).toBe(true);
+  const issued = certificate('alice/client.crt');
+  expect(issued.subject).toBe('CN=alice');
+  expect(issued.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
+  expect(issued.verify(certificate('ca/ca.crt').publicKey)).toBe(true);
   expect(text('alice/env')).toBe(`export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://10.0.0.2:2379
 export ETCDCTL_CACERT="$PWD"/ca.crt
 export ETCDCTL_CERT="$PWD"/client.crt
 export ETCDCTL_KEY="$PWD"/client.key
 `);
-  for (const taken of ['alice', 'a']) {
-    expect((await user(taken)).stderr).toContain(`${taken}: expected a directory that doesn't exist yet`);
+  for (const existing of ['alice', 'a']) {
+    expect((await user(existing)).stderr).toContain(
+      `${existing}: expected a directory that doesn't exist yet`,
+    );
   }
-  for (const wrong of ['root', 'confetd-peer', 'ca', '..']) {
-    expect((await user(wrong)).stderr).toContain(`a user can't be named ${wrong}`);
+  for (const reserved of ['root', 'confetd-peer', 'ca', '..']) {
+    expect((await user(reserved)).stderr).toContain(`a user can't be named ${reserved}`);
   }
   expect((await user('../x')).stderr).toContain('expected the name of a user');
   expect((await renew()).stdout).toContain('Renewed the certificates of a, b, admin, alice');
@@ -103,7 +105,7 @@ test('the configuration of a host is complete, from any working directory', asyn
 test.each([
   ['a host with its own loopback address, which shares the machine', 'a=127.0.0.2', 'https://127.0.0.2:2379'],
   ['a host that listens on all addresses', 'a=a.example.com', 'https://0.0.0.0:2379'],
-])('%s has no port without TLS, which would be taken', async (_what, host, urls) => {
+])('%s has no port without TLS, which would be in use', async (_what, host, urls) => {
   await init(host);
   expect(text('a/confetd.yml')).toContain(`listen-client-urls: ${urls}\n`);
 });
@@ -122,7 +124,7 @@ test('a first run that fails leaves nothing behind, and can be repeated', async 
   expect(text('b/confetd.yml')).toContain('initial-cluster-state: new\n');
 });
 
-test('what an interrupted run has left is not taken for a host', async () => {
+test('a temporary directory from an interrupted run is not mistaken for a host', async () => {
   await init('a=10.0.0.1');
   cpSync(join(directory, 'a'), join(directory, 'b~csLWfa'), { recursive: true });
   expect((await init('b=10.0.0.2')).exitCode).toBe(0);
@@ -190,12 +192,12 @@ test.each([
   [['admin=10.0.0.1'], /can't be named admin/],
   [['root=10.0.0.1'], /can't be named root/],
   [['confetd-peer=10.0.0.1'], /can't be named confetd-peer/],
-])('%j is refused', async (hosts, sentence) => {
-  expect(await init(...hosts)).toMatchObject({ exitCode: 128, stderr: expect.stringMatching(sentence) });
+])('%j is rejected', async (hosts, message) => {
+  expect(await init(...hosts)).toMatchObject({ exitCode: 128, stderr: expect.stringMatching(message) });
   expect(() => readdirSync(directory)).toThrow('ENOENT');
 });
 
-test('what can’t be done is explained, and nothing is lost', async () => {
+test('conflicts and a missing CA are explained, and no file is lost', async () => {
   expect((await renew()).stderr).toContain('run `certs init` first');
   await init('a=10.0.0.1');
   expect((await init('a=10.0.0.9')).stderr).toContain(

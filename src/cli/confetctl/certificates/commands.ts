@@ -1,45 +1,47 @@
 import { isIP } from 'node:net';
 import { flag } from '../../../lib/flags/index.js';
-import type { CertifiedHost } from '../certificates/host.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import { addHosts, addUser, renewCertificates } from './directory.js';
+import type { CertifiedHost } from './host.js';
 
-const DIRECTORY = {
+const DIR_FLAG = {
   dir: flag.string('directory of the CA and the certificates', { default: 'certs' }),
 };
 
-/** Other directories beside those of the hosts, and the common names of the administrator and of members. */
-const RESERVED = ['.', '..', 'ca', 'admin', 'root', 'confetd-peer'];
+/** Names of other directories, and the common names of the administrator and of members. */
+const RESERVED_NAMES = ['.', '..', 'ca', 'admin', 'root', 'confetd-peer'];
 
 export const certsInit = command({
   synopsis: 'NAME=ADDRESS[,ADDRESS…]… [--dir DIRECTORY]',
   description:
     'Creates a CA, and for each host a directory with its certificates and its configuration. Run it again to add hosts; existing files are never changed.',
-  flags: DIRECTORY,
+  flags: DIR_FLAG,
   async run(invocation, { dir }) {
-    const hosts = invocation.args.map(hostOf);
+    const hosts = invocation.args.map(parseHost);
     if (hosts.length === 0) {
       throw badArguments('expected the hosts, as in `certs init a=10.0.0.1 b=10.0.0.2 c=10.0.0.3`');
     }
-    const twice = hosts.find(({ name }, at) => hosts.findIndex((each) => each.name === name) !== at);
-    if (twice !== undefined) throw badArguments(`${twice.name} is given twice`);
+    const duplicate = hosts.find(
+      ({ name }, index) => hosts.findIndex((other) => other.name === name) !== index,
+    );
+    if (duplicate !== undefined) throw badArguments(`${duplicate.name} is given twice`);
     const { ports } = invocation;
-    const { certificateFiles: files } = await import('../certificates/files.js');
-    const { added, joins, validToMs } = await files.create(dir, hosts, ports.clock.wallMs());
+    const { added, joins, validToMs } = await addHosts(dir, hosts, ports.clock.wallMs());
     if (added.length === 0) {
       await invocation.print(`${dir} has certificates for these hosts already; nothing was changed\n`);
       return;
     }
-    const run = programs(invocation);
+    const npx = npxPrefix(invocation);
     const names = added.map(({ name }) => `${dir}/${name}`).join(', ');
     await invocation.print(
       [
-        `Created ${names}, valid until ${day(validToMs)}. Copy each directory to its host.\n\n`,
+        `Created ${names}, valid until ${formatDate(validToMs)}. Copy each directory to its host.\n\n`,
         ...(joins
           ? [
               'Add each host to the cluster from here, and start it before you add the next one:\n',
               `  . ${dir}/admin/env\n`,
               ...added.map(
-                ({ name, peerUrl }) => `  ${run}confetctl member add ${name} --peer-urls=${peerUrl}\n`,
+                ({ name, peerUrl }) => `  ${npx}confetctl member add ${name} --peer-urls=${peerUrl}\n`,
               ),
               '\n',
             ]
@@ -52,7 +54,7 @@ export const certsInit = command({
           ? []
           : [
               '\nTest the cluster from here, with confetctl or etcdctl:\n',
-              `  . ${dir}/admin/env\n  ${run}confetctl endpoint health\n`,
+              `  . ${dir}/admin/env\n  ${npx}confetctl endpoint health\n`,
               `\nKeep ${dir}/ca secret, and don't copy it: with its key, anyone can join the cluster.\n`,
             ]),
       ].join(''),
@@ -64,18 +66,17 @@ export const certsUser = command({
   synopsis: 'NAME [--dir DIRECTORY]',
   description:
     'Creates the certificate with which a client connects as the user NAME. Until authentication is enabled, it may do everything.',
-  flags: DIRECTORY,
+  flags: DIR_FLAG,
   async run(invocation, { dir }) {
     const [name = '', ...more] = invocation.args;
     if (!/^[\w.@-]+$/.test(name) || more.length > 0) {
       throw badArguments('expected the name of a user, as in `certs user alice`');
     }
-    refuseReserved('user', name);
+    rejectReservedName('user', name);
     const { ports } = invocation;
-    const { certificateFiles: files } = await import('../certificates/files.js');
-    const { validToMs } = await files.createUser(dir, name, ports.clock.wallMs());
+    const { validToMs } = await addUser(dir, name, ports.clock.wallMs());
     await invocation.print(
-      `Created ${dir}/${name}, valid until ${day(validToMs)}. Copy it to where ${name} works. There, confetctl and etcdctl use it after:\n` +
+      `Created ${dir}/${name}, valid until ${formatDate(validToMs)}. Copy it to where ${name} works. There, confetctl and etcdctl use it after:\n` +
         `  cd ${name} && . ./env\n`,
     );
   },
@@ -85,45 +86,44 @@ export const certsRenew = command({
   synopsis: '[--dir DIRECTORY]',
   description:
     'Replaces all certificates in the directory by new ones, which are valid for two years from now. Keys and CA stay the same.',
-  flags: DIRECTORY,
+  flags: DIR_FLAG,
   async run(invocation, { dir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
     const { ports } = invocation;
-    const { certificateFiles: files } = await import('../certificates/files.js');
-    const { names, validToMs } = await files.renew(dir, ports.clock.wallMs());
+    const { names, validToMs } = await renewCertificates(dir, ports.clock.wallMs());
     await invocation.print(
-      `Renewed the certificates of ${names.join(', ')} in ${dir}, valid until ${day(validToMs)}.\n` +
+      `Renewed the certificates of ${names.join(', ')} in ${dir}, valid until ${formatDate(validToMs)}.\n` +
         'Copy the .crt files to their hosts. confetd uses them for new connections, without a restart.\n',
     );
   },
 });
 
-function hostOf(text: string): CertifiedHost {
+function parseHost(text: string): CertifiedHost {
   const [, name = '', list = ''] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
   const addresses = list.split(',');
-  const wrong = addresses.find(
+  const invalid = addresses.find(
     (address) =>
       // An IPv6 address with a zone, such as fe80::1%eth0, has a meaning only on its own host.
       address.includes('%') || (isIP(address) === 0 && !/^[a-z\d]([a-z\d.-]*[a-z\d])?$/i.test(address)),
   );
-  if (name === '' || wrong !== undefined) {
+  if (name === '' || invalid !== undefined) {
     throw badArguments(
       `${JSON.stringify(text)}: expected NAME=ADDRESS, such as a=10.0.0.1 or a=a.example.com,10.0.0.1, without ports`,
     );
   }
-  refuseReserved('host', name);
+  rejectReservedName('host', name);
   return { name, addresses };
 }
 
-function refuseReserved(what: string, name: string): void {
-  if (RESERVED.includes(name)) throw badArguments(`a ${what} can't be named ${name}`);
+function rejectReservedName(kind: string, name: string): void {
+  if (RESERVED_NAMES.includes(name)) throw badArguments(`a ${kind} can't be named ${name}`);
 }
 
-/** In a checkout, the programs are run by npx. */
-function programs({ ports }: Invocation): string {
+/** If npx has started confetctl, as in a checkout, the suggested commands need it too. */
+function npxPrefix({ ports }: Invocation): string {
   return ports.env.npm_command === undefined ? '' : 'npx ';
 }
 
-function day(ms: number): string {
+function formatDate(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }

@@ -1,0 +1,195 @@
+import type { ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  DeleteRangeResponse,
+  KVService,
+  PutResponse,
+  TxnResponse,
+} from '../../../../../src/proto/generated/etcd_rpc.js';
+import {
+  RenderService,
+  type RenderStatusRequest,
+  RenderStatusResponse,
+  type RenderWaitRequest,
+  RenderWaitResponse,
+} from '../../../../../src/proto/generated/render.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { type FakeServer, serve } from '../../../client/servers.js';
+
+describe('a daemon that renders', () => {
+  let server: FakeServer;
+  let response: RenderWaitResponse;
+  let lastRequest: RenderWaitRequest | undefined;
+  const run = (...argv: string[]) => confetctl([...argv, '--endpoints', server.endpoint]);
+
+  beforeAll(async () => {
+    server = await serve([
+      [
+        KVService,
+        {
+          put: (_call: unknown, callback: sendUnaryData<PutResponse>) =>
+            callback(null, PutResponse.fromPartial({ header: { revision: 7 } })),
+          range: () => {},
+          deleteRange: (_call: unknown, callback: sendUnaryData<DeleteRangeResponse>) =>
+            callback(null, DeleteRangeResponse.fromPartial({ header: { revision: 8 }, deleted: 1 })),
+          txn: (_call: unknown, callback: sendUnaryData<TxnResponse>) =>
+            callback(null, TxnResponse.fromPartial({ header: { revision: 9 }, succeeded: true })),
+          compact: () => {},
+        },
+      ],
+      [
+        RenderService,
+        {
+          wait: (
+            call: ServerUnaryCall<RenderWaitRequest, RenderWaitResponse>,
+            callback: sendUnaryData<RenderWaitResponse>,
+          ) => {
+            lastRequest = call.request;
+            callback(null, response);
+          },
+          status: (
+            _call: ServerUnaryCall<RenderStatusRequest, RenderStatusResponse>,
+            callback: sendUnaryData<RenderStatusResponse>,
+          ) =>
+            callback(
+              null,
+              RenderStatusResponse.fromPartial({
+                source: 'embedded',
+                sourceRevision: 12,
+                configErrors: ['conf.d/bad.toml:3: unknown key "dset"'],
+                resources: [
+                  {
+                    name: 'nginx',
+                    dest: 'out/nginx.conf',
+                    state: 'in_sync',
+                    appliedRevision: 12,
+                    wantedRevision: 12,
+                    check: { at: Date.now() - 12_000, ok: true, outcome: 'exit 0', durationMs: 4.5 },
+                  },
+                  {
+                    name: 'haproxy',
+                    dest: 'out/haproxy.cfg',
+                    state: 'failed',
+                    appliedRevision: 9,
+                    wantedRevision: 12,
+                    lastError: 'line one\nline two',
+                    pending: 'retry in 4s',
+                  },
+                ],
+              }),
+            ),
+        },
+      ],
+    ]);
+  });
+
+  afterAll(() => server?.stop());
+
+  test('del and txn wait as put does', async () => {
+    response = RenderWaitResponse.fromPartial({ files: [{ dest: 'a', revision: 8, latencyMs: 1 }] });
+    expect(await run('del', '--wait', '/a')).toMatchObject({ exitCode: 0, stdout: '1\na  rev 8  1.0 ms\n' });
+    expect([lastRequest?.revision, String(lastRequest?.key)]).toEqual([8, '/a']);
+    await run('del', '--wait', '--prefix', '/a');
+    expect(lastRequest?.key).toEqual(Buffer.alloc(0));
+    const txn = ['txn', '--wait', '--endpoints', server.endpoint];
+    expect(await confetctl(txn, '\nput a 1\n\n\n')).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining('a  rev 8'),
+    });
+    expect(lastRequest?.revision).toBe(9);
+  });
+
+  test('put --wait prints OK and a line for each file that changed', async () => {
+    response = RenderWaitResponse.fromPartial({
+      files: [
+        { dest: 'out/nginx.conf', revision: 7, latencyMs: 1.7 },
+        { dest: 'out/haproxy.cfg', revision: 7, latencyMs: 2.04 },
+      ],
+      latencyMs: 3,
+    });
+    expect(await run('put', '--wait', '/services/web/a', '127.0.0.1:8001')).toEqual({
+      exitCode: 0,
+      stdout: 'OK\nout/nginx.conf   rev 7  1.7 ms\nout/haproxy.cfg  rev 7  2.0 ms\n',
+      stderr: '',
+    });
+    expect(lastRequest).toEqual({
+      revision: 7,
+      timeoutMs: 30_000,
+      key: Buffer.from('/services/web/a'),
+      reveal: true,
+    });
+    expect((await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json')).stdout).toContain(
+      '{"files":[{"dest":"out/nginx.conf","revision":7,"latency_ms":1.7}',
+    );
+    expect(lastRequest?.timeoutMs).toBe(2_000);
+  });
+
+  test('put --wait reports that no file changed', async () => {
+    response = RenderWaitResponse.fromPartial({ latencyMs: 0.4 });
+    const { stdout, exitCode } = await run('put', '--wait', '/nobody', 'v');
+    expect([stdout, exitCode]).toEqual([
+      'OK\nno file changed: none depends on /nobody, or their contents are the same  0.4 ms\n',
+      0,
+    ]);
+  });
+
+  test('an error in another resource is only a warning', async () => {
+    response = RenderWaitResponse.fromPartial({ warnings: ['conf.d/b.toml:1:1: bad'] });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+      exitCode: 0,
+      stderr: 'warning: conf.d/b.toml:1:1: bad\n',
+    });
+  });
+
+  test('a failed resource or a timeout exits with 1', async () => {
+    response = RenderWaitResponse.fromPartial({ errors: ['nginx: check failed: exit 1'] });
+    const failed = await run('put', '--wait', 'k', 'v');
+    expect(failed).toMatchObject({
+      exitCode: 1,
+      stdout: 'OK\n',
+      stderr: expect.stringContaining('nginx: check failed: exit 1\n'),
+    });
+    response = RenderWaitResponse.fromPartial({ timedOut: true });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('not rendered within 30s'),
+    });
+  });
+
+  test('render status as text, as a table, as JSON, as fields', async () => {
+    expect((await run('render', 'status')).stdout).toBe(
+      [
+        'ok      out/nginx.conf   rev 12',
+        'FAILED  out/haproxy.cfg  rev 9, wanted 12; retry in 4 s',
+        '    line one',
+        '    line two',
+        'config error: conf.d/bad.toml:3: unknown key "dset"',
+        '',
+      ].join('\n'),
+    );
+    const { stdout, exitCode } = await run('render', 'status', '-w', 'table');
+    expect(exitCode).toBe(0);
+    expect(stdout).toBe(
+      [
+        'source embedded at revision 12',
+        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
+        '| RESOURCE |      DEST       |  STATE  | APPLIED | WANTED |   LAST CHECK    | LAST RELOAD |     LAST ERROR     |   PENDING   |',
+        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
+        '| nginx    | out/nginx.conf  | in_sync | 12      | 12     | exit 0, 12s ago | -           |                    |             |',
+        '| haproxy  | out/haproxy.cfg | failed  | 9       | 12     | -               | -           | line one; line two | retry in 4s |',
+        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
+        'config error: conf.d/bad.toml:3: unknown key "dset"',
+        '',
+      ].join('\n'),
+    );
+    const json: unknown = JSON.parse((await run('render', 'status', '-w', 'json')).stdout);
+    expect(json).toMatchObject({
+      source_revision: 12,
+      resources: [{ name: 'nginx', check: { ok: true }, reload: null }, { pending: 'retry in 4s' }],
+    });
+    expect((await run('render', 'status', '-w', 'fields')).stdout).toContain(
+      '"LastError" : "line one\\nline two"\n',
+    );
+    expect((await run('render', 'status', '-w', 'protobuf')).exitCode).toBe(4);
+  });
+});

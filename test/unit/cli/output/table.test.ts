@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { table } from '../../../../src/cli/output/table.js';
+import { humanBytes } from '../../../../src/lib/text/human-bytes.js';
+
+test('a table counts characters, not bytes', () => {
+  expect(table(['a', 'bcd'], [['ü☃', '1']])).toBe(
+    ['+----+-----+', '| A  | BCD |', '+----+-----+', '| ü☃ |   1 |', '+----+-----+', ''].join('\n'),
+  );
+});
+
+test.each([
+  [9, '9 B'],
+  [999, '999 B'],
+  [24_576, '25 kB'],
+  [1_234_567, '1.2 MB'],
+  [99_999_999, '100 MB'],
+])('a size of %d bytes is shown as %s', (bytes, text) => expect(humanBytes(bytes)).toBe(text));
