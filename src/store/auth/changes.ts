@@ -146,7 +146,7 @@ function* deleteRole(txn: WriteTxn, { role }: rpc.AuthRoleDeleteRequest): Sliced
       const user = User.decode(value);
       if (user.roles.includes(role)) putUser(txn, withoutRole(user, role));
     }
-    if (txn.pace.consume(rows.length)) yield;
+    if (txn.budget.consume(rows.length)) yield;
   }
   txn.table('roles').remove(utf8ToByteString(role));
   increaseRevision(txn);

@@ -26,7 +26,8 @@ export interface SimpleTokensOptions {
 }
 
 /**
- * etcd's simple tokens: random letters, a dot, and the index of the log entry that made them valid on all members. They are lost when this member restarts; clients then log in again.
+ * etcd's simple tokens: random letters, a dot, and the index of the log entry that made them valid on all members. They
+ * are lost when this member restarts; clients then log in again.
  */
 export class SimpleTokens implements TokenProvider {
   readonly #options: SimpleTokensOptions;

@@ -136,7 +136,7 @@ export class Lessor {
     for (const { lease } of deleted) {
       if (lease === 0n) continue;
       this.endTtl(txn, lease);
-      if (txn.pace.consume(1)) yield;
+      if (txn.budget.consume(1)) yield;
     }
   }
 

@@ -179,8 +179,8 @@ export class Member implements MemberService {
       const { store, clock, headers } = this.#deps;
       const result = await store.range(toRangeQuery(request));
       if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
-      const pace = new SliceBudget(RESPONSE_SLICE_ROWS);
-      return headers.complete(await runInSlices(toLongRangeResponse(result, pace), () => clock.yield()));
+      const budget = new SliceBudget(RESPONSE_SLICE_ROWS);
+      return headers.complete(await runInSlices(toLongRangeResponse(result, budget), () => clock.yield()));
     };
     return request.serializable ? read() : this.linearizable().then(read);
   }

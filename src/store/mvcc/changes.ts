@@ -77,7 +77,11 @@ interface Step {
  * Reads one page of the changes since the last compaction. The state may change between slices, but compaction must not
  * delete anything meanwhile.
  */
-export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: SliceBudget): Sliced<ChangesPage> {
+export function* readChanges(
+  host: ChangesHost,
+  query: ChangesQuery,
+  budget: SliceBudget,
+): Sliced<ChangesPage> {
   const limit = query.limit > 0 ? Math.min(query.limit, MAX_PAGE_CHANGES) : MAX_PAGE_CHANGES;
   const changes: Change[] = [];
   let next: ChangePosition | undefined;
@@ -89,13 +93,13 @@ export function* readChanges(host: ChangesHost, query: ChangesQuery, pace: Slice
     next = position;
     if (change === undefined) {
       skipped++;
-      if (pace.consume(1)) yield;
+      if (budget.consume(1)) yield;
       continue;
     }
     const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
     bytes += size;
     changes.push({ ...change, ...readCause(host, change) });
-    if (pace.consume(CHANGE_ROWS, size)) yield;
+    if (budget.consume(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };
 }

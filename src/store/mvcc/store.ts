@@ -149,8 +149,8 @@ export class Store implements TxnHost {
    */
   begin(origin?: Origin): WriteTxn {
     this.#tables.beginEntry();
-    const pace = new SliceBudget(this.#sliceRows);
-    return new WriteTxn(this, { rows: this.#tables, buffer: undefined, pace, origin });
+    const budget = new SliceBudget(this.#sliceRows);
+    return new WriteTxn(this, { rows: this.#tables, buffer: undefined, budget, origin });
   }
 
   /**
@@ -160,7 +160,7 @@ export class Store implements TxnHost {
   beginSliced(origin?: Origin): WriteTxn {
     this.#tables.beginBufferedEntry();
     const buffer = new TxnBuffer(this.#tables);
-    return new WriteTxn(this, { rows: buffer, buffer, pace: new SliceBudget(this.#sliceRows), origin });
+    return new WriteTxn(this, { rows: buffer, buffer, budget: new SliceBudget(this.#sliceRows), origin });
   }
 
   /** Marks an entry without effects on any table as applied. */

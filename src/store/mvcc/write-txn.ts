@@ -56,7 +56,7 @@ export interface TxnRows {
   readonly rows: TableAccess;
   /** The transaction's own buffer if it may yield to the event loop; undefined if it runs synchronously. */
   readonly buffer: TxnBuffer | undefined;
-  readonly pace: SliceBudget;
+  readonly budget: SliceBudget;
   /** Who proposed the entry; undefined if that isn't known. */
   readonly origin: Origin | undefined;
 }
@@ -68,7 +68,7 @@ export interface TxnRows {
  */
 export class WriteTxn {
   /** Signals when a slice of this entry is full. */
-  readonly pace: SliceBudget;
+  readonly budget: SliceBudget;
   readonly #host: TxnHost;
   readonly #rows: TableAccess;
   readonly #buffer: TxnBuffer | undefined;
@@ -93,13 +93,13 @@ export class WriteTxn {
   #commitListeners: (() => void)[] | undefined;
   #ended = false;
 
-  constructor(host: TxnHost, { rows, buffer, pace, origin }: TxnRows) {
+  constructor(host: TxnHost, { rows, buffer, budget, origin }: TxnRows) {
     this.#host = host;
     this.#newRevision = host.revision + 1;
     this.#rows = rows;
     this.#buffer = buffer;
     this.#origin = origin;
-    this.pace = pace;
+    this.budget = budget;
   }
 
   /** The current revision as seen by this transaction: the new one after its first write. */
@@ -138,7 +138,7 @@ export class WriteTxn {
     if (query.end === '') return this.rangeSingleKey(query);
     this.#host.checkRevision(query.revision);
     const at = query.revision > 0 ? query.revision : this.revision;
-    return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.pace, this);
+    return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.budget, this);
   }
 
   /** Stores a pair and returns the previous one. The caller must check that the lease exists. */
@@ -176,7 +176,7 @@ export class WriteTxn {
     }
     const deleted: KeyValue[] = [];
     const bounds = latestBounds(key, end);
-    const maxRows = Math.min(CHUNK_ROWS, this.pace.rows);
+    const maxRows = Math.min(CHUNK_ROWS, this.budget.rows);
     let limit = Math.min(INITIAL_CHUNK_ROWS, maxRows);
     // Each chunk starts after the deleted keys: from the start of the range, it would step over all of them again.
     for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
@@ -186,7 +186,7 @@ export class WriteTxn {
         bytes += row.value.length;
         deleted.push(this.#delete(row.key, row.value, false));
       }
-      if (this.pace.consume(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
+      if (this.budget.consume(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
       if (rows.length > 0)
         limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), maxRows);
       start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
@@ -197,13 +197,13 @@ export class WriteTxn {
   /** Deletes the keys attached to a lease, in order, and returns the previous pairs. */
   *deleteLeaseKeys(lease: bigint): Sliced<KeyValue[]> {
     const deleted: KeyValue[] = [];
-    const limit = Math.min(CHUNK_ROWS, this.pace.rows);
+    const limit = Math.min(CHUNK_ROWS, this.budget.rows);
     const range = { ...leaseBounds(lease), limit, keysOnly: true };
     for (const { rows } of scanChunks(tableRows(this.#rows, 'leaseKeys'), range)) {
       for (const row of rows) {
         const previous = this.delete(keyOfLeaseKey(row.key), true);
         if (previous !== undefined) deleted.push(previous);
-        if (this.pace.consume(1, previous?.value.length)) yield;
+        if (this.budget.consume(1, previous?.value.length)) yield;
       }
     }
     return deleted;
@@ -241,9 +241,9 @@ export class WriteTxn {
   /** Writes the events' rows in slices; otherwise {@link end} writes them all at once. No write may follow. */
   *writeEventRows(): Sliced<void> {
     while (this.#eventsWritten < this.#events.length) {
-      const rows = Math.min(this.#events.length - this.#eventsWritten, CHUNK_ROWS, this.pace.rows);
+      const rows = Math.min(this.#events.length - this.#eventsWritten, CHUNK_ROWS, this.budget.rows);
       this.#writeEvents(this.#eventsWritten + rows);
-      if (this.pace.consume(rows)) yield;
+      if (this.budget.consume(rows)) yield;
     }
   }
 

@@ -88,7 +88,8 @@ function becomeLeader(raft: RaftState): void {
 }
 
 /**
- * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were partitioned or removed can't disrupt the cluster (thesis, sections 4.2.3 and 6.4.1).
+ * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were
+ * partitioned or removed can't disrupt the cluster (thesis, sections 4.2.3 and 6.4.1).
  */
 export function isDisruptive(raft: RaftState, message: Message): boolean {
   return (

@@ -50,11 +50,11 @@ function deleteDirectory({ txn, lessor }: V2Context, path: ByteString): void {
 
 function* deleteDirectoriesBelow(context: V2Context, path: ByteString): Sliced<void> {
   const { txn } = context;
-  const limit = txn.pace.rows;
+  const limit = txn.budget.rows;
   const range = { start: subtreePrefix(path), end: subtreeEnd(path), limit, keysOnly: true };
   for (const { rows, resumeAfter } of scanChunks(txn.table('directories'), range)) {
     for (const { key } of rows) deleteDirectory(context, key);
-    if (txn.pace.consume(resumeAfter === undefined ? rows.length : limit)) yield;
+    if (txn.budget.consume(resumeAfter === undefined ? rows.length : limit)) yield;
   }
 }
 

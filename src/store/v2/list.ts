@@ -67,7 +67,7 @@ function* readDirectories(
     const row = StoredDirectory.decode(value);
     if (row.created <= view.revision) directories.push({ key, ...row });
   }
-  if (view.pace.consume(resumeAfter === undefined ? rows.length : limit)) yield;
+  if (view.budget.consume(resumeAfter === undefined ? rows.length : limit)) yield;
   return { rows: directories, next: resumeAfter === undefined ? undefined : `${resumeAfter}\0` };
 }
 
@@ -184,7 +184,7 @@ function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boo
       kv = files[++at]
     ) {
       nodes.push(toNode(view, { path: kv.key, isDirectory: false, kv }));
-      if (view.pace.consume(NODE_ROWS)) yield;
+      if (view.budget.consume(NODE_ROWS)) yield;
     }
   }
   // Almost sorted already: `/a-b/c` precedes `/a/b`, but `/a` precedes `/a-b`.
@@ -194,7 +194,7 @@ function* toNodes(view: ReadView, { directories, files }: Branch, recursive: boo
     if (files[at]?.key === branch.path) at++;
     const node = toNode(view, branch);
     nodes.push(recursive ? { ...node, nodes: yield* toNodes(view, branch, true) } : node);
-    if (view.pace.consume(NODE_ROWS)) yield;
+    if (view.budget.consume(NODE_ROWS)) yield;
   }
   yield* addFiles(undefined);
   return nodes;

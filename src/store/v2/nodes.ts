@@ -82,12 +82,12 @@ export function* isEmpty(view: ReadView, directory: ByteString): Sliced<boolean>
   const range = {
     start: subtreePrefix(directory),
     end: subtreeEnd(directory),
-    limit: view.pace.rows,
+    limit: view.budget.rows,
     keysOnly: true,
   };
   for (const { rows, resumeAfter } of scanChunks(view.table('directories'), range)) {
     if (rows.length > 0) return false;
-    if (resumeAfter !== undefined && view.pace.consume(view.pace.rows)) yield;
+    if (resumeAfter !== undefined && view.budget.consume(view.budget.rows)) yield;
   }
   return (yield* firstBelow(view, directory)) === undefined;
 }

@@ -12,7 +12,7 @@ import { PeerApi } from '../../../src/server/peer-api.js';
 import { GrpcNetwork } from '../../../src/server/peers/grpc-network.js';
 import type { PeerTls } from '../../../src/store/transport/calls/dial.js';
 import type { Transport } from '../../../src/store/transport/types.js';
-import { append, eventually, FakeHost, helloOf, QUICK } from '../store/transport/harness.js';
+import { append, createHello, eventually, FakeHost, QUICK } from '../store/transport/harness.js';
 import { Certificates, type Pair } from './certificates.js';
 import { FakeMember } from './fake-member.js';
 
@@ -61,7 +61,7 @@ async function listen(id: bigint, tls?: ListenerTls, dialTls: PeerTls | undefine
   const scheme = tls === undefined ? 'http' : 'https';
   const { port } = await api.listen(`${scheme}://127.0.0.1:0`, '');
   const url = `${scheme}://127.0.0.1:${port}`;
-  const host = new FakeHost(helloOf(id, [url]));
+  const host = new FakeHost(createHello(id, [url]));
   closing.push(() => api.close());
   const connect = (): Transport => {
     const { transport } = network;

@@ -64,11 +64,11 @@ export function revisionHeader(revision: number): rpc.ResponseHeader {
 }
 
 /** Converts stored pairs to the form that clients see. */
-export function* toRpcKeyValues(kvs: readonly KeyValue[], pace: SliceBudget): Sliced<RpcKeyValue[]> {
+export function* toRpcKeyValues(kvs: readonly KeyValue[], budget: SliceBudget): Sliced<RpcKeyValue[]> {
   const converted: RpcKeyValue[] = [];
   for (const kv of kvs) {
     converted.push(toRpcKeyValue(kv));
-    if (pace.consume(CONVERTED_ROWS)) yield;
+    if (budget.consume(CONVERTED_ROWS)) yield;
   }
   return converted;
 }
@@ -79,8 +79,8 @@ export function toRangeResponse(result: RangeResult): rpc.RangeResponse {
 }
 
 /** Like {@link toRangeResponse}, for results that may be long. */
-export function* toLongRangeResponse(result: RangeResult, pace: SliceBudget): Sliced<rpc.RangeResponse> {
-  return rangeResponse(result, yield* toRpcKeyValues(result.kvs, pace));
+export function* toLongRangeResponse(result: RangeResult, budget: SliceBudget): Sliced<rpc.RangeResponse> {
+  return rangeResponse(result, yield* toRpcKeyValues(result.kvs, budget));
 }
 
 function rangeResponse({ revision, more, count }: RangeResult, kvs: RpcKeyValue[]): rpc.RangeResponse {

@@ -71,7 +71,7 @@ export function* applyDeleteRange(
   return {
     header: revisionHeader(txn.revision),
     deleted: deleted.length,
-    prevKvs: request.prevKv ? yield* toRpcKeyValues(deleted, txn.pace) : [],
+    prevKvs: request.prevKv ? yield* toRpcKeyValues(deleted, txn.budget) : [],
   };
 }
 
@@ -81,5 +81,5 @@ export function applyGet({ txn }: ReadContext, request: rpc.RangeRequest): rpc.R
 }
 
 export function* applyRange({ txn }: ReadContext, request: rpc.RangeRequest): Sliced<rpc.RangeResponse> {
-  return yield* toLongRangeResponse(yield* txn.range(toRangeQuery(request)), txn.pace);
+  return yield* toLongRangeResponse(yield* txn.range(toRangeQuery(request)), txn.budget);
 }

@@ -21,7 +21,7 @@ export async function readKeyHistory(store: Store, request: ChangesRequest): Pro
     limit,
   };
   return await store.withReadView(function* (view: ReadView): Sliced<ChangesResponse> {
-    const page = yield* readChanges({ rows: store.tables, compacted }, query, view.pace);
+    const page = yield* readChanges({ rows: store.tables, compacted }, query, view.budget);
     const members = view.table('members');
     return {
       header: revisionHeader(view.revision),

@@ -128,7 +128,7 @@ export class Users implements UserService {
       const range = { start: '', end: undefined, limit: CHUNK_ROWS, keysOnly: true };
       for (const { rows } of scanChunks(view.table(table), range)) {
         for (const { key } of rows) names.push(byteStringToUtf8(key));
-        if (view.pace.consume(rows.length)) yield;
+        if (view.budget.consume(rows.length)) yield;
       }
       return names;
     });

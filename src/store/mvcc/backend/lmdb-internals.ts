@@ -169,8 +169,8 @@ export class WriterGate {
  *
  * The queue is a chain of buffers. lmdb drops a buffer when the last write in it is marked as done, but the thread that
  * does the writes then still reads the address of the next buffer from it. If the thread is interrupted there for long
- * enough, the buffer is garbage-collected and its memory is used for something else. The thread then mistakes what it finds
- * for a write and marks it as done, which corrupts the heap of the process. See docs/decisions/0002.
+ * enough, the buffer is garbage-collected and its memory is used for something else. The thread then mistakes what it
+ * finds for a write and marks it as done, which corrupts the heap of the process. See docs/decisions/0002.
  */
 export class QueueMemory {
   readonly #buffers: Buffer[] = [];

@@ -194,11 +194,11 @@ function comparator({ order, target }: RangeQuery): ((a: KeyValue, b: KeyValue) 
 /** Reads a range to its end. `newest` is the store or the open transaction; the store may move on between slices. */
 export function* scanInSlices(
   scan: RangeScan,
-  pace: SliceBudget,
+  budget: SliceBudget,
   newest: { readonly revision: number },
 ): Sliced<RangeResult> {
-  const maxRows = Math.min(SLICE_ROWS, pace.rows);
-  while (!scan.done) if (pace.consume(scan.slice(maxRows, newest.revision))) yield;
+  const maxRows = Math.min(SLICE_ROWS, budget.rows);
+  while (!scan.done) if (budget.consume(scan.slice(maxRows, newest.revision))) yield;
   return scan.result();
 }
 

@@ -6,7 +6,7 @@ import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
 import { keyValueAt } from './single-key.js';
 
 /** A read-only view of the store at one revision. */
-export interface ReadView extends Pick<WriteTxn, 'revision' | 'pace' | 'get' | 'rangeSingleKey' | 'range'> {
+export interface ReadView extends Pick<WriteTxn, 'revision' | 'budget' | 'get' | 'rangeSingleKey' | 'range'> {
   /** The current rows of another module, which have no history. */
   table(name: ModuleTable): RowReads;
 }
@@ -24,13 +24,13 @@ export interface ViewHost {
  */
 export class RevisionView implements ReadView {
   readonly revision: number;
-  readonly pace: SliceBudget;
+  readonly budget: SliceBudget;
   readonly #host: ViewHost;
   readonly #compacted: number;
 
-  constructor(host: ViewHost, pace: SliceBudget) {
+  constructor(host: ViewHost, budget: SliceBudget) {
     this.#host = host;
-    this.pace = pace;
+    this.budget = budget;
     this.revision = host.revision;
     this.#compacted = host.compactedRevision;
   }
@@ -46,7 +46,7 @@ export class RevisionView implements ReadView {
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.rangeSingleKey(query);
     const scan = new RangeScan(this.#host.tables, query, this.#resolveRevision(query), this.revision);
-    return yield* scanInSlices(scan, this.pace, this.#host);
+    return yield* scanInSlices(scan, this.budget, this.#host);
   }
 
   table(name: ModuleTable): RowReads {

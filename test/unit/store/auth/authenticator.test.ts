@@ -30,13 +30,13 @@ function setUp() {
   });
   const identify = (credentials: Partial<Credentials>) =>
     authenticator.identify({ ...NO_CREDENTIALS, ...credentials });
-  const pass = (ms: number) => {
+  const advanceClock = (ms: number) => {
     nowMs += ms;
   };
-  return { cluster, authenticator, identify, log, pass, lines };
+  return { cluster, authenticator, identify, log, advanceClock, lines };
 }
 
-test('a token names its user immediately, at the revision that permits him something', async () => {
+test('a token identifies its user synchronously, at the current auth revision', async () => {
   const { cluster, authenticator, identify } = setUp();
   const token = await authenticator.logIn({ user: 'u', address: '' }, 'secret');
   expect(token).toMatch(/^[A-Za-z]{16}\.\d+$/);
@@ -52,28 +52,28 @@ test('a token names its user immediately, at the revision that permits him somet
   expect(identify({ token })).toMatchObject({ user: 'u', authRevision: cluster.state.revision });
 });
 
-test('tokens end when they are not used, when the user changes, and when authentication is off', async () => {
-  const { cluster, authenticator, identify, pass } = setUp();
+test('tokens become invalid when idle, when their user is deleted, and when authentication is disabled', async () => {
+  const { cluster, authenticator, identify, advanceClock } = setUp();
   const logIn = (user = 'u', password = 'secret') => authenticator.logIn({ user, address: '' }, password);
   const invalid = 'etcdserver: invalid auth token';
   const idle = await logIn();
-  pass(200_000);
+  advanceClock(200_000);
   expect(identify({ token: idle })).toMatchObject({ user: 'u' });
-  pass(200_000);
+  advanceClock(200_000);
   expect(identify({ token: idle })).toMatchObject({ user: 'u' });
-  pass(300_001);
+  advanceClock(300_001);
   expect(() => identify({ token: idle })).toThrow(invalid);
-  const [ofUser, ofRoot] = [await logIn(), await logIn('root', 'root')];
+  const [userToken, rootToken] = [await logIn(), await logIn('root', 'root')];
   cluster.apply({ $case: 'userDelete', value: { name: 'u' } });
-  expect(() => identify({ token: ofUser })).toThrow(invalid);
-  expect(identify({ token: ofRoot })).toMatchObject({ user: 'root' });
+  expect(() => identify({ token: userToken })).toThrow(invalid);
+  expect(identify({ token: rootToken })).toMatchObject({ user: 'root' });
   cluster.apply({ $case: 'disable', value: {} });
   expect(identify({ token: 'whatever' })).toBe(ANONYMOUS);
   cluster.apply({ $case: 'enable', value: {} });
-  expect(() => identify({ token: ofRoot })).toThrow(invalid);
+  expect(() => identify({ token: rootToken })).toThrow(invalid);
 });
 
-test('failureLog are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
+test('failures are logged without tokens, passwords, or names that may be mistyped passwords', async () => {
   const { authenticator, identify, lines } = setUp();
   expect(() => identify({ token: 'abcdefghijklmnop.1' })).toThrow('invalid auth token');
   await expect(authenticator.logIn({ user: 'u', address: '10.0.0.1' }, 'guess')).rejects.toThrow();
@@ -95,7 +95,7 @@ test('a member that has not applied a grant yet waits for it', async () => {
   expect(await waiting).toMatchObject({ user: 'u' });
 });
 
-test('what the log holds of a token is of no use to those who read it', async () => {
+test('the digest in the log cannot be used as a token', async () => {
   const { authenticator, identify, log } = setUp();
   let digest = '';
   const { grant } = log;
@@ -108,11 +108,11 @@ test('what the log holds of a token is of no use to those who read it', async ()
   expect(() => identify({ token: digest })).toThrow('invalid auth token');
 });
 
-test('tokens that were never granted are refused', async () => {
+test('tokens that were never granted are rejected', async () => {
   const { authenticator, identify } = setUp();
   const token = await authenticator.logIn({ user: 'u', address: '' }, 'secret');
   const [letters] = token.split('.');
-  for (const wrong of [
+  for (const forged of [
     'x',
     'abcdefghijklmnop.3',
     `${letters}.1`,
@@ -120,10 +120,10 @@ test('tokens that were never granted are refused', async () => {
     `${token}0`,
     `${letters}.1e9`,
   ])
-    expect(() => identify({ token: wrong }), wrong).toThrow('invalid auth token');
+    expect(() => identify({ token: forged }), forged).toThrow('invalid auth token');
 });
 
-test('a password, or a certificate, names a user too', async () => {
+test('a password or a certificate also identifies a user', async () => {
   const { identify } = setUp();
   expect(await identify({ login: { user: 'u', address: '', password: 'secret' } })).toMatchObject({
     user: 'u',
@@ -136,7 +136,7 @@ test('a password, or a certificate, names a user too', async () => {
   expect(identify({})).toMatchObject({ user: '', authRevision: 0 });
 });
 
-test('without --client-cert-auth, a certificate is recorded but names no user', () => {
+test('without --client-cert-auth, a certificate is recorded but identifies no user', () => {
   const { cluster } = setUp();
   const logins = { ...cluster.logins, acceptsCertificates: false };
   const log = {} as TokenLog;
@@ -147,7 +147,7 @@ test('without --client-cert-auth, a certificate is recorded but names no user', 
   });
 });
 
-test('a password that changes during a log-in is checked again', async () => {
+test('a password that changes during a login is verified again', async () => {
   const { cluster, authenticator, log } = setUp();
   const { grant } = log;
   log.grant = (value) => {

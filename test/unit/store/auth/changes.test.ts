@@ -41,27 +41,27 @@ function contents(store: Store): unknown {
   );
 }
 
-test('the same changes lead to the same rows and refusals, however they are sliced, and a refusal changes nothing', async () => {
+test('the same changes yield the same rows and errors in slices of any size, and a rejected change has no effect', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(change, { maxLength: 40 }), async (changes) => {
       const members = [1, 1_000].map((rows) => openStore(new MemoryBackend(), new NodeClock(), rows));
-      for (const each of changes) {
-        const outcomes: unknown[] = [];
+      for (const next of changes) {
+        const results: unknown[] = [];
         for (const store of members) {
           const before = contents(store);
-          let refusal = '';
+          let rejection = '';
           await slicedEntry(store, function* (txn) {
             try {
-              yield* applyUserChange(txn, each);
+              yield* applyUserChange(txn, next);
             } catch (error) {
               if (!(error instanceof ConfetdError)) throw error;
-              refusal = messageOf(error);
+              rejection = messageOf(error);
             }
           });
-          if (refusal !== '') expect(contents(store)).toEqual(before);
-          outcomes.push([refusal, contents(store)]);
+          if (rejection !== '') expect(contents(store)).toEqual(before);
+          results.push([rejection, contents(store)]);
         }
-        expect(outcomes[0]).toEqual(outcomes[1]);
+        expect(results[0]).toEqual(results[1]);
       }
     }),
     { numRuns: 100 },

@@ -25,16 +25,16 @@ export class Cluster {
   /** Returns the index of the entry. Throws what apply throws. */
   apply(change: Change): number {
     const index = this.store.applied.index + 1;
-    let refused: unknown;
+    let rejection: unknown;
     entry(this.store, (txn) => {
       try {
         runToCompletion(this.state.apply(txn, { change }, index));
       } catch (error) {
-        refused = error;
+        rejection = error;
       }
     });
     this.state.load();
-    if (refused !== undefined) throw refused;
+    if (rejection !== undefined) throw rejection;
     return index;
   }
 

@@ -30,17 +30,17 @@ test('a token has etcd’s claims, and every member with the key accepts it unti
   expect(await tokens.find(token)).toBeUndefined();
 });
 
-test('tokens of another key, changed tokens and nonsense are invalid', async () => {
+test('tokens signed with another key, tampered tokens and malformed tokens are invalid', async () => {
   const other = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const { tokens } = member();
   const token = await tokens.issue('u', 7);
   const forged = await member(other.privateKey, other.publicKey).tokens.issue('u', 7);
   const unsigned = `${Buffer.from('{"alg":"none"}').toString('base64url')}.${token.split('.')[1]}.`;
-  for (const wrong of [forged, unsigned, `${token.slice(0, -8)}AAAAAAAA`, 'x', 'abcdefghijklmnop.3'])
-    expect(await tokens.find(wrong), wrong).toBeUndefined();
+  for (const invalid of [forged, unsigned, `${token.slice(0, -8)}AAAAAAAA`, 'x', 'abcdefghijklmnop.3'])
+    expect(await tokens.find(invalid), invalid).toBeUndefined();
 });
 
-test('a member without the private key makes no tokens', async () => {
+test('a member without the private key cannot issue tokens', async () => {
   const tokens = new JwtTokens({
     clock: { wallMs: () => issuedMs } as Clock,
     algorithm,

@@ -8,27 +8,27 @@ import { QuickBcrypt, quickHash } from '../../../support/logins.js';
 
 const HASH = Buffer.from(quickHash('secret'));
 
-const by = (user: string, address = '10.0.0.1') => ({ user, address });
+const client = (user: string, address = '10.0.0.1') => ({ user, address });
 
 function passwords(clock: Clock = new NodeClock(), bcrypt = new QuickBcrypt()) {
   return { bcrypt, passwords: new Passwords({ bcrypt, cost: 10, random: new NodeRandom(), clock }) };
 }
 
-test('a password that was right is checked again only when it has changed', async () => {
+test('a verified password is cached until its hash changes', async () => {
   const { bcrypt, passwords: checker } = passwords();
-  expect(await checker.check(by('u'), HASH, 'secret')).toBe(true);
-  expect(checker.check(by('u'), HASH, 'secret')).toBe(true);
+  expect(await checker.check(client('u'), HASH, 'secret')).toBe(true);
+  expect(checker.check(client('u'), HASH, 'secret')).toBe(true);
   expect(bcrypt.checked).toBe(1);
-  expect(await checker.check(by('u'), HASH, 'wrong')).toBe(false);
-  expect(await checker.check(by('u'), Buffer.from(quickHash('new')), 'secret')).toBe(false);
+  expect(await checker.check(client('u'), HASH, 'wrong')).toBe(false);
+  expect(await checker.check(client('u'), Buffer.from(quickHash('new')), 'secret')).toBe(false);
   checker.invalidate('u');
-  expect(checker.check(by('u'), HASH, 'secret')).toBeInstanceOf(Promise);
+  expect(checker.check(client('u'), HASH, 'secret')).toBeInstanceOf(Promise);
 });
 
 test('clients that log in at once with the same password share one check', async () => {
   const { bcrypt, passwords: checker } = passwords();
   const all = await Promise.all(
-    Array.from({ length: 100 }, async () => checker.check(by('u'), HASH, 'secret')),
+    Array.from({ length: 100 }, async () => checker.check(client('u'), HASH, 'secret')),
   );
   expect(all.every(Boolean)).toBe(true);
   expect(bcrypt.checked).toBe(1);
@@ -37,21 +37,21 @@ test('clients that log in at once with the same password share one check', async
 test('a user who does not exist, or has no hash, costs as much as a wrong password', async () => {
   const { bcrypt, passwords: checker } = passwords();
   for (const hash of [undefined, Buffer.alloc(0), Buffer.from('no hash')])
-    expect(await checker.check(by('nobody'), hash, 'secret')).toBe(false);
+    expect(await checker.check(client('nobody'), hash, 'secret')).toBe(false);
   expect(bcrypt.checked).toBe(3);
 });
 
-test('whoever tries many passwords for one user does not keep others from logging in', async () => {
+test('guessing one user’s password does not keep others from logging in', async () => {
   const { passwords: checker } = passwords();
   const order: string[] = [];
   const tries = Array.from({ length: 40 }, (_, n) =>
-    Promise.resolve(checker.check(by('victim'), HASH, `guess${n}`)).then(
+    Promise.resolve(checker.check(client('victim'), HASH, `guess${n}`)).then(
       () => order.push('wrong'),
       (error: Error) => order.push(error.message),
     ),
   );
-  const other = Promise.resolve(checker.check(by('other'), HASH, 'secret')).then((right) =>
-    order.push(`other ${right}`),
+  const other = Promise.resolve(checker.check(client('other'), HASH, 'secret')).then((matches) =>
+    order.push(`other ${matches}`),
   );
   await Promise.all([...tries, other]);
   const checked = order.filter((entry) => !entry.includes('too many requests'));
@@ -74,47 +74,49 @@ class SlowBcrypt extends QuickBcrypt {
   }
 }
 
-test('whoever invents users delays only his own network, and not for long', async () => {
+test('guessing user names delays only the same network, and not for long', async () => {
   const clock = new VirtualClock();
   const { bcrypt, passwords: checker } = passwords(clock, new SlowBcrypt(clock));
   const guesses = ['10.0.0.1', '2001:db8::1', '2001:db8::2'].flatMap((address) =>
     Array.from({ length: 300 }, (_, n) =>
-      Promise.resolve(checker.check(by(`u${n}`, address), undefined, 'guess')).catch(() => 'refused'),
+      Promise.resolve(checker.check(client(`u${n}`, address), undefined, 'guess')).catch(() => 'rejected'),
     ),
   );
   const startMs = clock.monotonicMs();
-  const right = (user: string, address: string) =>
-    clock.until(Promise.resolve(checker.check(by(user, address), HASH, 'secret')));
-  expect(await right('u', '10.0.0.2')).toBe(true);
+  const verify = (user: string, address: string) =>
+    clock.until(Promise.resolve(checker.check(client(user, address), HASH, 'secret')));
+  expect(await verify('u', '10.0.0.2')).toBe(true);
   expect(clock.monotonicMs() - startMs).toBeLessThanOrEqual(3 * 60);
   await clock.until(Promise.all(guesses));
   expect(clock.monotonicMs() - startMs).toBeLessThan(5_000);
   expect(bcrypt.checked).toBe(1 + 2 * 5);
-  expect(await right('v', '10.0.0.1')).toBe(true);
+  expect(await verify('v', '10.0.0.1')).toBe(true);
 });
 
-test('whoever keeps trying passwords for one user does not lock out others at the same address', async () => {
+test('continuous guessing for one user does not lock out other users at the same address', async () => {
   const clock = new VirtualClock();
   const { passwords: checker } = passwords(clock, new SlowBcrypt(clock));
   let guesses = 0;
   const guess = (): void => {
-    Promise.resolve(checker.check(by('victim'), HASH, `guess${guesses++}`)).catch(() => {});
+    Promise.resolve(checker.check(client('victim'), HASH, `guess${guesses++}`)).catch(() => {});
     if (guesses < 2_000) clock.schedule(5, guess);
   };
   guess();
   await clock.until(sleep(clock, 3_000));
-  expect(await clock.until(Promise.resolve(checker.check(by('other'), HASH, 'secret')))).toBe(true);
+  expect(await clock.until(Promise.resolve(checker.check(client('other'), HASH, 'secret')))).toBe(true);
   expect(clock.monotonicMs()).toBeLessThan(6_000);
 });
 
-test('equal guesses for two users are two checks, so that their time says nothing about the users', async () => {
+test('equal guesses for two users are separate checks, so that timing reveals nothing about the users', async () => {
   const { bcrypt, passwords: checker } = passwords();
-  await Promise.all(['root', 'nobody'].map(async (user) => checker.check(by(user), undefined, 'guess')));
+  await Promise.all(['root', 'nobody'].map(async (user) => checker.check(client(user), undefined, 'guess')));
   expect(bcrypt.checked).toBe(2);
 });
 
-test('a password that bcrypt would cut off, and a hash that would take minutes, are refused', async () => {
+test('a password that bcrypt would truncate, and a hash that would take minutes, are rejected', async () => {
   const { passwords: checker } = passwords();
   await expect(checker.hash('u', 'é'.repeat(37))).rejects.toThrow('bcrypt: password length exceeds 72 bytes');
-  expect(() => checker.check(by('u'), Buffer.from(quickHash('secret', 17)), 'secret')).toThrow('cost of 17');
+  expect(() => checker.check(client('u'), Buffer.from(quickHash('secret', 17)), 'secret')).toThrow(
+    'cost of 17',
+  );
 });

@@ -55,10 +55,10 @@ test('the keys of a lease are permitted if each of them is', () => {
   const keys = fc.uniqueArray(key, { maxLength: 5 }).map((unsorted) => unsorted.sort());
   fc.assert(
     fc.property(permissions, keys, fc.constantFrom('read', 'write'), (granted, keys, access) => {
-      const rights = new KeyPermissions(granted);
+      const keyPermissions = new KeyPermissions(granted);
       const next = (from: string) => keys.find((key) => key >= from);
-      const each = keys.every((key) => rights.allows({ key, end: '', access }));
-      expect(rights.allows({ next, access })).toBe(each);
+      const allAllowed = keys.every((key) => keyPermissions.allows({ key, end: '', access }));
+      expect(keyPermissions.allows({ next, access })).toBe(allAllowed);
     }),
     { numRuns: 2_000 },
   );

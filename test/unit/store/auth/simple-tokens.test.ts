@@ -34,7 +34,7 @@ test('the number of tokens is limited, and those in use survive', () => {
   expect([isValid(0), isValid(1), isValid(59_999)]).toEqual([true, false, true]);
 });
 
-test('a user who logs in all the time ends only his own first tokens', () => {
+test('a user who logs in constantly evicts only their own oldest tokens', () => {
   const { grant, isValid } = setUp();
   grant(0, 'other');
   for (let n = 1; n <= 60_000; n++) grant(n, 'u');

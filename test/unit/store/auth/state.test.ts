@@ -7,7 +7,7 @@ import { Cluster } from './harness.js';
 const read = (key: string, end = ''): KeyAccess => ({ key, end, access: 'read' });
 const write = (key: string, end = ''): KeyAccess => ({ key, end, access: 'write' });
 
-test('a user may do what any of his roles permits', () => {
+test('a user has the permissions of all their roles', () => {
   const cluster = new Cluster();
   const { state } = cluster;
   cluster.addRole('web', '/web/', '/web0');
@@ -32,7 +32,7 @@ test('the role root permits everything, also without a row', () => {
   expect(cluster.state.allows('admin', [write('\0', '\0')])).toBe(true);
 });
 
-test('root gets a new password although he was created without one, and all rights', () => {
+test('resetting root’s password works for a root without one, and grants the role root', () => {
   const cluster = new Cluster();
   const options = { noPassword: true };
   cluster.apply({ $case: 'userAdd', value: { name: 'root', password: '', hashedPassword: '', options } });
@@ -44,7 +44,7 @@ test('root gets a new password although he was created without one, and all righ
   });
 });
 
-test('a deleted role is taken away from all its users, so that a new one with its name permits nothing to them', () => {
+test('a deleted role is revoked from all users, so that a new role with its name grants them nothing', () => {
   const cluster = new Cluster();
   cluster.addRole('web', '/web/', '/web0');
   for (let n = 0; n < 600; n++) cluster.addUser(`user${n}`, 'pw', 'web');
@@ -56,7 +56,7 @@ test('a deleted role is taken away from all its users, so that a new one with it
   }
 });
 
-test('whoever listens hears of changes, and sees their result', () => {
+test('listeners are notified of changes and see the new state', () => {
   const cluster = new Cluster();
   const seen: unknown[] = [];
   const remove = cluster.state.onChange(() => seen.push([cluster.state.revision, cluster.state.isEnabled]));

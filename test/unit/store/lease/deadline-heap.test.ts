@@ -2,21 +2,21 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DeadlineHeap } from '../../../../src/store/lease/deadline-heap.js';
 
-it('gives out what was put in, earliest first', () => {
+it('pops items in the order of their deadlines', () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(50), fc.constant('pop' as const)), { maxLength: 80 }), (steps) => {
       const heap = new DeadlineHeap<number>();
-      const plain: number[] = [];
+      const model: number[] = [];
       for (const step of steps) {
         if (step === 'pop') {
-          plain.sort((a, b) => a - b);
-          expect(heap.earliestMs).toBe(plain[0] ?? Number.POSITIVE_INFINITY);
-          expect(heap.pop()).toBe(plain.shift());
+          model.sort((a, b) => a - b);
+          expect(heap.earliestMs).toBe(model[0] ?? Number.POSITIVE_INFINITY);
+          expect(heap.pop()).toBe(model.shift());
         } else {
           heap.push(step, step);
-          plain.push(step);
+          model.push(step);
         }
-        expect(heap.size).toBe(plain.length);
+        expect(heap.size).toBe(model.length);
       }
     }),
     { numRuns: 500 },

@@ -38,7 +38,7 @@ function setUp(backend = new MemoryBackend(), sliceRows?: number) {
   };
 }
 
-function failure(work: () => unknown): unknown {
+function catchError(work: () => unknown): unknown {
   try {
     return work();
   } catch (error) {
@@ -49,7 +49,7 @@ function failure(work: () => unknown): unknown {
 const NOT_FOUND = ['not_found', 'etcdserver: requested lease not found'];
 
 describe('lessor', () => {
-  it('has a lease until the entry that revokes it ends, and for good where that is given up', async () => {
+  it('keeps a lease until the revoking entry ends, and keeps it if that entry is abandoned', async () => {
     const { store, lessor, grant, put } = setUp(new MemoryBackend(), 1);
     for (const id of [1n, 2n]) grant(id, 10);
     for (const key of ['a', 'b', 'c']) put(key, 1n);
@@ -70,15 +70,18 @@ describe('lessor', () => {
     expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });
 
-  it('refuses what etcd refuses, in its words', () => {
+  it('rejects what etcd rejects, with etcd’s messages', () => {
     const { lessor, grant, revoke } = setUp();
     grant(7n, 10);
-    expect(failure(() => grant(7n, 10))).toEqual(['failed_precondition', 'etcdserver: lease already exists']);
+    expect(catchError(() => grant(7n, 10))).toEqual([
+      'failed_precondition',
+      'etcdserver: lease already exists',
+    ]);
     const tooLarge = ['out_of_range', 'etcdserver: too large lease TTL'];
-    expect(failure(() => grant(8n, MAX_TTL_SECONDS + 1))).toEqual(tooLarge);
-    expect(failure(() => lessor.proposedTtl(MAX_TTL_SECONDS + 1))).toEqual(tooLarge);
-    expect(failure(() => revoke(9n))).toEqual(NOT_FOUND);
-    expect(failure(() => lessor.renew(9n))).toEqual(NOT_FOUND);
+    expect(catchError(() => grant(8n, MAX_TTL_SECONDS + 1))).toEqual(tooLarge);
+    expect(catchError(() => lessor.proposedTtl(MAX_TTL_SECONDS + 1))).toEqual(tooLarge);
+    expect(catchError(() => revoke(9n))).toEqual(NOT_FOUND);
+    expect(catchError(() => lessor.renew(9n))).toEqual(NOT_FOUND);
     expect(lessor.timeToLive(9n)).toBeUndefined();
     expect(lessor.list()).toEqual([7n]);
   });
@@ -95,7 +98,7 @@ describe('lessor', () => {
     ]);
   });
 
-  it('gives whoever sets a TTL of 0 time to read the node', async () => {
+  it('leaves time to read a node whose TTL is 0', async () => {
     const { clock, lessor, entry } = setUp();
     lessor.promote();
     const id = entry((txn) => lessor.grantTtl(txn, 2, '/a', { seconds: 0, expiresAtMs: 0 }));
@@ -105,7 +108,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([id]);
   });
 
-  it('ends a lease no earlier than its TTL, and then at once', async () => {
+  it('expires a lease exactly at its TTL', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 10);
@@ -121,7 +124,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toContain(1n);
   });
 
-  it('does not care about the wall clock', async () => {
+  it('ignores jumps of the wall clock', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 5);
@@ -133,7 +136,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('lives on while it is renewed, and not once it has expired', async () => {
+  it('keeps a lease while it is renewed, and does not renew an expired one', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 5);
@@ -143,11 +146,11 @@ describe('lessor', () => {
       expect(lessor.renew(1n)).toBe(5);
     }
     await clock.advance(5_000);
-    expect(failure(() => lessor.renew(1n))).toEqual(NOT_FOUND);
+    expect(catchError(() => lessor.renew(1n))).toEqual(NOT_FOUND);
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('reports the earliest first, no more than asked for, and again those that stay', async () => {
+  it('reports expired leases oldest first and up to the limit, and repeats those that are not revoked', async () => {
     const { clock, lessor, grant, revoke } = setUp();
     lessor.promote();
     for (const id of [5n, 3n, 9n, 1n]) grant(id, Number(id) + 2);
@@ -161,7 +164,7 @@ describe('lessor', () => {
     expect(lessor.expired(3)).toEqual([9n]);
   });
 
-  it('judges only while it leads, and a new leader gives every lease its whole time again', async () => {
+  it('expires leases only on the leader, and restarts every TTL when it is promoted', async () => {
     const { clock, lessor, grant } = setUp();
     grant(1n, 5);
     await clock.advance(60_000);
@@ -180,7 +183,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('deletes its keys with it, sorted and in one revision', () => {
+  it('deletes the keys of a revoked lease, sorted and in one revision', () => {
     const { store, lessor, grant, put, revoke } = setUp();
     grant(1n, 10);
     grant(2n, 10);
@@ -206,7 +209,7 @@ describe('lessor', () => {
     expect(store.leaseKeys(2n)).toEqual(['b', 'other']);
   });
 
-  it('knows its leases again after a restart, with the keys attached', async () => {
+  it('reloads leases and their keys after a restart', async () => {
     const backend = new MemoryBackend();
     const first = setUp(backend);
     for (const id of [1n, 2n, 2n ** 62n]) first.grant(id, 30);

@@ -46,7 +46,7 @@ it('keeps the author and the time of each revision, also after a restart', async
   expect(reopened.tables.range('authors', { start: '', end: undefined, limit: 10 })).toHaveLength(4);
 });
 
-it('adds nobody who changed nothing', () => {
+it('does not store the author of an entry without changes', () => {
   const store = openStore();
   const txn = store.begin(ALICE);
   txn.delete('missing');

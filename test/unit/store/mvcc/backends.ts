@@ -7,24 +7,24 @@ import type { Backend, BackendCopy } from '../../../../src/store/mvcc/backend/ba
 import { LmdbBackend } from '../../../../src/store/mvcc/backend/lmdb.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
 
-/** A kind of backend, as tests that run over both need it. */
+/** An implementation of the backend, for tests that run on each. */
 export interface BackendKind {
   readonly name: string;
-  open(place: Place): Promise<Backend>;
-  /** What a process that ended without closing finds. */
-  reopen(place: Place, backend: Backend): Promise<Backend>;
-  restore(place: Place, copy: BackendCopy): Promise<Backend>;
+  open(tempDir: TempDir): Promise<Backend>;
+  /** Opens the same state again, as after a restart. */
+  reopen(tempDir: TempDir, backend: Backend): Promise<Backend>;
+  restore(tempDir: TempDir, copy: BackendCopy): Promise<Backend>;
 }
 
-export interface Place {
+export interface TempDir {
   readonly directory: string;
 }
 
-export async function makePlace(): Promise<Place> {
+export async function createTempDir(): Promise<TempDir> {
   return { directory: await mkdtemp(join(tmpdir(), 'confetd-store-')) };
 }
 
-export async function removePlace({ directory }: Place): Promise<void> {
+export async function removeTempDir({ directory }: TempDir): Promise<void> {
   await rm(directory, { recursive: true, force: true });
 }
 
@@ -35,8 +35,8 @@ export const BACKENDS: readonly BackendKind[] = [
   {
     name: 'memory',
     open: async () => new MemoryBackend({ writing: () => setImmediate() }),
-    reopen: async (_place, backend) => backend,
-    restore: async (_place, copy) => MemoryBackend.import(copy.chunks()),
+    reopen: async (_tempDir, backend) => backend,
+    restore: async (_tempDir, copy) => MemoryBackend.import(copy.chunks()),
   },
   {
     name: 'LMDB',

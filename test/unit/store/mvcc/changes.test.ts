@@ -59,7 +59,7 @@ type Step =
   | { readonly remove: string; readonly end: string }
   | { readonly compact: number };
 
-it('shows what watchers saw, backwards, for a key as for a range, in pages of any size', async () => {
+it('lists the events that watchers saw, newest first, for a key or a range, in pages of any size', async () => {
   const key = fc.constantFrom('a', 'a\0', 'b', 'c');
   const step: fc.Arbitrary<Step> = fc.oneof(
     { weight: 5, arbitrary: fc.record({ keys: fc.uniqueArray(key, { minLength: 1 }), value: fc.string() }) },
@@ -70,14 +70,14 @@ it('shows what watchers saw, backwards, for a key as for a range, in pages of an
     const store = openStore();
     const seen = new Recorder();
     store.watch({ key: '', end: '\0', startRevision: 2, noPut: false, noDelete: false }, seen);
-    for (const one of steps) {
-      if ('keys' in one) {
+    for (const current of steps) {
+      if ('keys' in current) {
         entry(store, (txn) => {
-          for (const name of one.keys) txn.put(name, Buffer.from(one.value), 0n);
+          for (const name of current.keys) txn.put(name, Buffer.from(current.value), 0n);
         });
-      } else if ('remove' in one) remove(store, one.remove, one.end);
-      else if (one.compact > store.compactedRevision && one.compact <= store.revision)
-        await entry(store, (txn) => txn.compact(one.compact));
+      } else if ('remove' in current) remove(store, current.remove, current.end);
+      else if (current.compact > store.compactedRevision && current.compact <= store.revision)
+        await entry(store, (txn) => txn.compact(current.compact));
     }
     const events = seen.batches
       .filter(({ revision }) => revision > store.compactedRevision)
@@ -95,7 +95,7 @@ it('shows what watchers saw, backwards, for a key as for a range, in pages of an
   });
 });
 
-it('names the author of each change in a revision, and tells the end of a lease from a deletion', () => {
+it('reports the author of each change, and distinguishes a lease expiry from a deletion', () => {
   const store = openStore();
   const txn = store.begin(ORIGIN);
   txn.put('a', Buffer.from('1'), 5n);
@@ -110,7 +110,7 @@ it('names the author of each change in a revision, and tells the end of a lease 
   }
 });
 
-it('promises a next page only if there are more changes of these keys', () => {
+it('has a next page only if these keys have more changes', () => {
   const store = openStore();
   put(store, 'b', '1');
   put(store, 'a1', '1');
@@ -137,7 +137,7 @@ it('ends a page before it is too large, and before it has read too many events o
   });
   for (let at = 0; at < 25; at++) {
     entry(store, (txn) => {
-      for (let one = 0; one < 1_000; one++) txn.put(`other${one}`, Buffer.alloc(0), 0n);
+      for (let current = 0; current < 1_000; current++) txn.put(`other${current}`, Buffer.alloc(0), 0n);
     });
   }
   expect(page(store, { key: 'large', end: 'm', limit: 0 })).toMatchObject({
@@ -147,7 +147,7 @@ it('ends a page before it is too large, and before it has read too many events o
   expect(changes(store, 'large', 'm')).toHaveLength(3);
 });
 
-it('knows of deleted keys until they are compacted', async () => {
+it('finds deleted keys until they are compacted', async () => {
   const store = openStore();
   const found = () =>
     [

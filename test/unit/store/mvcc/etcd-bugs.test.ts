@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
@@ -22,7 +22,7 @@ async function pairs(store: Store, revision: number): Promise<string[]> {
 }
 
 describe('bugs that etcd had', () => {
-  it('#17780: the revision does not fall when a crash cuts a compaction short', async () => {
+  it('#17780: the revision does not decrease when a crash interrupts a compaction', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     put(store, 'a');
@@ -36,7 +36,7 @@ describe('bugs that etcd had', () => {
     const again = openStore(backend);
     expect(again.revision).toBe(4);
     expect(again.compactedRevision).toBe(4);
-    await turn();
+    await setImmediate();
     await again.flush();
     await again.halt();
     const third = openStore(backend);
@@ -45,7 +45,7 @@ describe('bugs that etcd had', () => {
     expect(third.revision).toBe(5);
   });
 
-  it('#18089: a watch from the compacted revision is told of the delete made there', async () => {
+  it('#18089: a watch from the compacted revision receives the delete at that revision', async () => {
     const store = openStore();
     put(store, 'a');
     remove(store, 'a');
@@ -75,7 +75,7 @@ describe('bugs that etcd had', () => {
     expect(await pairs(compacted, 5)).toEqual(['b=b 5/5/1']);
   });
 
-  it('#18667: a range of a compacted revision inside a transaction is refused, and halts nothing', async () => {
+  it('#18667: a range at a compacted revision inside a transaction is rejected, and does not halt the store', async () => {
     const store = openStore();
     put(store, 'a', '1');
     put(store, 'a', '2');
@@ -106,7 +106,7 @@ describe('bugs that etcd had', () => {
     const watcher = watch(follower, 2, sink);
     watch(follower, 5, future);
     await sink.has(2);
-    // Told live, so the watcher's position has moved on by itself.
+    // Delivered live, so the watcher's position advances implicitly.
     for (const store of [leader, follower]) put(store, 'a', '3');
     put(leader, 'a', '4');
     const copy = await leader.copy();
@@ -128,18 +128,18 @@ describe('bugs that etcd had', () => {
     for (let at = 0; at < 2_000; at++) put(store, `a${at % 7}`, String(at));
     expect(slow.batches).toHaveLength(1);
     expect(watcher.synced).toBe(false);
-    // It catches up in fits and starts, while more is written.
+    // The watcher catches up in small steps while more is written.
     for (let at = 0; !watcher.synced; at++) {
       if (at < 500) put(store, 'a', String(at));
       slow.credit = 10;
       watcher.resume();
-      await turn();
+      await setImmediate();
     }
     expect(slow.events).toEqual(fast.events);
     expect(slow.batches.length).toBeGreaterThan(2_000);
   });
 
-  it('#20221: a watch on a future revision is told of nothing before it', async () => {
+  it('#20221: a watch on a future revision receives nothing before it', async () => {
     const store = openStore();
     put(store, 'a', '1');
     const sink = new Recorder();
@@ -148,7 +148,7 @@ describe('bugs that etcd had', () => {
     expect(watcher.position).toBe(5);
     put(store, 'a', '2');
     put(store, 'a', '3');
-    await turn();
+    await setImmediate();
     expect(sink.revisions).toEqual([]);
     put(store, 'a', '4');
     put(store, 'a', '5');
@@ -156,9 +156,9 @@ describe('bugs that etcd had', () => {
     expect(watcher.position).toBe(7);
   });
 
-  it('#13766: an index is never durable without the effects of its entries, nor they without it', async () => {
+  it('#13766: the applied index and the effects of its entries become durable together', async () => {
     const batches: { index: number; puts: number }[] = [];
-    const backend = new MemoryBackend({ writing: () => turn() });
+    const backend = new MemoryBackend({ writing: () => setImmediate() });
     const write = backend.write.bind(backend);
     backend.write = async (writes) => {
       await write(writes);
@@ -172,7 +172,7 @@ describe('bugs that etcd had', () => {
         txn.put(`a${at}`, Buffer.from('1'), 0n);
         txn.put(`b${at}`, Buffer.from('1'), 0n);
       });
-      if (at % 100 === 0) await turn();
+      if (at % 100 === 0) await setImmediate();
     }
     await store.flush();
     expect(batches.length).toBeGreaterThan(2);
@@ -180,19 +180,19 @@ describe('bugs that etcd had', () => {
     expect(store.flushedIndex).toBe(5_000);
   });
 
-  it('#15220: a watcher counts as synced only when every event up to the revision was told', async () => {
+  it('#15220: a watcher is synced only when every event up to the store’s revision has been delivered', async () => {
     const store = openStore();
     for (let at = 0; at < 3_000; at++) put(store, 'a', String(at));
     const sink = new Recorder();
     const watcher = watch(store, 2, sink, 'a', '');
-    let turns = 0;
+    let iterations = 0;
     while (!watcher.synced) {
       expect(watcher.position).toBeLessThanOrEqual(store.revision);
       expect(sink.revisions.at(-1) ?? 1).toBe(watcher.position - 1);
-      if (turns++ % 2 === 0) put(store, 'a', 'more');
-      await turn();
+      if (iterations++ % 2 === 0) put(store, 'a', 'more');
+      await setImmediate();
     }
-    expect(turns).toBeGreaterThan(1);
+    expect(iterations).toBeGreaterThan(1);
     expect(sink.revisions.at(-1)).toBe(store.revision);
     expect(sink.revisions).toEqual(Array.from({ length: store.revision - 1 }, (_, at) => at + 2));
   });

@@ -4,7 +4,7 @@ import { toBytes } from '../../../../src/lib/bytes.js';
 import { StoredEvent, StoredEvent_Kind } from '../../../../src/proto/generated/store.js';
 import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.js';
 
-it('an event written by hand is byte for byte what the generated code writes', () => {
+it('the hand-written encoder produces the same bytes as the generated one', () => {
   const event = fc.record({
     type: fc.constantFrom('put' as const, 'delete' as const),
     key: fc.uint8Array({ maxLength: 300 }).map((raw) => Buffer.from(raw).toString('latin1')),
@@ -13,17 +13,17 @@ it('an event written by hand is byte for byte what the generated code writes', (
   });
   const stamp = fc.record({ timeMs: fc.maxSafeNat(), author: fc.nat() });
   fc.assert(
-    fc.property(event, stamp, (one, made) => {
-      const row = encodeEvent(one, undefined, made);
+    fc.property(event, stamp, (record, origin) => {
+      const row = encodeEvent(record, undefined, origin);
       const generated = StoredEvent.encode({
-        kind: one.type === 'put' ? StoredEvent_Kind.PUT : StoredEvent_Kind.DELETE,
-        key: toBytes(one.key),
-        previous: one.previous,
+        kind: record.type === 'put' ? StoredEvent_Kind.PUT : StoredEvent_Kind.DELETE,
+        key: toBytes(record.key),
+        previous: record.previous,
         v2: undefined,
-        ...made,
+        ...origin,
       }).finish();
       expect(row).toEqual(Buffer.from(generated));
-      expect(decodeEvent(row)).toEqual({ ...one, ...made });
+      expect(decodeEvent(row)).toEqual({ ...record, ...origin });
     }),
   );
 });

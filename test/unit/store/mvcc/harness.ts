@@ -14,8 +14,8 @@ import type {
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
 
-export function query(key: string, end = '', more: Partial<RangeQuery> = {}): RangeQuery {
-  return rangeQuery({ key, end }, more);
+export function query(key: string, end = '', options: Partial<RangeQuery> = {}): RangeQuery {
+  return rangeQuery({ key, end }, options);
 }
 
 export function openStore(
@@ -41,7 +41,7 @@ export function entry<T>(store: Store, work: (txn: WriteTxn) => T): T {
   return result;
 }
 
-/** Runs an entry in slices; `between` has a turn after each. False: it was given up. */
+/** Runs an entry in slices and awaits `between` after each. Returns false if the entry was abandoned. */
 export async function slicedEntry(
   store: Store,
   work: (txn: WriteTxn) => Sliced<unknown>,
@@ -77,7 +77,7 @@ export function showEvent(event: StoreEvent): string {
   return event.type === 'put' ? `put ${show(event.kv)}` : `delete ${event.kv.key} ${event.kv.modRevision}`;
 }
 
-/** A sink that takes so many revisions and then none until it is told to go on. */
+/** A sink that records batches, and signals backpressure when its `credit` is used up. */
 export class Recorder implements WatchSink {
   readonly batches: WatchBatch[] = [];
   compactedAt: number | undefined;
@@ -108,7 +108,7 @@ export class Recorder implements WatchSink {
     return this.batches.map(({ revision }) => revision);
   }
 
-  /** Resolves once so many revisions have come in all. */
+  /** Resolves once this many revisions have been delivered in total. */
   has(count: number): Promise<void> {
     return this.#until(() => this.batches.length >= count);
   }

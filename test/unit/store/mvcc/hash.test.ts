@@ -20,11 +20,11 @@ const version = (key: string, modRevision: number, until: number, value = 'v') =
 
 function hash(versions: ReturnType<typeof version>[]): number {
   const sum = new VersionHash(10, 20);
-  for (const one of versions) sum.add(one);
+  for (const item of versions) sum.add(item);
   return sum.value;
 }
 
-it('is the same for members whose compactors, or writes to disk, have come to different points', () => {
+it('does not depend on the progress of compaction or on later writes', () => {
   const here = [version('a', 8, 12), version('b', 15, 0)];
   // Ended at or before the compacted revision: gone or not, nobody can read it.
   expect(hash([version('a', 5, 8), ...here, version('c', 3, 10)])).toBe(hash(here));
@@ -32,8 +32,8 @@ it('is the same for members whose compactors, or writes to disk, have come to di
   expect(hash([version('a', 8, 12), version('b', 15, 21), version('b', 21, 0)])).toBe(hash(here));
 });
 
-it('tells any difference in what can be read', () => {
-  const one = [version('a', 8, 12), version('b', 15, 0)];
+it('detects any difference in the readable versions', () => {
+  const base = [version('a', 8, 12), version('b', 15, 0)];
   const others = [
     [version('a', 8, 12)],
     [version('a', 8, 13), version('b', 15, 0)],
@@ -42,7 +42,7 @@ it('tells any difference in what can be read', () => {
     [version('a', 8, 12), version('bv', 15, 0, '')],
     [version('a', 8, 12), version('b', 15, 20)],
   ];
-  expect(new Set([one, ...others].map(hash)).size).toBe(others.length + 1);
+  expect(new Set([base, ...others].map(hash)).size).toBe(others.length + 1);
 });
 
 it('is the CRC32C of "key", and then of each version with its key, framed', () => {
@@ -66,7 +66,7 @@ function filled(keys: number, clock = new VirtualClock()) {
   return { store, clock };
 }
 
-it('is of one revision, whatever is written, deleted or compacted before it meanwhile', async () => {
+it('is unaffected by concurrent writes, deletes and compactions of older revisions', async () => {
   const [here, there] = [filled(3_000), filled(3_000)];
   const { revision } = here.store;
   const expected = await there.clock.until(there.store.hash(revision));
@@ -78,7 +78,7 @@ it('is of one revision, whatever is written, deleted or compacted before it mean
   expect(await here.clock.until(hashing)).toEqual(expected);
 });
 
-it('fails with etcd’s words when compaction passes its revision, and then holds nothing back', async () => {
+it('fails with etcd’s error when its revision is compacted, and does not block the compaction', async () => {
   const { store, clock } = filled(3_000);
   const { revision } = store;
   put(store, 'z');

@@ -7,7 +7,7 @@ export interface ModelEvent {
   readonly previous: KeyValue | undefined;
 }
 
-/** What the store should be, the plain way: all pairs of every revision, kept for ever. */
+/** A naive model of the store: it keeps all pairs of every revision forever. */
 export class Model {
   /** By revision; those before 1 are empty. */
   readonly states: Map<string, KeyValue>[] = [new Map(), new Map()];
@@ -62,7 +62,7 @@ export class Model {
     this.events.push(...changed.values());
   }
 
-  /** A string where the store must throw. */
+  /** Returns a string where the store must throw. */
   range(query: RangeQuery): RangeResult | 'compacted' | 'future' {
     if (query.revision > this.revision) return 'future';
     if (query.revision > 0 && query.revision < this.compacted) return 'compacted';
@@ -93,8 +93,8 @@ export class Model {
     return { kvs, count: all.length, more, revision: this.revision };
   }
 
-  /** What a watch from a revision on should have heard, a list a revision. */
-  heard(key: string, end: string, from: number): ModelEvent[][] {
+  /** The events that a watch from this revision must receive, grouped by revision. */
+  expectedEvents(key: string, end: string, from: number): ModelEvent[][] {
     const revisions = new Map<number, ModelEvent[]>();
     for (const event of this.events) {
       if (event.revision < from || !within(event.kv.key, key, end)) continue;

@@ -35,14 +35,14 @@ it('reads back what it wrote', () => {
   );
 });
 
-it('holds its own copy of the value', () => {
+it('copies the value', () => {
   const value = Buffer.from('abc');
   const record = encodeRecord({ key: 'k', value, createRevision: 1, modRevision: 1, version: 1, lease: 0n });
   value.fill(0);
   expect(decodeRecord('k', record).value.toString()).toBe('abc');
 });
 
-it('is visible from its revision up to the one before its end', () => {
+it('is visible from its mod revision until just before its end revision', () => {
   const record = encodeRecord({
     key: 'k',
     value: Buffer.alloc(0),
@@ -51,11 +51,11 @@ it('is visible from its revision up to the one before its end', () => {
     version: 2,
     lease: 0n,
   });
-  const at = (one: Buffer) => [4, 5, 8, 9].map((revision) => visibleAt(one, revision));
+  const at = (stored: Buffer) => [4, 5, 8, 9].map((revision) => visibleAt(stored, revision));
   expect(at(record)).toEqual([false, true, true, true]);
   expect(at(endRecord(record, 9))).toEqual([false, true, true, false]);
 });
 
-it('refuses a layout that it does not know', () => {
+it('rejects an unknown layout', () => {
   expect(() => decodeRecord('k', Buffer.alloc(40, 9))).toThrow('unknown layout');
 });

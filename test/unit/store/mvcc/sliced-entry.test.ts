@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
@@ -27,7 +27,7 @@ async function pairs(store: Store, revision = 0): Promise<string[]> {
 }
 
 /** Every row of every table, as the backend has it. */
-function rowsOf(backend: MemoryBackend): string[] {
+function dumpRows(backend: MemoryBackend): string[] {
   return TABLES.flatMap((table) =>
     backend
       .range(table, { start: '', end: undefined, limit: 1e6 })
@@ -37,9 +37,9 @@ function rowsOf(backend: MemoryBackend): string[] {
   );
 }
 
-/** A store with ten keys under a lease, and an entry that has deleted some of them, put others, and isn't over. */
+/** A store with ten keys under a lease, and an unfinished entry that has deleted some of them and put another. */
 function halfWay(sliceRows = 2) {
-  const backend = new MemoryBackend({ writing: () => turn() });
+  const backend = new MemoryBackend({ writing: () => setImmediate() });
   const store = openStore(backend, undefined, sliceRows);
   fill(store, 10, 5n);
   const txn = store.beginSliced();
@@ -60,7 +60,7 @@ function halfWay(sliceRows = 2) {
 }
 
 describe('an entry in slices', () => {
-  it('shows nothing of itself to anybody until it ends, and then all of it at one revision', async () => {
+  it('is invisible until it ends, and then visible at one revision', async () => {
     const { store, finish } = halfWay();
     const before = await pairs(store);
     const hash = await store.hash(0);
@@ -101,7 +101,7 @@ describe('an entry in slices', () => {
     expect(() => finish()).not.toThrow();
   });
 
-  it('lets a read that began before it end at its own revision', async () => {
+  it('does not affect a read that began before it', async () => {
     const store = openStore(undefined, undefined, 100);
     fill(store, 3_000);
     const before = await pairs(store);
@@ -110,21 +110,21 @@ describe('an entry in slices', () => {
     await slicedEntry(
       store,
       (txn) => txn.deleteRange(name(0), name(2_990)),
-      () => turn(),
+      () => setImmediate(),
     );
     expect((await reading).kvs.map(show)).toEqual(before);
     expect(await pairs(store)).toHaveLength(10);
   });
 
-  it('tells watchers once and whole, also those that come meanwhile', async () => {
+  it('is delivered once and completely, also to watchers that are created meanwhile', async () => {
     const { store, finish } = halfWay();
     const [early, late, replaying] = [new Recorder(), new Recorder(), new Recorder()];
     store.watch(watchAll, early);
-    await turn();
+    await setImmediate();
     store.watch(watchAll, late);
     store.watch({ ...watchAll, startRevision: 1 }, replaying);
-    await turn();
-    await turn();
+    await setImmediate();
+    await setImmediate();
     expect([early.revisions, late.revisions]).toEqual([[], []]);
     finish();
     await Promise.all([early.has(1), late.has(1), replaying.has(2)]);
@@ -149,7 +149,7 @@ describe('an entry in slices', () => {
     expect(await pairs(openStore(backend))).toHaveLength(4);
   });
 
-  it('is given up where the state is replaced, and leaves nothing in either', async () => {
+  it('is abandoned when the state is replaced, and leaves no trace in either state', async () => {
     const { store, txn, backend } = halfWay();
     const leader = openStore();
     for (let at = 0; at < 5; at++) put(leader, `leader${at}`);
@@ -166,27 +166,27 @@ describe('an entry in slices', () => {
   });
 
   it.each(['halt', 'close'] as const)(
-    '%s gives it up; its replay comes to the same bytes as one without',
+    'is abandoned by %s, and replaying it yields the same bytes as an uninterrupted run',
     async (end) => {
       const { store, backend, txn } = halfWay();
       await store[end]();
       expect(txn.isAbandoned).toBe(true);
       const again = openStore(backend);
-      const unhurt = new MemoryBackend();
-      const other = openStore(unhurt);
-      for (const each of [again, other]) {
-        if (each.applied.index === 0) fill(each, 10, 5n);
-        entry(each, (next) => {
+      const uninterrupted = new MemoryBackend();
+      const other = openStore(uninterrupted);
+      for (const replica of [again, other]) {
+        if (replica.applied.index === 0) fill(replica, 10, 5n);
+        entry(replica, (next) => {
           next.put('a', Buffer.from('new'), 7n);
           runToCompletion(next.deleteRange(name(2), name(9)));
         });
-        await each.flush();
+        await replica.flush();
       }
-      expect(rowsOf(backend)).toEqual(rowsOf(unhurt));
+      expect(dumpRows(backend)).toEqual(dumpRows(uninterrupted));
     },
   );
 
-  it('is alone: no other begins before it has ended', () => {
+  it('prevents other entries from beginning', () => {
     const { store, finish } = halfWay();
     expect(() => store.begin()).toThrow('the previous entry has not ended');
     expect(() => store.beginSliced()).toThrow('the previous entry has not ended');
@@ -195,7 +195,7 @@ describe('an entry in slices', () => {
     expect(store.revision).toBe(4);
   });
 
-  it('lets compaction go on deleting, and what it reads of the past stays', async () => {
+  it('runs concurrently with compaction, which keeps the versions that it reads', async () => {
     const store = openStore(undefined, undefined, 3);
     for (let round = 0; round < 4; round++) fill(store, 30);
     entry(store, (txn) => void txn.compact(4));
@@ -206,17 +206,17 @@ describe('an entry in slices', () => {
         yield* txn.deleteRange(name(5), name(25));
         read.push(yield* txn.range(query('', '\0', { revision: 4 })));
       },
-      () => turn(),
+      () => setImmediate(),
     );
     expect(read[0]?.kvs).toHaveLength(30);
-    for (let turns = 0; turns < 50; turns++) await turn();
+    for (let iterations = 0; iterations < 50; iterations++) await setImmediate();
     const past = store.tables.range('past', { start: '', end: undefined, limit: 1_000 });
-    // Those of revision 4, which the last fill replaced, and those deleted.
+    // The versions of revision 4, which the last fill replaced, and the deleted ones.
     expect(past).toHaveLength(50);
     expect(await pairs(store, 4)).toHaveLength(30);
   });
 
-  it('a read of several parts stays at one revision over all its turns, and nothing it needs is deleted', async () => {
+  it('a read view stays at one revision across slices, and nothing that it needs is deleted', async () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     put(store, name(3), 'changed');
@@ -232,7 +232,7 @@ describe('an entry in slices', () => {
     });
     const expected = await pairs(store);
     const old = await pairs(store, 2);
-    await turn();
+    await setImmediate();
     remove(store, name(0), name(40));
     entry(store, (txn) => void txn.compact(4));
     expect(await reading).toEqual([expected, old, 'changed', 3]);
@@ -243,7 +243,7 @@ describe('an entry in slices', () => {
     ).rejects.toThrow('future revision');
   });
 
-  it('a read of several parts fails where the state is closed', async () => {
+  it('a read view fails when the state is closed', async () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     const reading = store.withReadView((view) => view.range(all));
@@ -251,7 +251,7 @@ describe('an entry in slices', () => {
     await expect(reading).rejects.toThrow('closed or replaced');
   });
 
-  it('of whatever it consists, it comes to the same rows as at once, in slices of any size', async () => {
+  it('yields the same rows as a synchronous entry, for any operations and any slice size', async () => {
     const key = fc.constantFrom('a', 'a\0', 'ab', 'b', 'ba', 'c', '\u00ff');
     const op = fc.oneof(
       { weight: 3, arbitrary: fc.record({ put: key, lease: fc.constantFrom(0n, 5n, 6n) }) },
@@ -271,26 +271,26 @@ describe('an entry in slices', () => {
           whole.watch(watchAll, sinks[0]);
           sliced.watch(watchAll, sinks[1]);
           for (const ops of entries) {
-            const answers: unknown[][] = [[], []];
+            const results: unknown[][] = [[], []];
             const run = (into: unknown[]) =>
               function* (txn: WriteTxn): Sliced<void> {
-                for (const each of ops) {
-                  if ('put' in each) into.push(txn.put(each.put, Buffer.from('v'), each.lease));
-                  else if ('from' in each) into.push(yield* txn.deleteRange(each.from, each.end));
-                  else if ('revoke' in each) into.push(yield* txn.deleteLeaseKeys(each.revoke));
-                  else into.push(yield* txn.range(query(each.read, '\0')));
+                for (const op of ops) {
+                  if ('put' in op) into.push(txn.put(op.put, Buffer.from('v'), op.lease));
+                  else if ('from' in op) into.push(yield* txn.deleteRange(op.from, op.end));
+                  else if ('revoke' in op) into.push(yield* txn.deleteLeaseKeys(op.revoke));
+                  else into.push(yield* txn.range(query(op.read, '\0')));
                 }
               };
-            entry(whole, (txn) => runToCompletion(run(answers[0] ?? [])(txn)));
-            await slicedEntry(sliced, run(answers[1] ?? []));
-            expect(answers[1]).toEqual(answers[0]);
+            entry(whole, (txn) => runToCompletion(run(results[0] ?? [])(txn)));
+            await slicedEntry(sliced, run(results[1] ?? []));
+            expect(results[1]).toEqual(results[0]);
           }
           expect(await pairs(sliced)).toEqual(await pairs(whole));
           await sinks[1].has(sinks[0].batches.length);
           expect(sinks[1].revisions).toEqual(sinks[0].revisions);
           expect(sinks[1].events).toEqual(sinks[0].events);
           await Promise.all([whole.flush(), sliced.flush()]);
-          const [a, b] = backends.map(rowsOf);
+          const [a, b] = backends.map(dumpRows);
           expect(b).toEqual(a);
           expect(a?.length).toBeGreaterThan(0);
         },
@@ -300,7 +300,7 @@ describe('an entry in slices', () => {
   });
 });
 
-describe('very many removed rows that the backend does not know of', () => {
+describe('many tombstones in the memtable', () => {
   class Counting extends MemoryBackend {
     longest = 0;
 
@@ -310,7 +310,7 @@ describe('very many removed rows that the backend does not know of', () => {
     }
   }
 
-  it('are passed over in bounded steps', async () => {
+  it('are skipped in bounded steps', async () => {
     const backend = new Counting();
     const store = openStore(backend);
     fill(store, 5_000);
@@ -326,7 +326,7 @@ describe('very many removed rows that the backend does not know of', () => {
     expect((await store.range(query('', '\0', { revision: 2, countOnly: true }))).count).toBe(5_000);
   });
 
-  it('a long entry after another, each a generation of its own, all of them seen and written in order', async () => {
+  it('consecutive large entries are frozen separately, and are read and written in order', async () => {
     let open: () => void = () => undefined;
     const gate = new Promise<void>((done) => {
       open = done;
@@ -335,7 +335,7 @@ describe('very many removed rows that the backend does not know of', () => {
     const store = openStore(backend, undefined, 50);
     fill(store, 2_000);
     for (let round = 0; round < 3; round++) {
-      // Above what the long entry deletes, if the order of the two were lost.
+      // This key would survive if the order of the two entries were lost.
       put(store, name(round * 600 + 5), 'just before');
       await slicedEntry(store, (txn) => txn.deleteRange(name(round * 600), name((round + 1) * 600)));
       expect(currentPair(store, name(round * 600 + 5))).toBeUndefined();

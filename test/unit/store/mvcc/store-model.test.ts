@@ -7,11 +7,11 @@ import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { RangeQuery, RangeResult, StoreEvent, Watcher } from '../../../../src/store/mvcc/types.js';
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { BACKENDS, makePlace, removePlace } from './backends.js';
+import { BACKENDS, createTempDir, removeTempDir } from './backends.js';
 import { entry, openStore, query, Recorder, slicedEntry } from './harness.js';
 import { Model, type ModelEvent } from './model.js';
 
-// Few keys, so that versions, deletes and ranges meet; bytes that escaping and prefixes have to get right.
+// Few keys, so that versions, deletes and ranges overlap. The bytes are edge cases for escaping and prefixes.
 const KEYS = ['a', 'a\0', 'a\0\u00ff', 'ab', 'b', 'ba', '\0', '\u00ff', '\u00ff\u00ff', 'c'];
 const key = fc.constantFrom(...KEYS);
 const end = fc.constantFrom('', '', '\0', 'b', 'c', 'a\0\u00ff', '\u00ff\u00ff');
@@ -91,7 +91,7 @@ interface Watched {
 }
 
 /** A store beside its model, and the log that a member would replay. */
-class Pair {
+class StoreAndModel {
   readonly model = new Model();
   store: Store;
   /** The entries by index − 1, so that what a crash loses is applied again. */
@@ -107,7 +107,7 @@ class Pair {
     work(this.store);
   }
 
-  /** Applied already, in slices; a replay does it at once. */
+  /** Records an entry that was already applied in slices; a replay applies it synchronously. */
   applied(work: (store: Store) => void): void {
     this.#log.push(work);
   }
@@ -126,15 +126,15 @@ const showEvent = ({ type, kv }: StoreEvent | ModelEvent): object => ({
   value: kv.value.toString(),
 });
 
-async function answer(store: Store, asked: RangeQuery): Promise<RangeResult | 'compacted' | 'future'> {
+async function tryRange(store: Store, request: RangeQuery): Promise<RangeResult | 'compacted' | 'future'> {
   try {
-    return await store.range(asked);
+    return await store.range(request);
   } catch (error) {
     return messageOf(error).endsWith('has been compacted') ? 'compacted' : 'future';
   }
 }
 
-/** Reading with a tie between equals has no one right order: compare as sets of what was sorted by. */
+/** The order of pairs with equal sort keys is unspecified, so results are normalized before they are compared. */
 function comparable(result: RangeResult | string, { target, limit }: RangeQuery): unknown {
   if (typeof result === 'string') return result;
   const ties = target !== 'key';
@@ -162,8 +162,8 @@ function* runOps(txn: WriteTxn, ops: Extract<Step, { do: 'txn' }>['ops']): Slice
   }
 }
 
-/** Whoever looks between two slices sees the state before, whatever he reads. */
-async function runInSlices(pair: Pair, ops: Extract<Step, { do: 'txn' }>['ops']): Promise<void> {
+/** Checks that every read between two slices sees the state before the entry. */
+async function runInSlices(pair: StoreAndModel, ops: Extract<Step, { do: 'txn' }>['ops']): Promise<void> {
   const { store, model } = pair;
   const everything = query('', '\0');
   const before = comparable(model.range(everything), everything);
@@ -173,7 +173,7 @@ async function runInSlices(pair: Pair, ops: Extract<Step, { do: 'txn' }>['ops'])
     (txn) => runOps(txn, ops),
     async () => {
       await new Promise((resolve) => setImmediate(resolve));
-      expect(comparable(await answer(store, everything), everything)).toEqual(before);
+      expect(comparable(await tryRange(store, everything), everything)).toEqual(before);
       expect([5n, 6n, -7n].map((id) => store.leaseKeys(id))).toEqual(leases);
       for (const { sink } of pair.watched) {
         expect(sink.batches.every(({ revision }) => revision <= model.revision)).toBe(true);
@@ -184,7 +184,7 @@ async function runInSlices(pair: Pair, ops: Extract<Step, { do: 'txn' }>['ops'])
   model.txn(ops);
 }
 
-async function run(pair: Pair, step: Step, reopen: () => Promise<Store>): Promise<void> {
+async function run(pair: StoreAndModel, step: Step, reopen: () => Promise<Store>): Promise<void> {
   const { model } = pair;
   switch (step.do) {
     case 'txn': {
@@ -210,7 +210,7 @@ async function run(pair: Pair, step: Step, reopen: () => Promise<Store>): Promis
       await pair.store.flush();
       return;
     case 'start a flush':
-      // A crash may end it.
+      // A crash may make it fail.
       pair.store.flush().catch(() => undefined);
       return;
     case 'yield':
@@ -240,7 +240,7 @@ async function run(pair: Pair, step: Step, reopen: () => Promise<Store>): Promis
       }
       return;
     case 'range': {
-      const asked = query(step.key, step.end, {
+      const request = query(step.key, step.end, {
         revision: Math.round((step.at * model.revision) / 100),
         limit: step.limit,
         order: step.order,
@@ -249,29 +249,29 @@ async function run(pair: Pair, step: Step, reopen: () => Promise<Store>): Promis
         countOnly: step.countOnly,
         ...(step.filter !== '' && { [step.filter]: Math.round((model.revision * 2) / 3) }),
       });
-      expect(comparable(await answer(pair.store, asked), asked)).toEqual(
-        comparable(model.range(asked), asked),
+      expect(comparable(await tryRange(pair.store, request), request)).toEqual(
+        comparable(model.range(request), request),
       );
       return;
     }
   }
 }
 
-async function checkWatchers(pair: Pair): Promise<void> {
+async function checkWatchers(pair: StoreAndModel): Promise<void> {
   const { model } = pair;
   for (const { watcher, sink, key: name, end: last, from } of pair.watched) {
-    // Drained: whoever is paused goes on until all is told.
-    for (let turns = 0; sink.compactedAt === undefined && !watcher.synced; turns++) {
-      expect(turns).toBeLessThan(1_000);
+    // Resumes paused watchers until they have received everything.
+    for (let iterations = 0; sink.compactedAt === undefined && !watcher.synced; iterations++) {
+      expect(iterations).toBeLessThan(1_000);
       sink.credit = 1_000;
       watcher.resume();
       await new Promise((resolve) => setImmediate(resolve));
     }
-    const expected = model.heard(name, last, from);
-    const told = sink.batches.map(({ events }) => events.map(showEvent));
-    // Cut off by a compaction, it has heard a prefix, whole revisions of it.
-    if (sink.compactedAt !== undefined) expected.length = Math.min(expected.length, told.length);
-    expect(told).toEqual(expected.map((events) => events.map(showEvent)));
+    const expected = model.expectedEvents(name, last, from);
+    const delivered = sink.batches.map(({ events }) => events.map(showEvent));
+    // A watcher that a compaction has ended has received a prefix of whole revisions.
+    if (sink.compactedAt !== undefined) expected.length = Math.min(expected.length, delivered.length);
+    expect(delivered).toEqual(expected.map((events) => events.map(showEvent)));
     for (const [at, batch] of sink.batches.entries()) {
       for (const [sub, event] of batch.events.entries()) {
         const previous = event.previous();
@@ -286,14 +286,18 @@ async function checkWatchers(pair: Pair): Promise<void> {
 }
 
 /** Every revision that can be read, every key, and the leases' keys. */
-async function checkAll(pair: Pair): Promise<void> {
+async function checkAll(pair: StoreAndModel): Promise<void> {
   const { store, model } = pair;
   for (let revision = Math.max(model.compacted, 1); revision <= model.revision; revision++) {
-    const asked = query('', '\0', { revision });
-    expect(comparable(await answer(store, asked), asked)).toEqual(comparable(model.range(asked), asked));
+    const request = query('', '\0', { revision });
+    expect(comparable(await tryRange(store, request), request)).toEqual(
+      comparable(model.range(request), request),
+    );
     for (const name of KEYS) {
-      const one = query(name, '', { revision });
-      expect(comparable(await answer(store, one), one)).toEqual(comparable(model.range(one), one));
+      const single = query(name, '', { revision });
+      expect(comparable(await tryRange(store, single), single)).toEqual(
+        comparable(model.range(single), single),
+      );
     }
   }
   const newest = [...(model.states[model.revision]?.values() ?? [])];
@@ -304,36 +308,36 @@ async function checkAll(pair: Pair): Promise<void> {
   }
 }
 
-/** Rows of a slice: small ones, in which each revision is told over several turns, and the usual. */
+/** Slice sizes: the default, and tiny ones with which each revision is delivered in several slices. */
 const SLICES = [undefined, 1, 2];
 
 describe.each(BACKENDS)('store over $name', (kind) => {
   const numRuns = kind.name === 'memory' ? 300 : 60;
 
-  it('is what a plain model is, whatever the order of writes, reads, watches, compactions, flushes and crashes', async () => {
+  it('matches the model for any order of writes, reads, watches, compactions, flushes and crashes', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { minLength: 5, maxLength: 60 }),
         fc.constantFrom(...SLICES),
         async (steps, rows) => {
-          const place = await makePlace();
-          let backend: Backend = await kind.open(place);
+          const tempDir = await createTempDir();
+          let backend: Backend = await kind.open(tempDir);
           const open = (): Store => openStore(backend, new NodeClock(), rows);
-          const pair = new Pair(open());
+          const pair = new StoreAndModel(open());
           try {
-            for (const one of steps) {
-              await run(pair, one, async () => {
-                backend = await kind.reopen(place, backend);
+            for (const current of steps) {
+              await run(pair, current, async () => {
+                backend = await kind.reopen(tempDir, backend);
                 return open();
               });
             }
             await checkWatchers(pair);
             await checkAll(pair);
             const hash = await pair.store.hash(0);
-            // The same again from the backend alone, the compaction carried out.
+            // Checks again from the backend alone, after the compaction has run.
             await pair.store.flush();
             await pair.store.halt();
-            backend = await kind.reopen(place, backend);
+            backend = await kind.reopen(tempDir, backend);
             pair.store = open();
             pair.replay();
             await new Promise((resolve) => setImmediate(resolve));
@@ -342,7 +346,7 @@ describe.each(BACKENDS)('store over $name', (kind) => {
           } finally {
             await pair.store.halt();
             await backend.close();
-            await removePlace(place);
+            await removeTempDir(tempDir);
           }
         },
       ),

@@ -19,7 +19,7 @@ function filled(count: number) {
 }
 
 describe('store', () => {
-  it('is at revision 1 when empty, and moves only for what changes something', () => {
+  it('starts at revision 1, and advances only for entries that change keys', () => {
     const store = openStore();
     expect(store.revision).toBe(1);
     remove(store, 'a');
@@ -31,7 +31,7 @@ describe('store', () => {
     expect(store.revision).toBe(2);
   });
 
-  it('starts versions again after a delete', () => {
+  it('restarts a key’s version after a delete', () => {
     const store = openStore();
     put(store, 'a', '1');
     put(store, 'a', '2');
@@ -40,12 +40,12 @@ describe('store', () => {
     expect([currentPair(store, 'a')].map((kv) => kv && show(kv))).toEqual(['a=3 5/5/1']);
   });
 
-  it('answers at once what fits a turn, and in slices what does not', async () => {
+  it('returns a short range synchronously, and a long one in slices', async () => {
     expect(filled(900).range(query('', '\0'))).not.toBeInstanceOf(Promise);
     const large = filled(5_000);
-    const answer = large.range(query('', '\0'));
-    expect(answer).toBeInstanceOf(Promise);
-    expect((await answer).kvs).toHaveLength(5_000);
+    const result = large.range(query('', '\0'));
+    expect(result).toBeInstanceOf(Promise);
+    expect((await result).kvs).toHaveLength(5_000);
   });
 
   it('reads all slices at one revision, whatever is written or compacted meanwhile', async () => {
@@ -54,7 +54,7 @@ describe('store', () => {
     await entry(store, (txn) => txn.compact(3));
     const before = store.range(query('k', 'l'));
     const counted = store.range(query('k', 'l', { limit: 1 }));
-    // The last keys first: what is compacted first is what the reads come to last.
+    // In descending order, so that compaction starts with the keys that the reads reach last.
     entry(store, (txn) => {
       for (let at = 4_999; at >= 0; at--) {
         if (at % 3 === 0) runToCompletion(txn.deleteRange(name(at), ''));
@@ -73,33 +73,36 @@ describe('store', () => {
     expect(() => store.range(query('', '\0', { revision: 3 }))).toThrow('has been compacted');
   });
 
-  it('fails a read whose state goes away', async () => {
+  it('fails a read when the state is closed', async () => {
     const store = filled(5_000);
     const reading = store.range(query('', '\0'));
     await store.close();
     await expect(reading).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('refuses compaction at or below the compacted revision and in the future, with etcd’s words', async () => {
+  it('rejects a compaction at or below the compacted revision, or in the future, with etcd’s errors', async () => {
     const store = openStore();
     put(store, 'a');
     put(store, 'a');
-    const refused = (revision: number): unknown =>
+    const tryCompact = (revision: number): unknown =>
       entry(store, (txn) => {
         try {
           void txn.compact(revision);
-          return 'taken';
+          return 'accepted';
         } catch (error) {
           return error instanceof ConfetdError && [error.code, error.message];
         }
       });
-    expect(refused(4)).toEqual(['out_of_range', 'etcdserver: mvcc: required revision is a future revision']);
+    expect(tryCompact(4)).toEqual([
+      'out_of_range',
+      'etcdserver: mvcc: required revision is a future revision',
+    ]);
     await entry(store, (txn) => txn.compact(2));
-    expect(refused(2)).toEqual(['out_of_range', 'etcdserver: mvcc: required revision has been compacted']);
-    expect(refused(3)).toBe('taken');
+    expect(tryCompact(2)).toEqual(['out_of_range', 'etcdserver: mvcc: required revision has been compacted']);
+    expect(tryCompact(3)).toBe('accepted');
   });
 
-  it('leaves nothing behind that nobody can read', async () => {
+  it('compaction deletes every unreadable row', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     for (let at = 0; at < 500; at++) {
@@ -117,12 +120,12 @@ describe('store', () => {
     expect(rows('events')).toHaveLength(1);
   });
 
-  it('refuses a key that would not fit, zero bytes counted twice, before any effect', () => {
+  it('rejects a key that is too long, with zero bytes counted twice, before it has any effect', () => {
     const store = openStore();
     const fits = ['k'.repeat(MAX_KEY_COST), '\0'.repeat(MAX_KEY_COST / 2)];
     for (const key of fits) put(store, key, 'v');
     for (const key of fits) put(store, key, 'w');
-    for (const key of fits.map((one) => `${one}k`)) {
+    for (const key of fits.map((longest) => `${longest}k`)) {
       entry(store, (txn) => expect(() => txn.put(key, Buffer.from('v'), 0n)).toThrow('key is too long'));
     }
     expect(store.revision).toBe(5);
@@ -171,7 +174,7 @@ describe('store', () => {
     expect(reads).toBeLessThan(5);
   });
 
-  it('writes other rooms’ rows in the batch of their entry', async () => {
+  it('writes the rows of other modules in the batch of their entry', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     entry(store, (txn) => {

@@ -8,7 +8,7 @@ import { MemoryBackend } from '../../../support/memory-backend.js';
 function setUp(writeMs = 10) {
   const clock = new VirtualClock();
   const failures: ConfetdError[] = [];
-  const told: string[] = [];
+  const reports: string[] = [];
   let broken = false;
   let full = false;
   let stuck = false;
@@ -19,7 +19,7 @@ function setUp(writeMs = 10) {
         attempts++;
         if (stuck) return;
         clock.schedule(writeMs, () => {
-          if (full) reject(new BackendFullError('no room'));
+          if (full) reject(new BackendFullError('no space'));
           else if (broken) reject(new Error('EIO'));
           else resolve();
         });
@@ -29,8 +29,8 @@ function setUp(writeMs = 10) {
     backend,
     clock,
     onFailure: (error) => failures.push(error),
-    onDiskFull: (isFull, reason) => told.push(`${isFull ? 'full' : 'room'} ${reason}`),
-    onStalled: (seconds) => told.push(`stalled ${seconds}`),
+    onDiskFull: (isFull, reason) => reports.push(`${isFull ? 'full' : 'recovered'} ${reason}`),
+    onStalled: (seconds) => reports.push(`stalled ${seconds}`),
   });
   const apply = (index: number, rows = 1): void => {
     tables.beginEntry();
@@ -40,7 +40,7 @@ function setUp(writeMs = 10) {
   return {
     clock,
     failures,
-    told,
+    reports,
     backend,
     tables,
     apply,
@@ -52,7 +52,7 @@ function setUp(writeMs = 10) {
 }
 
 describe('tables', () => {
-  it('writes what little there is after a short wait', async () => {
+  it('flushes a small memtable after a delay', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     await clock.advance(499);
@@ -62,7 +62,7 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBe(0);
   });
 
-  it('writes a thousand rows at once, and one batch at a time', async () => {
+  it('flushes a thousand rows immediately, one batch at a time', async () => {
     const { clock, tables, apply } = setUp();
     apply(1, 999);
     apply(2);
@@ -73,7 +73,7 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(3);
   });
 
-  it('writes large values without a wait', async () => {
+  it('flushes large values immediately', async () => {
     const { clock, tables } = setUp();
     for (let index = 1; index <= 5; index++) {
       tables.beginEntry();
@@ -84,7 +84,7 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(4);
   });
 
-  it('never cuts an entry in two', async () => {
+  it('never splits an entry across batches', async () => {
     const { clock, tables, backend, apply } = setUp();
     apply(1);
     tables.beginEntry();
@@ -99,7 +99,7 @@ describe('tables', () => {
     expect(backend.get('latest', 'other half')).toBeDefined();
   });
 
-  it('reads the newest of memory, the batch under way and the backend', async () => {
+  it('merges the active memtable, the batch in progress and the backend, newest first', async () => {
     const { clock, tables } = setUp();
     const keys = (): string[] =>
       tables
@@ -127,42 +127,42 @@ describe('tables', () => {
     expect(keys()).toEqual(['a3', 'c1', 'e3']);
   });
 
-  it('has no room while the backend is far behind', async () => {
+  it('signals backpressure while the backend is far behind', async () => {
     const { clock, tables, apply } = setUp();
     expect(tables.backpressure()).toBeUndefined();
     for (let index = 1; index <= 10; index++) apply(index, 1_000);
-    const room = tables.backpressure();
-    expect(room).toBeInstanceOf(Promise);
-    await clock.until(room ?? Promise.resolve());
+    const backpressure = tables.backpressure();
+    expect(backpressure).toBeInstanceOf(Promise);
+    await clock.until(backpressure ?? Promise.resolve());
     expect(tables.flushedIndex).toBe(1);
     await clock.advance(10);
     expect(tables.backpressure()).toBeUndefined();
     expect(tables.flushedIndex).toBe(10);
   });
 
-  it('tells of a failed write once, and takes no more', async () => {
+  it('reports a failed write once, and accepts no more entries', async () => {
     const { clock, tables, failures, apply, breakDisk } = setUp();
     breakDisk();
     apply(1);
     apply(2, 9_000);
     const flushed = tables.flush().catch((error: ConfetdError) => error.code);
-    const room = tables.backpressure();
+    const backpressure = tables.backpressure();
     await clock.advance(100);
     expect(failures.map(({ code, message }) => [code, message.includes('EIO')])).toEqual([['disk', true]]);
     expect(await flushed).toBe('disk');
-    await room;
+    await backpressure;
     expect(() => apply(3)).toThrow('can no longer be written');
     expect(tables.flushedIndex).toBe(0);
     await clock.advance(1_000);
     expect(failures).toHaveLength(1);
   });
 
-  it('keeps a batch that finds no room, bounds memory meanwhile, and goes on when there is room', async () => {
-    const { clock, tables, told, failures, backend, apply, attempts, fillDisk } = setUp();
+  it('retries a batch while the disk is full, bounds memory meanwhile, and recovers', async () => {
+    const { clock, tables, reports, failures, backend, apply, attempts, fillDisk } = setUp();
     fillDisk(true);
     apply(1);
     await clock.advance(600);
-    expect(told).toEqual(['full no room']);
+    expect(reports).toEqual(['full no space']);
     expect(tables.isDiskFull).toBe(true);
     let index = 1;
     while (tables.backpressure() === undefined) apply(++index, 500);
@@ -179,12 +179,12 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(index);
     expect(tables.backpressure()).toBeUndefined();
     expect(tables.pendingBytes).toBe(0);
-    expect(told).toEqual(['full no room', 'room ']);
+    expect(reports).toEqual(['full no space', 'recovered ']);
     expect(backend.get('latest', 'k1.0')).toBeDefined();
     expect(failures).toEqual([]);
   });
 
-  it('fails a flush that finds no room, and stops at once', async () => {
+  it('fails a flush on a full disk, and stops retrying when halted', async () => {
     const { clock, tables, apply, attempts, fillDisk } = setUp();
     apply(1);
     const flushed = tables.flush().catch((error: ConfetdError) => error.code);
@@ -198,7 +198,7 @@ describe('tables', () => {
     expect(attempts()).toBe(before);
   });
 
-  it('ends a flush although there are always new writes', async () => {
+  it('completes a flush despite continuous writes', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     apply(2);
@@ -213,7 +213,7 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBeGreaterThan(0);
   });
 
-  it('flushes rows that no entry came with', async () => {
+  it('flushes rows that were written outside an entry', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     await clock.until(tables.flush());
@@ -222,12 +222,12 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBe(0);
   });
 
-  it('tells of a write that does not end, and gives it up after five minutes', async () => {
-    const { clock, tables, told, failures, apply, stopDisk } = setUp();
+  it('reports a stalled write, and fails it after five minutes', async () => {
+    const { clock, tables, reports, failures, apply, stopDisk } = setUp();
     stopDisk();
     apply(1);
     await clock.advance(25_000);
-    expect(told).toEqual(['stalled 10', 'stalled 20']);
+    expect(reports).toEqual(['stalled 10', 'stalled 20']);
     await clock.advance(300_000);
     expect(failures.map(({ message }) => message)).toEqual([
       expect.stringContaining('a write has taken 300 seconds'),

@@ -25,7 +25,7 @@ interface Totals {
   onDisk: number;
 }
 
-/** Runs one cluster a seed; what happened in all of them, so that a test can show that it tested something. */
+/** Runs one cluster per seed. The totals let a test verify that the faults actually occurred. */
 function runSeeds(seeds: number, steps: number, size: number, faults: Faults, spares = 0): Totals {
   const totals: Totals = { committed: 0, reads: 0, crashes: 0, snapshots: 0, confChanges: 0, onDisk: 0 };
   for (let seed = 1; seed <= repeats(seeds); seed++) {
@@ -41,7 +41,7 @@ function runSeeds(seeds: number, steps: number, size: number, faults: Faults, sp
         cause: error,
       });
     }
-    totals.reads += chaos.answeredReads;
+    totals.reads += chaos.completedReads;
     totals.crashes += chaos.crashes;
     totals.snapshots += chaos.snapshots;
     totals.confChanges += chaos.confChanges;
@@ -50,8 +50,8 @@ function runSeeds(seeds: number, steps: number, size: number, faults: Faults, sp
   return totals;
 }
 
-describe('a cluster under faults keeps the promises of figure 3', () => {
-  it('three members; messages lost, doubled, reordered, cut off', () => {
+describe('a cluster under faults keeps the safety properties of figure 3', () => {
+  it('three members with message loss, duplication, reordering and partitions', () => {
     const { committed, reads } = runSeeds(100, 2000, 3, NETWORK);
     expect(committed).toBeGreaterThan(repeats(1000));
     expect(reads).toBeGreaterThan(repeats(100));
@@ -78,7 +78,7 @@ describe('a cluster under faults keeps the promises of figure 3', () => {
     expect(onDisk).toBeGreaterThan(repeats(500));
   });
 
-  it('three to five members that come and go while they crash', () => {
+  it('three to five members with configuration changes and crashes', () => {
     const { committed, confChanges, snapshots } = runSeeds(100, 3000, 3, MEMBERSHIP, 2);
     expect(committed).toBeGreaterThan(repeats(500));
     expect(confChanges).toBeGreaterThan(repeats(100));

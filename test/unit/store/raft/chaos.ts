@@ -5,28 +5,30 @@ import {
   type Message,
   MessageType,
 } from '../../../../src/proto/generated/raft.js';
+import { bytes, confChange, confState } from './harness.js';
 import { Invariants } from './invariants.js';
 import { SimMember } from './sim-member.js';
-import { bytes, confChange, confState } from './support.js';
 
 export interface Faults {
-  /** Of each message. */
+  /** Probabilities per message. */
   readonly loss: number;
   readonly duplication: number;
-  /** Of each step. */
+  /** Probabilities per step. */
   readonly crash: number;
   readonly partition: number;
   readonly compact: number;
   readonly confChange: number;
-  /** Of each application: what is applied leaves the memory, and followers that lag wait for reads from the disk. */
+  /**
+   * Probability per apply that applied entries are evicted from memory, so that lagging followers wait for the disk.
+   */
   readonly evict: number;
 }
 
 const MAX_IN_NETWORK = 200;
 
 /**
- * A cluster that one seed drives: at each step somebody's clock ticks, a message of any age arrives, a write ends, an
- * entry is applied, or something goes wrong. The invariants are checked throughout.
+ * A cluster driven by one seed. At each step a member ticks, a message of any age arrives, a write completes, an entry
+ * is applied, or a fault occurs. The invariants are checked throughout.
  */
 export class Chaos {
   readonly invariants = new Invariants();
@@ -34,13 +36,13 @@ export class Chaos {
   readonly #faults: Faults;
   readonly #members = new Map<bigint, SimMember>();
   #network: Message[] = [];
-  /** Sides of a partition; equal: they hear each other. */
+  /** Each member's side of the partition; messages pass only within a side. */
   readonly #side = new Map<bigint, number>();
   #proposals = 0;
   #reads = 0;
-  /** By context, the last index known to be committed when the read was asked for. */
-  readonly #asked = new Map<string, number>();
-  answeredReads = 0;
+  /** By context, the last index known to be committed when the read was requested. */
+  readonly #commitAtRequest = new Map<string, number>();
+  completedReads = 0;
   crashes = 0;
   snapshots = 0;
   confChanges = 0;
@@ -55,9 +57,9 @@ export class Chaos {
     this.#members.set(id, new SimMember(id, conf, this.invariants, { random: () => this.#prng.uint32() }));
   }
 
-  /** How often raft was told that entries are on disk. */
+  /** How often the storage returned `on disk`. */
   get onDisk(): number {
-    return this.members.reduce((sum, { storage }) => sum + storage.refusals, 0);
+    return this.members.reduce((sum, { storage }) => sum + storage.misses, 0);
   }
 
   get members(): SimMember[] {
@@ -104,7 +106,7 @@ export class Chaos {
 
   #read(member: SimMember): void {
     const context = `r${++this.#reads}`;
-    this.#asked.set(context, this.invariants.lastCommitted);
+    this.#commitAtRequest.set(context, this.invariants.lastCommitted);
     member.raft.readIndex(bytes(context));
   }
 
@@ -112,10 +114,10 @@ export class Chaos {
     if (!member.alive) return;
     member.pump();
     for (const { context, index } of member.reads.splice(0)) {
-      const known = this.#asked.get(context.toString());
+      const known = this.#commitAtRequest.get(context.toString());
       if (known === undefined || index < known)
         throw new Error(`a stale read: ${index}, after ${known} was committed`);
-      this.answeredReads++;
+      this.completedReads++;
     }
     for (const message of member.outbox.splice(0)) {
       if (this.#prng.chance(this.#faults.loss) || this.#network.length >= MAX_IN_NETWORK) {
@@ -146,7 +148,8 @@ export class Chaos {
     const sender = this.#members.get(from);
     if (type === MessageType.SNAP && sender?.alive) {
       this.snapshots++;
-      // Copied while it is sent, so mostly newer than the message says; its end may be told before the answer arrives.
+      // The state is copied during the transfer, so it is often newer than the message says. The transfer may be
+      // reported before the response arrives.
       target.raft.step({ ...message, snapshot: sender.copy() });
       sender.raft.reportSnapshot(to, true);
     } else target.raft.step(message);

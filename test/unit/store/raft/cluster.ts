@@ -1,27 +1,27 @@
 import { Prng } from '../../../../src/lib/prng.js';
 import { type ConfState, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import type { RaftConfig } from '../../../../src/store/raft/types.js';
+import { bytes, confState } from './harness.js';
 import { Invariants } from './invariants.js';
 import { SimMember } from './sim-member.js';
-import { bytes, confState } from './support.js';
 
-/** Members in memory that share a network without loss, until a test cuts it: everything is delivered in order. */
+/** Members in memory on a network that delivers everything in order, unless a test partitions it. */
 export class Cluster {
   readonly invariants = new Invariants();
   readonly members = new Map<bigint, SimMember>();
   readonly #prng: Prng;
-  readonly #cut = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
   /** Returns whether the message may pass; for tests that lose particular ones. */
   filter: (message: Message) => boolean = () => true;
 
-  constructor(size: number, over: Partial<RaftConfig> = {}, seed = 1) {
+  constructor(size: number, overrides: Partial<RaftConfig> = {}, seed = 1) {
     this.#prng = new Prng(seed);
-    for (const id of confState(size).voters) this.add(id, confState(size), over);
+    for (const id of confState(size).voters) this.add(id, confState(size), overrides);
   }
 
-  add(id: bigint, conf: ConfState, over: Partial<RaftConfig> = {}): SimMember {
+  add(id: bigint, conf: ConfState, overrides: Partial<RaftConfig> = {}): SimMember {
     const random = () => this.#prng.uint32();
-    const member = new SimMember(id, conf, this.invariants, { random, ...over });
+    const member = new SimMember(id, conf, this.invariants, { random, ...overrides });
     this.members.set(id, member);
     return member;
   }
@@ -47,21 +47,21 @@ export class Cluster {
 
   /** No message passes between the groups. */
   partition(...groups: number[][]): void {
-    this.#cut.clear();
+    this.#blockedLinks.clear();
     for (const group of groups) {
       for (const other of groups) {
         if (group === other) continue;
-        for (const from of group) for (const to of other) this.#cut.add(`${from}>${to}`);
+        for (const from of group) for (const to of other) this.#blockedLinks.add(`${from}>${to}`);
       }
     }
   }
 
   heal(): void {
-    this.#cut.clear();
+    this.#blockedLinks.clear();
   }
 
-  /** Carries out and delivers everything until nothing is left. */
-  settle(): void {
+  /** Processes and delivers everything until the cluster is idle. */
+  stabilize(): void {
     for (let round = 0; round < 10_000; round++) {
       let busy = false;
       for (const member of this.members.values()) {
@@ -79,35 +79,35 @@ export class Cluster {
       }
       if (!busy) return;
     }
-    throw new Error('the cluster never came to rest');
+    throw new Error('the cluster did not stabilize');
   }
 
   #deliver(message: Message): void {
     const { from, to, type } = message;
     const target = this.members.get(to);
-    const passes = target?.alive === true && !this.#cut.has(`${from}>${to}`) && this.filter(message);
+    const passes = target?.alive === true && !this.#blockedLinks.has(`${from}>${to}`) && this.filter(message);
     if (type === MessageType.SNAP) this.members.get(from)?.raft.reportSnapshot(to, passes);
     if (passes) target?.raft.step(message);
   }
 
-  /** One tick of everybody's clock, and all that follows. */
+  /** Ticks every member and stabilizes the cluster. */
   tick(times = 1): void {
     for (let time = 0; time < times; time++) {
       for (const member of this.members.values()) if (member.alive) member.raft.tick();
-      this.settle();
+      this.stabilize();
     }
   }
 
   elect(id: number): void {
     this.member(id).raft.campaign();
-    this.settle();
+    this.stabilize();
     if (!this.member(id).isLeader) throw new Error(`member ${id} wasn't elected`);
   }
 
   propose(id: number, ...data: string[]): void {
-    const refusal = this.member(id).raft.propose(data.map(bytes));
-    if (refusal !== undefined) throw new Error(refusal);
-    this.settle();
+    const rejection = this.member(id).raft.propose(data.map(bytes));
+    if (rejection !== undefined) throw new Error(rejection);
+    this.stabilize();
   }
 
   histories(): string[][] {

@@ -4,7 +4,17 @@ import { ConfChange, ConfChangeType, EntryType, MessageType } from '../../../../
 import { nextConfState } from '../../../../src/store/raft/confchange.js';
 import { majority } from '../../../../src/store/raft/quorum.js';
 import { Cluster } from './cluster.js';
-import { ADD, ADD_LEARNER, bytes, confChange, confState, entry, message, REMOVE, Solo } from './support.js';
+import {
+  ADD,
+  ADD_LEARNER,
+  bytes,
+  confChange,
+  confState,
+  entry,
+  message,
+  REMOVE,
+  SingleNode,
+} from './harness.js';
 
 describe('nextConfState', () => {
   it('adds, promotes, demotes and removes one member', () => {
@@ -18,7 +28,7 @@ describe('nextConfState', () => {
     expect(nextConfState(three, confChange(ConfChangeType.UPDATE_NODE, 3n))).toEqual(three);
   });
 
-  it('leaves a voter, and changes nothing for nobody', () => {
+  it('keeps the last voter, and ignores member ID 0', () => {
     expect(nextConfState(confState(1), confChange(REMOVE, 1n))).toBeUndefined();
     expect(nextConfState(confState(1), confChange(ADD_LEARNER, 1n))).toBeUndefined();
     expect(nextConfState(confState(2), confChange(REMOVE, 0n))).toEqual(confState(2));
@@ -42,7 +52,7 @@ describe('nextConfState', () => {
 describe('membership changes', () => {
   function propose(cluster: Cluster, type: ConfChangeType, id: bigint): void {
     expect(cluster.leader?.raft.proposeConfChange(confChange(type, id))).toBeUndefined();
-    cluster.settle();
+    cluster.stabilize();
   }
 
   it('a new member gets the whole log, and counts from when the change is applied', () => {
@@ -59,33 +69,33 @@ describe('membership changes', () => {
     expect(cluster.member(1).history).toEqual(['a', 'b']);
   });
 
-  it('one is pending at a time', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    expect(solo.raft.proposeConfChange(confChange(ADD, 4n))).toBe('a configuration change is pending');
-    solo.acknowledge(2);
-    expect(solo.raft.proposeConfChange(confChange(ADD, 4n))).toBeUndefined();
-    expect(solo.raft.proposeConfChange(confChange(ADD, 5n))).toBe('a configuration change is pending');
+  it('only one change may be pending', () => {
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    expect(node.raft.proposeConfChange(confChange(ADD, 4n))).toBe('a configuration change is pending');
+    node.acknowledge(2);
+    expect(node.raft.proposeConfChange(confChange(ADD, 4n))).toBeUndefined();
+    expect(node.raft.proposeConfChange(confChange(ADD, 5n))).toBe('a configuration change is pending');
     // Committed isn't enough.
-    while (solo.raft.hasReady()) {
-      const { append } = solo.raft.ready();
+    while (node.raft.hasReady()) {
+      const { append } = node.raft.ready();
       if (append === undefined) continue;
-      solo.storage.append(append.entries);
-      solo.raft.appended(append);
+      node.storage.append(append.entries);
+      node.raft.appended(append);
     }
-    solo.raft.step(message(MessageType.APP_RESP, 2, { index: 2 }));
-    expect(solo.raft.status.commit).toBe(2);
-    expect(solo.raft.ready().committed.map(({ type }) => type)).toEqual([EntryType.CONF_CHANGE]);
-    expect(solo.raft.proposeConfChange(confChange(ADD, 5n))).toBe('a configuration change is pending');
-    expect(solo.raft.applyConfChange(confChange(ADD, 4n))).toEqual(confState(4));
-    solo.raft.applied(2);
-    expect(solo.raft.proposeConfChange(confChange(ADD, 5n))).toBeUndefined();
+    node.raft.step(message(MessageType.APP_RESP, 2, { index: 2 }));
+    expect(node.raft.status.commit).toBe(2);
+    expect(node.raft.ready().committed.map(({ type }) => type)).toEqual([EntryType.CONF_CHANGE]);
+    expect(node.raft.proposeConfChange(confChange(ADD, 5n))).toBe('a configuration change is pending');
+    expect(node.raft.applyConfChange(confChange(ADD, 4n))).toEqual(confState(4));
+    node.raft.applied(2);
+    expect(node.raft.proposeConfChange(confChange(ADD, 5n))).toBeUndefined();
   });
 
   it('the last voter stays', () => {
-    const solo = new Solo();
-    solo.becomeLeader();
-    expect(solo.raft.proposeConfChange(confChange(REMOVE, 1n))).toBe('no voter would be left');
+    const node = new SingleNode();
+    node.becomeLeader();
+    expect(node.raft.proposeConfChange(confChange(REMOVE, 1n))).toBe('no voter would be left');
   });
 
   it('thesis, section 4.2.2: a leader that is removed steps down, and the others elect one', () => {
@@ -101,7 +111,7 @@ describe('membership changes', () => {
     expect(cluster.member(2).history).toEqual(['after']);
   });
 
-  it('thesis, section 4.2.3: a member that was removed without knowing it disturbs nobody', () => {
+  it('thesis, section 4.2.3: a member that is unaware of its removal does not disrupt the cluster', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([3], [1, 2]);
@@ -134,19 +144,19 @@ describe('membership changes', () => {
   });
 
   it('removing a voter commits what the smaller majority has already', () => {
-    const solo = new Solo({ confState: confState(4) });
-    solo.becomeLeader();
-    solo.acknowledge(2);
-    solo.acknowledge(3);
-    solo.raft.proposeConfChange(confChange(REMOVE, 4n));
-    solo.run();
-    solo.acknowledge(3);
-    solo.raft.propose([bytes('late')]);
-    solo.run();
-    solo.acknowledge(2);
-    expect(solo.raft.status).toMatchObject({ commit: 2, lastIndex: 3 });
-    solo.raft.applyConfChange(confChange(REMOVE, 4n));
-    expect(solo.raft.status.commit).toBe(3);
+    const node = new SingleNode({ confState: confState(4) });
+    node.becomeLeader();
+    node.acknowledge(2);
+    node.acknowledge(3);
+    node.raft.proposeConfChange(confChange(REMOVE, 4n));
+    node.run();
+    node.acknowledge(3);
+    node.raft.propose([bytes('late')]);
+    node.run();
+    node.acknowledge(2);
+    expect(node.raft.status).toMatchObject({ commit: 2, lastIndex: 3 });
+    node.raft.applyConfChange(confChange(REMOVE, 4n));
+    expect(node.raft.status.commit).toBe(3);
   });
 
   it('no campaign while a committed change waits to be applied', () => {
@@ -155,30 +165,30 @@ describe('membership changes', () => {
       type: EntryType.CONF_CHANGE,
       data: Buffer.from(ConfChange.encode(confChange(ADD, 2n)).finish()),
     };
-    const solo = new Solo({ log: [change], hardState: { term: 1, vote: 0n, commit: 1 } });
-    solo.raft.campaign();
-    expect(solo.raft.status.role).toBe('follower');
-    solo.raft.ready();
-    solo.raft.applyConfChange(confChange(ADD, 2n));
-    solo.raft.applied(1);
-    solo.raft.campaign();
-    expect(solo.raft.status.role).toBe('pre-candidate');
+    const node = new SingleNode({ log: [change], hardState: { term: 1, vote: 0n, commit: 1 } });
+    node.raft.campaign();
+    expect(node.raft.status.role).toBe('follower');
+    node.raft.ready();
+    node.raft.applyConfChange(confChange(ADD, 2n));
+    node.raft.applied(1);
+    node.raft.campaign();
+    expect(node.raft.status.role).toBe('pre-candidate');
   });
 
-  it('of the changes in a log all but the last are committed, though the hard state was torn off', () => {
+  it('all but the last change in a log are committed, even if the hard state was lost', () => {
     const change = (index: number) => ({ ...entry(index, 1), type: EntryType.CONF_CHANGE });
     const log = [entry(1, 1), change(2), entry(3, 1), change(4), entry(5, 1)];
-    expect(new Solo({ log }).raft.status.commit).toBe(2);
-    expect(new Solo({ log, applied: 2 }).raft.status.commit).toBe(2);
-    expect(new Solo({ log: log.slice(0, 3) }).raft.status.commit).toBe(0);
+    expect(new SingleNode({ log }).raft.status.commit).toBe(2);
+    expect(new SingleNode({ log, applied: 2 }).raft.status.commit).toBe(2);
+    expect(new SingleNode({ log: log.slice(0, 3) }).raft.status.commit).toBe(0);
   });
 
-  it('a refused change counts as done', () => {
-    const solo = new Solo();
-    solo.becomeLeader();
-    solo.raft.proposeConfChange(confChange(ADD, 2n));
-    solo.run();
-    expect(solo.raft.applyConfChange(confChange(ADD, 0n))).toEqual(confState(1));
-    expect(solo.raft.proposeConfChange(confChange(ADD, 3n))).toBeUndefined();
+  it('a rejected change counts as applied', () => {
+    const node = new SingleNode();
+    node.becomeLeader();
+    node.raft.proposeConfChange(confChange(ADD, 2n));
+    node.run();
+    expect(node.raft.applyConfChange(confChange(ADD, 0n))).toEqual(confState(1));
+    expect(node.raft.proposeConfChange(confChange(ADD, 3n))).toBeUndefined();
   });
 });

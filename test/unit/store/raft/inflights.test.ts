@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Inflights } from '../../../../src/store/raft/inflights.js';
 
 describe('Inflights', () => {
-  it('is full at its count, and at its bytes once something is under way', () => {
+  it('is full at its message limit, or at its byte limit once a message is in flight', () => {
     const byCount = new Inflights(2, 1000);
     byCount.add(1, 1);
     expect(byCount.full).toBe(false);
@@ -18,7 +18,7 @@ describe('Inflights', () => {
     expect([byBytes.full, byBytes.count, byBytes.bytes]).toEqual([false, 0, 0]);
   });
 
-  it('holds in any order of sends and acknowledgements what a plain list would', () => {
+  it('matches a plain list for any order of sends and acknowledgements', () => {
     const action = fc.oneof(
       fc.record({ send: fc.integer({ min: 1, max: 3 }), bytes: fc.nat(50) }),
       fc.record({ free: fc.nat(30) }),
@@ -37,7 +37,7 @@ describe('Inflights', () => {
             inflights.add(last, action.bytes);
             model.push({ index: last, bytes: action.bytes });
           }
-          const bytes = model.reduce((sum, one) => sum + one.bytes, 0);
+          const bytes = model.reduce((sum, inflight) => sum + inflight.bytes, 0);
           expect([inflights.count, inflights.bytes]).toEqual([model.length, bytes]);
           expect(inflights.full).toBe(model.length === max || (model.length > 0 && bytes >= 120));
         }

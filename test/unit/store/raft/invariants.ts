@@ -2,7 +2,7 @@ import type { Entry } from '../../../../src/proto/generated/raft.js';
 import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
 import type { TestStorage } from './storage.js';
 
-/** What the Raft paper's figure 3 promises, checked while a cluster runs. */
+/** The safety properties of the Raft paper's figure 3, checked while a cluster runs. */
 export class Invariants {
   readonly #leaders = new Map<number, bigint>();
   /** What any member has handed out as committed: `term:data` at its index. */
@@ -55,7 +55,7 @@ export class Invariants {
     }
   }
 
-  /** A new leader's log (durable as far as it isn't its own) holds every committed entry. */
+  /** Leader completeness: a new leader's durable log contains every committed entry. */
   #checkCompleteness(id: bigint, storage: TestStorage): void {
     for (let index = storage.firstIndex(); index <= this.lastCommitted; index++) {
       this.#require(
@@ -67,12 +67,12 @@ export class Invariants {
 
   /** Log matching: logs that agree at an index agree before it. */
   checkLogMatching(logs: readonly TestStorage[]): void {
-    for (const one of logs) {
+    for (const log of logs) {
       for (const other of logs) {
         let agreed = false;
-        const low = Math.max(one.firstIndex(), other.firstIndex());
-        for (let index = Math.min(one.lastIndex(), other.lastIndex()); index >= low; index--) {
-          const same = one.term(index) === other.term(index);
+        const low = Math.max(log.firstIndex(), other.firstIndex());
+        for (let index = Math.min(log.lastIndex(), other.lastIndex()); index >= low; index--) {
+          const same = log.term(index) === other.term(index);
           this.#require(same || !agreed, `logs agree after ${index} and not there`);
           agreed = agreed || same;
         }
@@ -85,7 +85,7 @@ export class Invariants {
     this.#last.delete(id);
   }
 
-  #require(holds: boolean, what: string): void {
-    if (!holds) throw new Error(`invariant broken: ${what}`);
+  #require(holds: boolean, description: string): void {
+    if (!holds) throw new Error(`invariant broken: ${description}`);
   }
 }

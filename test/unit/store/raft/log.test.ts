@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { RaftLog } from '../../../../src/store/raft/log.js';
+import { confState, entries, entry } from './harness.js';
 import { TestStorage } from './storage.js';
-import { confState, entries, entry } from './support.js';
 
-function logOf(durable: number[], waiting: number[] = [], committed = 0, applied = 0) {
+function createLog(durable: number[], waiting: number[] = [], committed = 0, applied = 0) {
   const storage = new TestStorage();
   storage.append(entries(1, ...durable));
   const log = new RaftLog(storage, committed, applied);
-  for (const one of entries(durable.length + 1, ...waiting)) log.push(one);
+  for (const next of entries(durable.length + 1, ...waiting)) log.push(next);
   return { storage, log };
 }
 
-function write({ storage, log }: ReturnType<typeof logOf>): void {
+function write({ storage, log }: ReturnType<typeof createLog>): void {
   const { snapshot, entries: out } = log.takeUnwritten();
   if (snapshot !== undefined) storage.applySnapshot(snapshot);
   storage.append(out);
@@ -23,14 +23,14 @@ const terms = (log: RaftLog) =>
 
 describe('RaftLog', () => {
   it('reads across what is durable and what is not', () => {
-    const { log } = logOf([1, 1], [2, 3]);
+    const { log } = createLog([1, 1], [2, 3]);
     expect([log.lastIndex, log.lastTerm, log.durableIndex]).toEqual([4, 3, 2]);
     expect([0, 1, 2, 3, 4, 5].map((index) => log.term(index))).toEqual([0, 1, 1, 2, 3, undefined]);
     expect(log.entriesFrom(2, 1000)).toEqual(entries(2, 1, 2, 3));
   });
 
-  it('reads no more than the bytes asked for, but one entry at least', () => {
-    const { log } = logOf([1, 1], [1, 1]);
+  it('respects maxBytes, but returns at least one entry', () => {
+    const { log } = createLog([1, 1], [1, 1]);
     // Each entry has three bytes.
     expect(log.entriesFrom(1, 0)).toEqual(entries(1, 1));
     expect(log.entriesFrom(1, 9)).toEqual(entries(1, 1, 1, 1));
@@ -38,48 +38,48 @@ describe('RaftLog', () => {
     expect(log.entriesFrom(5, 5)).toEqual([]);
   });
 
-  it('knows of what was cut off that it is gone', () => {
-    const { storage, log } = logOf([1, 1, 2]);
+  it('reports compacted entries as unavailable', () => {
+    const { storage, log } = createLog([1, 1, 2]);
     storage.compact(2);
     expect(log.entriesFrom(2, 100)).toBe('compacted');
     expect([log.firstIndex, log.term(1), log.term(2), log.term(3)]).toEqual([3, undefined, 1, 2]);
   });
 
   it('section 5.3: keeps what agrees and replaces all from the first entry that differs', () => {
-    const same = logOf([1, 1, 1], [1]);
+    const same = createLog([1, 1, 1], [1]);
     same.log.append(entries(2, 1, 1));
     expect(terms(same.log)).toEqual([1, 1, 1, 1]);
     expect(same.log.durableIndex).toBe(3);
-    const differs = logOf([1, 1, 1], [1]);
+    const differs = createLog([1, 1, 1], [1]);
     differs.log.append(entries(2, 1, 2, 2));
     expect(terms(differs.log)).toEqual([1, 1, 2, 2]);
     expect(differs.log.durableIndex).toBe(2);
-    const longer = logOf([1], [1]);
+    const longer = createLog([1], [1]);
     longer.log.append(entries(2, 1, 1, 1));
     expect(terms(longer.log)).toEqual([1, 1, 1, 1]);
   });
 
   it('never replaces a committed entry', () => {
-    const { log } = logOf([1, 1, 1], [], 2);
+    const { log } = createLog([1, 1, 1], [], 2);
     expect(() => log.append(entries(2, 2))).toThrow('conflicts with a committed one');
   });
 
   it('never has a gap', () => {
-    expect(() => logOf([1]).log.append(entries(3, 1))).toThrow('a gap in the log');
+    expect(() => createLog([1]).log.append(entries(3, 1))).toThrow('a gap in the log');
   });
 
   it('a commit index past the end halts: "log lost"', () => {
-    expect(() => logOf([1, 1]).log.commitTo(3)).toThrow('log lost');
-    expect(() => logOf([1, 1], [], 3)).toThrow('log lost');
-    expect(() => logOf([1, 1], [], 0, 3)).toThrow('log lost');
+    expect(() => createLog([1, 1]).log.commitTo(3)).toThrow('log lost');
+    expect(() => createLog([1, 1], [], 3)).toThrow('log lost');
+    expect(() => createLog([1, 1], [], 0, 3)).toThrow('log lost');
   });
 
   it('what was applied at the start is committed, whatever the hard state says', () => {
-    expect(logOf([1, 1, 1], [], 1, 2).log.committed).toBe(2);
+    expect(createLog([1, 1, 1], [], 1, 2).log.committed).toBe(2);
   });
 
   it('section 5.4.1: compares the last terms first, then the lengths', () => {
-    const { log } = logOf([1, 2, 2]);
+    const { log } = createLog([1, 2, 2]);
     const ends: [number, number, boolean][] = [
       [1, 3, true],
       [3, 2, true],
@@ -90,8 +90,8 @@ describe('RaftLog', () => {
     for (const [index, term, expected] of ends) expect(log.isUpToDate(index, term)).toBe(expected);
   });
 
-  it('finds the last place where two logs may agree', () => {
-    const { log } = logOf([1, 1, 3, 3, 5]);
+  it('finds the last index at which two logs may agree', () => {
+    const { log } = createLog([1, 1, 3, 3, 5]);
     expect(log.findConflictByTerm(5, 4)).toBe(4);
     expect(log.findConflictByTerm(9, 2)).toBe(2);
     expect(log.findConflictByTerm(3, 3)).toBe(3);
@@ -99,7 +99,7 @@ describe('RaftLog', () => {
   });
 
   it('hands out committed entries once, and only what is durable here', () => {
-    const both = logOf([1], [1, 1]);
+    const both = createLog([1], [1, 1]);
     const { log } = both;
     log.commitTo(3);
     expect(log.takeCommitted(1000)).toEqual(entries(1, 1));
@@ -110,7 +110,7 @@ describe('RaftLog', () => {
   });
 
   it('hands out no more bytes than may wait to be applied', () => {
-    const { log } = logOf([1, 1, 1, 1], [], 4);
+    const { log } = createLog([1, 1, 1, 1], [], 4);
     expect(log.takeCommitted(6)).toEqual(entries(1, 1, 1));
     expect(log.hasCommitted(6)).toBe(false);
     log.appliedTo(1);
@@ -121,11 +121,11 @@ describe('RaftLog', () => {
   });
 
   it('applies nothing that was not handed out', () => {
-    expect(() => logOf([1, 1], [], 2).log.appliedTo(1)).toThrow('before it was handed out');
+    expect(() => createLog([1, 1], [], 2).log.appliedTo(1)).toThrow('before it was handed out');
   });
 
   it('continues from a snapshot, handing out nothing until that is durable', () => {
-    const both = logOf([1, 1], [], 1);
+    const both = createLog([1, 1], [], 1);
     const { log } = both;
     log.restore({ data: Buffer.alloc(0), metadata: { index: 10, term: 4, confState: confState(3) } });
     expect([log.firstIndex, log.lastIndex, log.lastTerm, log.committed]).toEqual([11, 10, 4, 10]);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Membership, nextConfState } from '../../../../src/store/raft/confchange.js';
 import { Progress } from '../../../../src/store/raft/progress.js';
-import { ADD, ADD_LEARNER, confChange, REMOVE } from './support.js';
+import { ADD, ADD_LEARNER, confChange, REMOVE } from './harness.js';
 
 const LIMITS = { maxInflightMessages: 4, maxInflightBytes: 100 };
 
@@ -12,7 +12,7 @@ const members = fc.record({
   learners: fc.array(fc.nat(20), { maxLength: 3 }),
 });
 
-function membershipOf({ voters, learners }: { voters: number[]; learners: number[] }): Membership {
+function createMembership({ voters, learners }: { voters: number[]; learners: number[] }): Membership {
   const ids = [...voters, ...learners].map((_, at) => BigInt(at + 1));
   const conf = { voters: ids.slice(0, voters.length), learners: ids.slice(voters.length) };
   const membership = new Membership(conf, LIMITS);
@@ -23,10 +23,10 @@ function membershipOf({ voters, learners }: { voters: number[]; learners: number
 }
 
 describe('Membership', () => {
-  it('what a majority has is what more than half of the voters have; learners change nothing', () => {
+  it('the quorum index is what more than half of the voters have; learners do not affect it', () => {
     fc.assert(
       fc.property(members, (sample) => {
-        const index = membershipOf(sample).quorumMatch();
+        const index = createMembership(sample).quorumMatch();
         const reached = (at: number) =>
           sample.voters.filter((match) => match >= at).length * 2 > sample.voters.length;
         expect(reached(index)).toBe(true);
@@ -35,33 +35,33 @@ describe('Membership', () => {
     );
   });
 
-  it('an acknowledgement never lowers what a majority has, and a learner’s never changes it', () => {
+  it('an acknowledgement never lowers the quorum index, and a learner’s never changes it', () => {
     fc.assert(
-      fc.property(members, fc.nat(9), fc.nat(40), (sample, who, match) => {
-        const membership = membershipOf(sample);
+      fc.property(members, fc.nat(9), fc.nat(40), (sample, position, match) => {
+        const membership = createMembership(sample);
         const before = membership.quorumMatch();
-        membership.progress.get(BigInt(who + 1))?.acknowledge(match);
+        membership.progress.get(BigInt(position + 1))?.acknowledge(match);
         const after = membership.quorumMatch();
         expect(after).toBeGreaterThanOrEqual(before);
-        if (who >= sample.voters.length) expect(after).toBe(before);
+        if (position >= sample.voters.length) expect(after).toBe(before);
       }),
     );
   });
 
-  it('the quorum check passes when more than half of the voters were heard of, itself included, and asks anew each time', () => {
+  it('the quorum check passes if a majority of the voters, including the leader, was active, and then resets', () => {
     fc.assert(
-      fc.property(members, fc.uniqueArray(fc.nat(9)), (sample, heard) => {
-        const membership = membershipOf(sample);
-        for (const at of heard) {
+      fc.property(members, fc.uniqueArray(fc.nat(9)), (sample, active) => {
+        const membership = createMembership(sample);
+        for (const at of active) {
           const progress = membership.progress.get(BigInt(at + 1));
           if (progress !== undefined) progress.recentActive = true;
         }
-        // Those who were just added count as heard of.
+        // Members that were just added count as active.
         expect(membership.checkQuorum(1n)).toBe(true);
         for (const progress of membership.progress.values()) {
-          progress.recentActive = heard.includes(Number(progress.id) - 1);
+          progress.recentActive = active.includes(Number(progress.id) - 1);
         }
-        const voters = sample.voters.map((_, at) => at).filter((at) => at === 0 || heard.includes(at));
+        const voters = sample.voters.map((_, at) => at).filter((at) => at === 0 || active.includes(at));
         expect(membership.checkQuorum(1n)).toBe(voters.length * 2 > sample.voters.length);
         expect(membership.checkQuorum(1n)).toBe(sample.voters.length === 1);
       }),
@@ -94,7 +94,7 @@ describe('Membership', () => {
           expect(new Set(voters)).toEqual(new Set(conf.voters));
           expect(new Set(learners)).toEqual(new Set(conf.learners));
           expect(membership.progress.size).toBe(conf.voters.length + conf.learners.length);
-          // Who stays keeps what is known of it.
+          // Remaining members keep their progress.
           for (const [known, match] of matches) expect(membership.progress.get(known)?.match).toBe(match);
         }
       }),
@@ -118,19 +118,19 @@ describe('Progress, in any order of events', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(event, { maxLength: 60 }), (next, events) => {
         const progress = new Progress(2n, next, false, LIMITS);
-        for (const one of events) {
+        for (const step of events) {
           const before = progress.match;
-          if (one.kind === 'send') {
+          if (step.kind === 'send') {
             if (progress.paused || progress.inflights.full) continue;
-            progress.sent(progress.next - 1 + one.count, one.bytes, 40);
-          } else if (one.kind === 'ack') {
-            if (progress.acknowledge(one.index) && progress.state === 'replicate') {
-              progress.inflights.freeUpTo(one.index);
+            progress.sent(progress.next - 1 + step.count, step.bytes, 40);
+          } else if (step.kind === 'ack') {
+            if (progress.acknowledge(step.index) && progress.state === 'replicate') {
+              progress.inflights.freeUpTo(step.index);
             }
-          } else if (one.kind === 'reject') progress.decreaseTo(one.rejected, one.hint);
-          else if (one.kind === 'snapshot') progress.becomeSnapshot(Math.max(one.index, progress.match));
-          else if (one.kind === 'probe') progress.becomeProbe();
-          else if (one.kind === 'replicate') progress.becomeReplicate();
+          } else if (step.kind === 'reject') progress.decreaseTo(step.rejected, step.hint);
+          else if (step.kind === 'snapshot') progress.becomeSnapshot(Math.max(step.index, progress.match));
+          else if (step.kind === 'probe') progress.becomeProbe();
+          else if (step.kind === 'replicate') progress.becomeReplicate();
           else progress.snapshotFailed();
           expect(progress.match).toBeGreaterThanOrEqual(before);
           expect(progress.next).toBeGreaterThan(progress.match);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
-import { entries, entry } from './support.js';
+import { entries, entry } from './harness.js';
 
 describe('MemoryStorage', () => {
   it('knows the entry before the first by its term only', () => {
@@ -21,29 +21,31 @@ describe('MemoryStorage', () => {
     expect(storage.bytes).toBe(6 + 2 * ENTRY_OVERHEAD_BYTES);
   });
 
-  it('refuses a gap, and what lies before its start', () => {
+  it('rejects a gap, and entries before its first index', () => {
     const storage = new MemoryStorage({ index: 5, term: 1 });
     expect(() => storage.append(entries(7, 1))).toThrow("don't follow");
     expect(() => storage.append(entries(5, 1))).toThrow("don't follow");
     expect(() => storage.compact(6)).toThrow("can't compact");
   });
 
-  it('compacts, and answers as before for what is left', () => {
+  it('compaction does not affect the remaining entries', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 3000 }), fc.nat(3000), fc.nat(3000), (length, first, second) => {
         const storage = new MemoryStorage();
         storage.append(Array.from({ length }, (_, at) => entry(at + 1, 1 + (at >> 5), 'x')));
         const last = storage.lastIndex();
         for (const index of [Math.min(first, length), Math.min(second, length)]) storage.compact(index);
-        const cut = Math.min(Math.max(first, second), length);
+        const compacted = Math.min(Math.max(first, second), length);
         expect([storage.firstIndex(), storage.lastIndex(), storage.bytes]).toEqual([
-          cut + 1,
+          compacted + 1,
           last,
-          (length - cut) * (1 + ENTRY_OVERHEAD_BYTES),
+          (length - compacted) * (1 + ENTRY_OVERHEAD_BYTES),
         ]);
-        expect(storage.term(cut)).toBe(cut === 0 ? 0 : 1 + ((cut - 1) >> 5));
+        expect(storage.term(compacted)).toBe(compacted === 0 ? 0 : 1 + ((compacted - 1) >> 5));
         storage.append([entry(last + 1, 200, 'x')]);
-        expect(storage.entries(cut + 1, last + 2, Number.MAX_SAFE_INTEGER)).toHaveLength(length - cut + 1);
+        expect(storage.entries(compacted + 1, last + 2, Number.MAX_SAFE_INTEGER)).toHaveLength(
+          length - compacted + 1,
+        );
         expect(storage.term(last + 1)).toBe(200);
       }),
       { numRuns: 40 },
@@ -53,13 +55,13 @@ describe('MemoryStorage', () => {
   it('trims the oldest entries down to a size, never one after the index given', () => {
     const storage = new MemoryStorage();
     storage.append(entries(1, 1, 1, 1, 1));
-    const each = 3 + ENTRY_OVERHEAD_BYTES;
-    storage.trim(3, 4 * each);
+    const entryBytes = 3 + ENTRY_OVERHEAD_BYTES;
+    storage.trim(3, 4 * entryBytes);
     expect(storage.firstIndex()).toBe(1);
-    storage.trim(3, 3 * each - 1);
+    storage.trim(3, 3 * entryBytes - 1);
     expect(storage.firstIndex()).toBe(3);
     storage.trim(3, 0);
-    expect([storage.firstIndex(), storage.bytes]).toEqual([4, each]);
+    expect([storage.firstIndex(), storage.bytes]).toEqual([4, entryBytes]);
     storage.trim(99, 0);
     expect([storage.firstIndex(), storage.term(4), storage.bytes]).toEqual([5, 1, 0]);
   });

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { RawNode } from '../../../../src/store/raft/rawnode.js';
 import { Cluster } from './cluster.js';
+import { bytes, config, confState, entries, message } from './harness.js';
 import { PagedStorage } from './paged-storage.js';
-import { bytes, config, confState, entries, message } from './support.js';
 
-/** A leader of three in term 2 whose first eight entries are on disk, and that hears of follower 2 for the first time. */
+/** A leader of three in term 2 whose first eight entries are on disk, and that hasn't heard from follower 2 yet. */
 function leader(): { raft: RawNode; storage: PagedStorage; run: () => Message[] } {
   const storage = new PagedStorage();
   storage.append(entries(1, 1, 1, 1, 1, 1, 1, 1, 1));
@@ -34,7 +34,7 @@ function leader(): { raft: RawNode; storage: PagedStorage; run: () => Message[] 
   return { raft, storage, run };
 }
 
-const refusal = message(MessageType.APP_RESP, 2, {
+const rejection = message(MessageType.APP_RESP, 2, {
   term: 2,
   reject: true,
   index: 8,
@@ -44,9 +44,9 @@ const refusal = message(MessageType.APP_RESP, 2, {
 const follower = (raft: RawNode) => raft.status.progress.find(({ id }) => id === 2n);
 
 describe('entries on disk', () => {
-  it('nothing is sent to who needs them until they were fetched, and nothing that is known of it changes', () => {
+  it('a follower that needs them is sent nothing until they are fetched, and its progress does not change', () => {
     const { raft, storage, run } = leader();
-    raft.step(refusal);
+    raft.step(rejection);
     expect(run()).toEqual([]);
     const before = follower(raft);
     expect(before).toMatchObject({ state: 'probe', match: 0, next: 4 });
@@ -88,22 +88,22 @@ describe('entries on disk', () => {
     expect(follower(raft)).toMatchObject({ state: 'replicate', match: 9 });
   });
 
-  it('a fetch that brought nothing is asked for again, and others are not held up', () => {
+  it('an empty fetch is repeated, and does not delay other followers', () => {
     const { raft, storage, run } = leader();
-    raft.step(refusal);
+    raft.step(rejection);
     run();
     storage.evict(8);
     raft.entriesFetched();
     expect(run()).toEqual([]);
-    expect(storage.refusals).toBeGreaterThan(1);
+    expect(storage.misses).toBeGreaterThan(1);
     raft.step(message(MessageType.APP_RESP, 3, { term: 2, index: 9 }));
     raft.propose([bytes('x')]);
     expect(run().map(({ to, entries: sent }) => [to, sent.length])).toContainEqual([3n, 1]);
   });
 
-  it('told to who does not lead any more, the end of a fetch changes nothing', () => {
+  it('a fetch that completes after the leader has stepped down has no effect', () => {
     const { raft, run } = leader();
-    raft.step(refusal);
+    raft.step(rejection);
     run();
     raft.step(message(MessageType.HEARTBEAT, 3, { term: 5 }));
     run();
@@ -111,9 +111,9 @@ describe('entries on disk', () => {
     expect(raft.hasReady()).toBe(false);
   });
 
-  it('cut off meanwhile, the follower is sent the state', () => {
+  it('if they are compacted meanwhile, the follower is sent a snapshot', () => {
     const { raft, storage, run } = leader();
-    raft.step(refusal);
+    raft.step(rejection);
     run();
     storage.compact(8);
     raft.entriesFetched();
@@ -130,7 +130,7 @@ describe('entries on disk', () => {
     cluster.heal();
     cluster.tick(3);
     expect(cluster.member(3).history).toEqual(names);
-    expect(cluster.member(1).storage.refusals).toBeGreaterThan(3);
+    expect(cluster.member(1).storage.misses).toBeGreaterThan(3);
     expect(cluster.member(3).storage.firstIndex()).toBe(1);
   });
 });

@@ -4,14 +4,14 @@ import { TestStorage } from './storage.js';
 
 const PAGE_ENTRIES = 5;
 
-/** A storage that can say of old entries that they are on disk, until somebody fetches them: one page at a time. */
+/** A storage that reports old entries as `on disk` until they are fetched, one page at a time. */
 export class PagedStorage extends TestStorage {
   /** Entries before this one are on disk. */
   #inMemoryFrom = 0;
   #page = { low: 0, high: 0 };
   #wanted: number | undefined;
-  /** How often raft was told so. */
-  refusals = 0;
+  /** How often `on disk` was returned. */
+  misses = 0;
 
   /** Entries up to `index`, all of them applied, leave the memory. */
   evict(index: number): void {
@@ -24,7 +24,7 @@ export class PagedStorage extends TestStorage {
     if (low >= this.#page.low && low < this.#page.high) {
       return super.entries(low, Math.min(high, this.#page.high), maxBytes);
     }
-    this.refusals++;
+    this.misses++;
     this.#wanted ??= low;
     return 'on disk';
   }
@@ -33,7 +33,7 @@ export class PagedStorage extends TestStorage {
     return this.#wanted !== undefined;
   }
 
-  /** The read ends; raft is to be told. A read that was cut off brought nothing. */
+  /** Completes the pending fetch; the caller must then notify raft. */
   fetched(): void {
     const low = this.#wanted;
     if (low === undefined) return;
@@ -41,7 +41,7 @@ export class PagedStorage extends TestStorage {
     this.#page = { low, high: low + PAGE_ENTRIES };
   }
 
-  /** A restart has all entries after the applied one in memory, and no read under way. */
+  /** A restart has all entries after the applied one in memory, and no fetch in progress. */
   restarted(applied: number): void {
     this.#inMemoryFrom = Math.min(this.#inMemoryFrom, applied + 1);
     this.#wanted = undefined;

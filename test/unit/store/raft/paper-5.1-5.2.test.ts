@@ -2,33 +2,33 @@ import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { Cluster } from './cluster.js';
-import { confState, entry, message, Solo } from './support.js';
+import { confState, entry, message, SingleNode } from './harness.js';
 
 const three = { confState: confState(3) };
 const five = { confState: confState(5) };
 
 describe('Raft paper, section 5.1: terms', () => {
   for (const role of ['follower', 'pre-candidate', 'candidate', 'leader'] as const) {
-    it(`a ${role} that hears of a newer term follows in it`, () => {
-      const solo = new Solo(three);
-      if (role === 'leader') solo.becomeLeader();
-      else if (role !== 'follower') solo.raft.campaign();
-      if (role === 'candidate') solo.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
-      expect(solo.raft.status.role).toBe(role);
-      solo.step(MessageType.APP, 2, { term: 7 });
-      expect(solo.raft.status).toMatchObject({ role: 'follower', term: 7, leader: 2n });
+    it(`a ${role} that sees a newer term becomes a follower in that term`, () => {
+      const node = new SingleNode(three);
+      if (role === 'leader') node.becomeLeader();
+      else if (role !== 'follower') node.raft.campaign();
+      if (role === 'candidate') node.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
+      expect(node.raft.status.role).toBe(role);
+      node.step(MessageType.APP, 2, { term: 7 });
+      expect(node.raft.status).toMatchObject({ role: 'follower', term: 7, leader: 2n });
     });
   }
 
   it('a request of an older term has no effect', () => {
-    const solo = new Solo({ ...three, hardState: { term: 5, vote: 0n, commit: 0 } });
-    const sent = solo.step(MessageType.APP, 2, { term: 4, entries: [entry(1, 4)] });
-    expect(solo.raft.status).toMatchObject({ lastIndex: 0, leader: 0n });
+    const node = new SingleNode({ ...three, hardState: { term: 5, vote: 0n, commit: 0 } });
+    const sent = node.step(MessageType.APP, 2, { term: 4, entries: [entry(1, 4)] });
+    expect(node.raft.status).toMatchObject({ lastIndex: 0, leader: 0n });
     expect(sent).toMatchObject([{ type: MessageType.APP_RESP, term: 5, reject: true }]);
-    expect(solo.step(MessageType.VOTE, 2, { term: 4 })).toEqual([]);
+    expect(node.step(MessageType.VOTE, 2, { term: 4 })).toEqual([]);
   });
 
-  it('a deposed leader is told of the newer term, and steps down', () => {
+  it('a deposed leader learns the newer term and steps down', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([1], [2, 3]);
@@ -44,9 +44,9 @@ describe('Raft paper, section 5.1: terms', () => {
     cluster.filter = ({ type, term, from }) => {
       types.add(type);
       const sender = cluster.status(Number(from)).term;
-      const asksFor = type === MessageType.PRE_VOTE || type === MessageType.PRE_VOTE_RESP;
-      expect(term).toBeGreaterThanOrEqual(asksFor ? 1 : sender);
-      expect(term).toBeLessThanOrEqual(sender + (asksFor ? 1 : 0));
+      const isPreVote = type === MessageType.PRE_VOTE || type === MessageType.PRE_VOTE_RESP;
+      expect(term).toBeGreaterThanOrEqual(isPreVote ? 1 : sender);
+      expect(term).toBeLessThanOrEqual(sender + (isPreVote ? 1 : 0));
       return true;
     };
     cluster.elect(1);
@@ -55,7 +55,7 @@ describe('Raft paper, section 5.1: terms', () => {
     expect(types.size).toBeGreaterThanOrEqual(8);
   });
 
-  it('whatever says so, a newer term is taken over at once, and with it an older vote is void', () => {
+  it('any message with a newer term updates the term and clears the vote', () => {
     const types = [
       MessageType.APP,
       MessageType.APP_RESP,
@@ -67,25 +67,25 @@ describe('Raft paper, section 5.1: terms', () => {
       MessageType.READ_INDEX,
     ];
     for (const type of types) {
-      const solo = new Solo({ ...three, hardState: { term: 3, vote: 1n, commit: 0 } });
+      const node = new SingleNode({ ...three, hardState: { term: 3, vote: 1n, commit: 0 } });
       // From a stranger, so that a vote isn't granted again to the same member.
-      solo.raft.step(message(type, 2, { term: 7, reject: true }));
-      expect(solo.raft.status.term).toBeGreaterThanOrEqual(7);
-      expect(solo.raft.status.vote).not.toBe(type === MessageType.TIMEOUT_NOW ? 2n : 1n);
+      node.raft.step(message(type, 2, { term: 7, reject: true }));
+      expect(node.raft.status.term).toBeGreaterThanOrEqual(7);
+      expect(node.raft.status.vote).not.toBe(type === MessageType.TIMEOUT_NOW ? 2n : 1n);
     }
   });
 });
 
 describe('Raft paper, section 5.2: election', () => {
   it('starts as a follower', () => {
-    expect(new Solo(three).raft.status).toMatchObject({ role: 'follower', leader: 0n });
+    expect(new SingleNode(three).raft.status).toMatchObject({ role: 'follower', leader: 0n });
   });
 
   it('a leader sends heartbeats at its interval to all others', () => {
-    const solo = new Solo({ ...three, heartbeatTicks: 2 });
-    solo.becomeLeader();
-    expect(solo.tick(1)).toEqual([]);
-    const beats = solo.tick(1);
+    const node = new SingleNode({ ...three, heartbeatTicks: 2 });
+    node.becomeLeader();
+    expect(node.tick(1)).toEqual([]);
+    const beats = node.tick(1);
     expect(beats.map(({ type, to }) => [type, to])).toEqual([
       [MessageType.HEARTBEAT, 2n],
       [MessageType.HEARTBEAT, 3n],
@@ -93,12 +93,12 @@ describe('Raft paper, section 5.2: election', () => {
   });
 
   it('a candidate raises its term, votes for itself and asks all others', () => {
-    const solo = new Solo({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
-    solo.raft.campaign();
-    solo.run();
-    const asked = solo.step(MessageType.PRE_VOTE_RESP, 3, { term: 5 });
-    expect(solo.raft.status).toMatchObject({ role: 'candidate', term: 5, vote: 1n });
-    expect(asked.map(({ type, to, term }) => [type, to, term])).toEqual([
+    const node = new SingleNode({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
+    node.raft.campaign();
+    node.run();
+    const requests = node.step(MessageType.PRE_VOTE_RESP, 3, { term: 5 });
+    expect(node.raft.status).toMatchObject({ role: 'candidate', term: 5, vote: 1n });
+    expect(requests.map(({ type, to, term }) => [type, to, term])).toEqual([
       [MessageType.VOTE, 2n, 5],
       [MessageType.VOTE, 3n, 5],
     ]);
@@ -115,65 +115,65 @@ describe('Raft paper, section 5.2: election', () => {
       [5, [false, false, false], 'follower'],
     ];
     for (const [size, votes, role] of cases) {
-      const solo = new Solo({ confState: confState(size) });
-      solo.raft.campaign();
-      for (let id = 2; id <= size; id++) solo.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
+      const node = new SingleNode({ confState: confState(size) });
+      node.raft.campaign();
+      for (let id = 2; id <= size; id++) node.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
       for (const [at, granted] of votes.entries())
-        solo.step(MessageType.VOTE_RESP, at + 2, { reject: !granted });
-      expect(solo.raft.status.role).toBe(role);
+        node.step(MessageType.VOTE_RESP, at + 2, { reject: !granted });
+      expect(node.raft.status.role).toBe(role);
     }
   });
 
   it('counts a vote once', () => {
-    const solo = new Solo(five);
-    solo.raft.campaign();
-    for (let id = 2; id <= 5; id++) solo.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
-    for (let time = 0; time < 3; time++) solo.step(MessageType.VOTE_RESP, 2);
-    expect(solo.raft.status.role).toBe('candidate');
+    const node = new SingleNode(five);
+    node.raft.campaign();
+    for (let id = 2; id <= 5; id++) node.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
+    for (let time = 0; time < 3; time++) node.step(MessageType.VOTE_RESP, 2);
+    expect(node.raft.status.role).toBe('candidate');
   });
 
   it('its own vote counts once it is durable', () => {
-    const solo = new Solo(three);
-    solo.raft.campaign();
-    solo.run();
-    solo.raft.step(message(MessageType.PRE_VOTE_RESP, 2));
-    const { append, messages } = solo.raft.ready();
+    const node = new SingleNode(three);
+    node.raft.campaign();
+    node.run();
+    node.raft.step(message(MessageType.PRE_VOTE_RESP, 2));
+    const { append, messages } = node.raft.ready();
     expect(messages).toEqual([]);
-    solo.raft.step(message(MessageType.VOTE_RESP, 2));
-    expect(solo.raft.status.role).toBe('candidate');
-    if (append !== undefined) solo.raft.appended(append);
-    expect(solo.raft.status.role).toBe('leader');
+    node.raft.step(message(MessageType.VOTE_RESP, 2));
+    expect(node.raft.status.role).toBe('candidate');
+    if (append !== undefined) node.raft.appended(append);
+    expect(node.raft.status.role).toBe('leader');
   });
 
-  it('gives one vote a term, first come, first served, also across a restart', () => {
-    const solo = new Solo(three);
-    expect(solo.step(MessageType.VOTE, 2, { term: 3 })).toMatchObject([
+  it('grants one vote per term, first come, first served, also across a restart', () => {
+    const node = new SingleNode(three);
+    expect(node.step(MessageType.VOTE, 2, { term: 3 })).toMatchObject([
       { type: MessageType.VOTE_RESP, reject: false },
     ]);
-    expect(solo.step(MessageType.VOTE, 3, { term: 3 })).toMatchObject([{ reject: true }]);
-    expect(solo.step(MessageType.VOTE, 2, { term: 3 })).toMatchObject([{ reject: false }]);
-    const again = new Solo({ ...three, hardState: { term: 3, vote: 2n, commit: 0 } });
+    expect(node.step(MessageType.VOTE, 3, { term: 3 })).toMatchObject([{ reject: true }]);
+    expect(node.step(MessageType.VOTE, 2, { term: 3 })).toMatchObject([{ reject: false }]);
+    const again = new SingleNode({ ...three, hardState: { term: 3, vote: 2n, commit: 0 } });
     expect(again.step(MessageType.VOTE, 3, { term: 3 })).toMatchObject([{ reject: true }]);
     expect(again.step(MessageType.VOTE, 3, { term: 4 })).toMatchObject([{ reject: false }]);
   });
 
-  it('a candidate follows whoever has won in its term', () => {
-    const solo = new Solo(three);
-    solo.raft.campaign();
-    solo.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
-    solo.step(MessageType.APP, 3, { term: 1 });
-    expect(solo.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 3n, vote: 1n });
+  it('a candidate becomes a follower of the winner of its term', () => {
+    const node = new SingleNode(three);
+    node.raft.campaign();
+    node.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
+    node.step(MessageType.APP, 3, { term: 1 });
+    expect(node.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 3n, vote: 1n });
   });
 
   it('draws election timeouts from [n, 2n), all of them', () => {
     const prng = new Prng(3);
     const seen = new Set<number>();
-    const solo = new Solo({ ...three, random: () => prng.uint32() });
+    const node = new SingleNode({ ...three, random: () => prng.uint32() });
     for (let round = 0; round < 400; round++) {
-      solo.step(MessageType.HEARTBEAT, 2, { term: round + 1 });
+      node.step(MessageType.HEARTBEAT, 2, { term: round + 1 });
       let ticks = 0;
-      while (solo.raft.status.role === 'follower') {
-        solo.tick(1);
+      while (node.raft.status.role === 'follower') {
+        node.tick(1);
         ticks++;
       }
       seen.add(ticks);
@@ -190,53 +190,53 @@ describe('Raft paper, section 5.2: election', () => {
     }
   });
 
-  it('stays a follower as long as a leader is heard of', () => {
-    const solo = new Solo(three);
+  it('remains a follower as long as it hears from a leader', () => {
+    const node = new SingleNode(three);
     for (let round = 0; round < 50; round++) {
-      solo.step(MessageType.HEARTBEAT, 2, { term: 1 });
-      expect(solo.tick(9)).toEqual([]);
+      node.step(MessageType.HEARTBEAT, 2, { term: 1 });
+      expect(node.tick(9)).toEqual([]);
     }
-    expect(solo.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 2n });
+    expect(node.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 2n });
   });
 
-  it('a new leader tells all others at once, so that no other election begins', () => {
-    const sent = new Solo(five).becomeLeader();
+  it('a new leader sends appends to all followers immediately, which prevents another election', () => {
+    const sent = new SingleNode(five).becomeLeader();
     expect(sent.filter(({ type }) => type === MessageType.APP).map(({ to }) => to)).toEqual([2n, 3n, 4n, 5n]);
   });
 
-  it('a candidate refuses a leader of an older term and remains a candidate', () => {
-    const solo = new Solo({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
-    solo.raft.campaign();
-    solo.step(MessageType.PRE_VOTE_RESP, 2, { term: 5 });
-    expect(solo.step(MessageType.APP, 3, { term: 4 })).toMatchObject([
+  it('a candidate rejects a leader of an older term and remains a candidate', () => {
+    const node = new SingleNode({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
+    node.raft.campaign();
+    node.step(MessageType.PRE_VOTE_RESP, 2, { term: 5 });
+    expect(node.step(MessageType.APP, 3, { term: 4 })).toMatchObject([
       { type: MessageType.APP_RESP, term: 5, reject: true },
     ]);
-    expect(solo.raft.status).toMatchObject({ role: 'candidate', term: 5 });
+    expect(node.raft.status).toMatchObject({ role: 'candidate', term: 5 });
   });
 
   it('a candidate that neither wins nor loses begins a new election, in a newer term', () => {
-    const solo = new Solo(five);
-    solo.raft.campaign();
-    for (const id of [2, 3]) solo.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
-    expect(solo.raft.status).toMatchObject({ role: 'candidate', term: 1 });
-    solo.tick(20);
-    for (const id of [2, 3]) solo.step(MessageType.PRE_VOTE_RESP, id, { term: 2 });
-    expect(solo.raft.status).toMatchObject({ role: 'candidate', term: 2, vote: 1n });
+    const node = new SingleNode(five);
+    node.raft.campaign();
+    for (const id of [2, 3]) node.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
+    expect(node.raft.status).toMatchObject({ role: 'candidate', term: 1 });
+    node.tick(20);
+    for (const id of [2, 3]) node.step(MessageType.PRE_VOTE_RESP, id, { term: 2 });
+    expect(node.raft.status).toMatchObject({ role: 'candidate', term: 2, vote: 1n });
   });
 
-  it('who gives its vote waits a whole election timeout for the winner', () => {
+  it('granting a vote resets the election timer', () => {
     const hardState = { term: 1, vote: 0n, commit: 0 };
-    const solo = new Solo({ ...three, random: () => 0, hardState });
-    solo.tick(9);
-    solo.step(MessageType.VOTE, 2, { term: 1 });
-    solo.tick(9);
-    expect(solo.raft.status).toMatchObject({ role: 'follower', vote: 2n });
-    solo.tick(1);
-    expect(solo.raft.status.role).toBe('pre-candidate');
+    const node = new SingleNode({ ...three, random: () => 0, hardState });
+    node.tick(9);
+    node.step(MessageType.VOTE, 2, { term: 1 });
+    node.tick(9);
+    expect(node.raft.status).toMatchObject({ role: 'follower', vote: 2n });
+    node.tick(1);
+    expect(node.raft.status.role).toBe('pre-candidate');
   });
 
-  it('its own vote of an older term, durable late, is none in a newer one', () => {
-    const { raft } = new Solo(three);
+  it('its own vote of an older term does not count if it becomes durable in a newer term', () => {
+    const { raft } = new SingleNode(three);
     raft.campaign();
     raft.ready();
     raft.step(message(MessageType.PRE_VOTE_RESP, 2, { term: 1 }));
@@ -250,13 +250,13 @@ describe('Raft paper, section 5.2: election', () => {
     expect(raft.status).toMatchObject({ role: 'candidate', term: 2 });
   });
 
-  it('a vote of an older term elects nobody in a newer one', () => {
-    const solo = new Solo(three);
-    solo.raft.campaign();
-    solo.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
-    solo.tick(20);
-    solo.step(MessageType.PRE_VOTE_RESP, 2, { term: 2 });
-    solo.step(MessageType.VOTE_RESP, 3, { term: 1 });
-    expect(solo.raft.status).toMatchObject({ role: 'candidate', term: 2 });
+  it('a vote from an older term does not count in a newer one', () => {
+    const node = new SingleNode(three);
+    node.raft.campaign();
+    node.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
+    node.tick(20);
+    node.step(MessageType.PRE_VOTE_RESP, 2, { term: 2 });
+    node.step(MessageType.VOTE_RESP, 3, { term: 1 });
+    expect(node.raft.status).toMatchObject({ role: 'candidate', term: 2 });
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { Cluster } from './cluster.js';
-import { confState, entries, entry, Solo } from './support.js';
+import { confState, entries, entry, SingleNode } from './harness.js';
 
 const three = { confState: confState(3) };
 
@@ -16,24 +16,28 @@ describe('Raft paper, section 5.4: safety', () => {
     ];
     for (const type of [MessageType.VOTE, MessageType.PRE_VOTE]) {
       for (const [index, logTerm, granted] of cases) {
-        const solo = new Solo({
+        const node = new SingleNode({
           ...three,
           log: entries(1, 1, 2, 2),
           hardState: { term: 2, vote: 0n, commit: 0 },
         });
-        expect(solo.step(type, 2, { term: 3, index, logTerm })).toMatchObject([{ reject: !granted }]);
+        expect(node.step(type, 2, { term: 3, index, logTerm })).toMatchObject([{ reject: !granted }]);
       }
     }
   });
 
   it('5.4.2, figure 8: entries of older terms are committed only through one of the own term', () => {
-    const solo = new Solo({ ...three, log: entries(1, 1, 2), hardState: { term: 2, vote: 0n, commit: 0 } });
-    solo.becomeLeader();
-    expect(solo.raft.status).toMatchObject({ term: 3, lastIndex: 3 });
-    solo.step(MessageType.APP_RESP, 2, { index: 2 });
-    expect(solo.raft.status.commit).toBe(0);
-    solo.step(MessageType.APP_RESP, 2, { index: 3 });
-    expect(solo.raft.status.commit).toBe(3);
+    const node = new SingleNode({
+      ...three,
+      log: entries(1, 1, 2),
+      hardState: { term: 2, vote: 0n, commit: 0 },
+    });
+    node.becomeLeader();
+    expect(node.raft.status).toMatchObject({ term: 3, lastIndex: 3 });
+    node.step(MessageType.APP_RESP, 2, { index: 2 });
+    expect(node.raft.status.commit).toBe(0);
+    node.step(MessageType.APP_RESP, 2, { index: 3 });
+    expect(node.raft.status.commit).toBe(3);
   });
 
   it('5.4.3: a member without the committed entries is not elected', () => {
@@ -49,14 +53,14 @@ describe('Raft paper, section 5.4: safety', () => {
   });
 
   it('5.4.2: committing an entry of the own term commits everything before it', () => {
-    const solo = new Solo({
+    const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 2),
       hardState: { term: 2, vote: 0n, commit: 0 },
     });
-    solo.becomeLeader();
-    solo.acknowledge(3);
-    expect(solo.committed.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
+    node.becomeLeader();
+    node.acknowledge(3);
+    expect(node.committed.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
   it('5.4.3: what was committed survives any order of leaders', () => {
@@ -70,7 +74,7 @@ describe('Raft paper, section 5.4: safety', () => {
       );
       cluster.tick(40);
       const leader = cluster.leader;
-      if (leader === undefined) throw new Error('nobody was elected');
+      if (leader === undefined) throw new Error('no leader was elected');
       cluster.propose(Number(leader.id), `v${round}`);
       expected.push(`v${round}`);
       expect(leader.history).toEqual(expected);
@@ -80,7 +84,7 @@ describe('Raft paper, section 5.4: safety', () => {
     expect(cluster.histories()).toEqual(Array.from({ length: 5 }, () => expected));
   });
 
-  it('5.4.3, state machine safety: nobody applies another entry at an index (checked throughout by invariants.ts)', () => {
+  it('5.4.3, state machine safety: no member applies a different entry at an index (checked by invariants.ts)', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -101,7 +105,7 @@ describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
     expect(cluster.member(2).history).toEqual(['a', 'b', 'c']);
   });
 
-  it('goes on with two of five members down, and stops with three', () => {
+  it('makes progress with two of five members down, but not with three', () => {
     const cluster = new Cluster(5);
     cluster.elect(1);
     cluster.member(4).crash('nothing');
@@ -113,22 +117,26 @@ describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
     expect(cluster.member(1).history).toEqual(['a']);
   });
 
-  it('5.5: requests may come twice: the second has no effect and the same answer', () => {
+  it('5.5: requests are idempotent', () => {
     const cases: [MessageType, Partial<Message>][] = [
       [MessageType.VOTE, { term: 2, index: 2, logTerm: 1 }],
       [MessageType.APP, { term: 2, index: 1, logTerm: 1, entries: entries(2, 1, 2), commit: 1 }],
       [MessageType.HEARTBEAT, { term: 2, commit: 1 }],
     ];
     for (const [type, fields] of cases) {
-      const solo = new Solo({ ...three, log: entries(1, 1, 1), hardState: { term: 1, vote: 0n, commit: 0 } });
-      const first = solo.step(type, 2, fields);
-      const { status } = solo.raft;
-      expect(solo.step(type, 2, fields)).toEqual(first);
-      expect(solo.raft.status).toEqual(status);
+      const node = new SingleNode({
+        ...three,
+        log: entries(1, 1, 1),
+        hardState: { term: 1, vote: 0n, commit: 0 },
+      });
+      const first = node.step(type, 2, fields);
+      const { status } = node.raft;
+      expect(node.step(type, 2, fields)).toEqual(first);
+      expect(node.raft.status).toEqual(status);
     }
   });
 
-  it('5.5: a crash between the write and its answer loses nothing, and the request is sent again', () => {
+  it('5.5: a crash between a write and its response loses nothing, and the request is retried', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.filter = ({ type, from }) => type !== MessageType.APP_RESP || from !== 2n;

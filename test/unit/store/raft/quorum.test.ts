@@ -23,7 +23,7 @@ describe('quorum', () => {
     expect(hasQuorum(new Set(), new Set([1n]))).toBe(false);
   });
 
-  it('leaves the array that it is given as it was', () => {
+  it('does not modify its argument', () => {
     const matches = [1, 5, 3];
     expect(quorumIndex(matches)).toBe(3);
     expect(matches).toEqual([1, 5, 3]);
@@ -39,7 +39,7 @@ describe('quorum', () => {
     );
   });
 
-  it('an election is won or lost exactly when the votes to come can not change it; strangers do not count', () => {
+  it('an election is decided exactly when the outstanding votes cannot change it; non-voters do not count', () => {
     fc.assert(
       fc.property(ids, fc.array(fc.tuple(fc.bigInt(1n, 12n), fc.boolean())), (voters, cast) => {
         const votes = new Map(cast);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { ReadRounds } from '../../../../src/store/raft/readonly.js';
-import { bytes, confState, Solo } from './support.js';
+import { bytes, confState, SingleNode } from './harness.js';
 
 const VOTERS = new Set([1n, 2n, 3n]);
 const request = (name: string, from = 1n) => ({ context: bytes(name), from });
 
 describe('ReadRounds', () => {
-  it('a round answers what waited when it began, at the commit index of then', () => {
+  it('a round confirms the requests that preceded it, at the commit index of its start', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.add(request('b', 3n));
@@ -19,7 +19,7 @@ describe('ReadRounds', () => {
     expect([rounds.isRoundActive, rounds.hasWaiting, rounds.context.length]).toEqual([false, true, 0]);
   });
 
-  it('an answer to an earlier round confirms nothing', () => {
+  it('a response to an earlier round confirms nothing', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.begin(1n, 1);
@@ -33,7 +33,7 @@ describe('ReadRounds', () => {
     expect(rounds.acknowledge(2n, rounds.context, VOTERS)?.index).toBe(2);
   });
 
-  it('needs a majority of the voters; one that answers twice counts once, a learner not at all', () => {
+  it('needs a majority of the voters; duplicates count once, and learners not at all', () => {
     const rounds = new ReadRounds();
     const five = new Set([1n, 2n, 3n, 4n, 5n]);
     rounds.add(request('a'));
@@ -45,110 +45,114 @@ describe('ReadRounds', () => {
     expect(rounds.acknowledge(3n, context, five)).toBeDefined();
   });
 
-  it('forgets what it was asked in the term before', () => {
+  it('discards the requests of the previous term', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.reset();
     expect([rounds.hasWaiting, rounds.isRoundActive]).toEqual([false, false]);
   });
 
-  it('refuses more requests than it may hold', () => {
+  it('rejects requests beyond its limit', () => {
     const rounds = new ReadRounds();
-    let taken = 0;
-    while (rounds.add(request('x'))) taken++;
-    expect(taken).toBe(4096);
+    let accepted = 0;
+    while (rounds.add(request('x'))) accepted++;
+    expect(accepted).toBe(4096);
   });
 });
 
 describe('read index (thesis, section 6.4)', () => {
-  const states = (solo: Solo) =>
-    solo.readies.flatMap(({ readStates }) =>
+  const states = (node: SingleNode) =>
+    node.readies.flatMap(({ readStates }) =>
       readStates.map(({ context, index }) => `${context.toString()}@${index}`),
     );
 
-  it('a single voter answers at once', () => {
-    const solo = new Solo();
-    solo.becomeLeader();
-    expect(solo.raft.readIndex(bytes('a'))).toBe(true);
-    const ready = solo.raft.ready();
+  it('a single voter confirms a read immediately', () => {
+    const node = new SingleNode();
+    node.becomeLeader();
+    expect(node.raft.readIndex(bytes('a'))).toBe(true);
+    const ready = node.raft.ready();
     expect(ready.readStates).toEqual([{ context: bytes('a'), index: 1 }]);
     expect(ready.append).toBeUndefined();
   });
 
-  it('is not taken without a leader', () => {
-    expect(new Solo().raft.readIndex(bytes('a'))).toBe(false);
+  it('is rejected without a leader', () => {
+    expect(new SingleNode().raft.readIndex(bytes('a'))).toBe(false);
   });
 
   it('waits for the first commit of the term, then for a round of heartbeats', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    solo.raft.readIndex(bytes('a'));
-    expect(solo.run()).toEqual([]);
-    const round = solo.acknowledge(2).filter(({ type }) => type === MessageType.HEARTBEAT);
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    node.raft.readIndex(bytes('a'));
+    expect(node.run()).toEqual([]);
+    const round = node.acknowledge(2).filter(({ type }) => type === MessageType.HEARTBEAT);
     expect(round.map(({ to }) => to)).toEqual([2n, 3n]);
-    expect(states(solo)).toEqual([]);
-    solo.step(MessageType.HEARTBEAT_RESP, 3, { context: round[0]?.context ?? bytes('') });
-    expect(states(solo)).toEqual(['a@1']);
+    expect(states(node)).toEqual([]);
+    node.step(MessageType.HEARTBEAT_RESP, 3, { context: round[0]?.context ?? bytes('') });
+    expect(states(node)).toEqual(['a@1']);
   });
 
   it('requests that come in during a round share the next one', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    solo.acknowledge(2);
-    solo.raft.readIndex(bytes('a'));
-    const [first] = solo.run();
-    solo.raft.readIndex(bytes('b'));
-    solo.raft.readIndex(bytes('c'));
-    expect(solo.run()).toEqual([]);
-    const [second, other] = solo.step(MessageType.HEARTBEAT_RESP, 2, {
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    node.acknowledge(2);
+    node.raft.readIndex(bytes('a'));
+    const [first] = node.run();
+    node.raft.readIndex(bytes('b'));
+    node.raft.readIndex(bytes('c'));
+    expect(node.run()).toEqual([]);
+    const [second, other] = node.step(MessageType.HEARTBEAT_RESP, 2, {
       context: first?.context ?? bytes(''),
     });
-    expect(states(solo)).toEqual(['a@1']);
+    expect(states(node)).toEqual(['a@1']);
     expect([second?.type, other?.type]).toEqual([MessageType.HEARTBEAT, MessageType.HEARTBEAT]);
-    solo.step(MessageType.HEARTBEAT_RESP, 2, { context: second?.context ?? bytes('') });
-    expect(states(solo)).toEqual(['a@1', 'b@1', 'c@1']);
+    node.step(MessageType.HEARTBEAT_RESP, 2, { context: second?.context ?? bytes('') });
+    expect(states(node)).toEqual(['a@1', 'b@1', 'c@1']);
   });
 
   it('a round whose messages were lost is repeated with the next heartbeat', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    solo.acknowledge(2);
-    solo.raft.readIndex(bytes('a'));
-    const [lost] = solo.run();
-    const [again] = solo.tick(1).filter(({ type }) => type === MessageType.HEARTBEAT);
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    node.acknowledge(2);
+    node.raft.readIndex(bytes('a'));
+    const [lost] = node.run();
+    const [again] = node.tick(1).filter(({ type }) => type === MessageType.HEARTBEAT);
     expect(again?.context).toEqual(lost?.context);
   });
 
-  it('a follower asks its leader and hands on the answer', () => {
-    const solo = new Solo({ confState: confState(3), log: [] });
-    solo.step(MessageType.HEARTBEAT, 2, { term: 4 });
-    solo.raft.readIndex(bytes('a'));
-    const [asked] = solo.run();
-    expect([asked?.type, asked?.to, asked?.context.toString()]).toEqual([MessageType.READ_INDEX, 2n, 'a']);
-    solo.step(MessageType.READ_INDEX_RESP, 2, { context: bytes('a'), index: 9 });
-    expect(states(solo)).toEqual(['a@9']);
+  it('a follower forwards the request to its leader and returns the result', () => {
+    const node = new SingleNode({ confState: confState(3), log: [] });
+    node.step(MessageType.HEARTBEAT, 2, { term: 4 });
+    node.raft.readIndex(bytes('a'));
+    const [forwarded] = node.run();
+    expect([forwarded?.type, forwarded?.to, forwarded?.context.toString()]).toEqual([
+      MessageType.READ_INDEX,
+      2n,
+      'a',
+    ]);
+    node.step(MessageType.READ_INDEX_RESP, 2, { context: bytes('a'), index: 9 });
+    expect(states(node)).toEqual(['a@9']);
   });
 
-  it('a leader answers the follower that asked', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    solo.acknowledge(2);
-    const [round] = solo.step(MessageType.READ_INDEX, 3, { context: bytes('q') });
-    const answers = solo.step(MessageType.HEARTBEAT_RESP, 2, { context: round?.context ?? bytes('') });
-    expect(answers.map(({ type, to, index }) => [type, to, index])).toEqual([
+  it('a leader responds to the follower that made the request', () => {
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    node.acknowledge(2);
+    const [round] = node.step(MessageType.READ_INDEX, 3, { context: bytes('q') });
+    const responses = node.step(MessageType.HEARTBEAT_RESP, 2, { context: round?.context ?? bytes('') });
+    expect(responses.map(({ type, to, index }) => [type, to, index])).toEqual([
       [MessageType.READ_INDEX_RESP, 3n, 1],
     ]);
-    expect(answers[0]?.context).toEqual(bytes('q'));
+    expect(responses[0]?.context).toEqual(bytes('q'));
   });
 
-  it('what a deposed leader was asked is never answered', () => {
-    const solo = new Solo({ confState: confState(3) });
-    solo.becomeLeader();
-    solo.acknowledge(2);
-    solo.raft.readIndex(bytes('a'));
-    const [round] = solo.run();
-    solo.step(MessageType.HEARTBEAT, 3, { term: 9 });
-    solo.step(MessageType.HEARTBEAT_RESP, 2, { context: round?.context ?? bytes('') });
-    expect(states(solo)).toEqual([]);
+  it('a deposed leader never confirms its pending reads', () => {
+    const node = new SingleNode({ confState: confState(3) });
+    node.becomeLeader();
+    node.acknowledge(2);
+    node.raft.readIndex(bytes('a'));
+    const [round] = node.run();
+    node.step(MessageType.HEARTBEAT, 3, { term: 9 });
+    node.step(MessageType.HEARTBEAT_RESP, 2, { context: round?.context ?? bytes('') });
+    expect(states(node)).toEqual([]);
   });
 });

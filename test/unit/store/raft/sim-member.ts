@@ -7,11 +7,11 @@ import {
 } from '../../../../src/proto/generated/raft.js';
 import { RawNode } from '../../../../src/store/raft/rawnode.js';
 import type { ConfState, LogAppend, RaftConfig, Snapshot } from '../../../../src/store/raft/types.js';
+import { config, NO_HARD_STATE } from './harness.js';
 import type { Invariants } from './invariants.js';
 import { PagedStorage } from './paged-storage.js';
-import { config, NO_HARD_STATE } from './support.js';
 
-/** How much of the write that is out a crash leaves on the disk. */
+/** How much of the write in progress survives a crash. */
 export type Torn = 'nothing' | 'everything' | { entries: number };
 
 interface Machine {
@@ -20,19 +20,19 @@ interface Machine {
   readonly confState: ConfState;
 }
 
-/** One simulated member: its core, its disk, its state machine, and what a crash makes of them. */
+/** One simulated member: its core, its disk and its state machine. It can crash and restart. */
 export class SimMember {
   readonly id: bigint;
   readonly #invariants: Invariants;
-  readonly #over: Partial<RaftConfig>;
+  readonly #overrides: Partial<RaftConfig>;
   #storage = new PagedStorage();
   #hardState: HardState;
   #machine: Machine;
   /** What the state machine's own disk has: it may be behind the machine, never behind the log's start. */
   #flushed: Machine;
   #raft: RawNode;
-  #out: LogAppend | undefined;
-  /** Index of the last state that was received. */
+  #appendInProgress: LogAppend | undefined;
+  /** Index of the last installed snapshot. */
   #installed = 0;
   readonly #toApply: Entry[] = [];
   readonly outbox: Message[] = [];
@@ -43,12 +43,12 @@ export class SimMember {
     id: bigint,
     confState: ConfState,
     invariants: Invariants,
-    over: Partial<RaftConfig> = {},
+    overrides: Partial<RaftConfig> = {},
     disk: { readonly log?: readonly Entry[]; readonly hardState?: HardState } = {},
   ) {
     this.id = id;
     this.#invariants = invariants;
-    this.#over = over;
+    this.#overrides = overrides;
     this.#storage.append(disk.log ?? []);
     this.#hardState = disk.hardState ?? NO_HARD_STATE;
     this.#machine = { applied: [''], confState };
@@ -65,7 +65,7 @@ export class SimMember {
         maxInflightBytes: 256,
         maxUncommittedBytes: 1024,
         maxCommittedBytes: 64,
-        ...this.#over,
+        ...this.#overrides,
         id: this.id,
         storage: this.#storage,
         hardState: this.#hardState,
@@ -88,7 +88,7 @@ export class SimMember {
   }
 
   get isWriting(): boolean {
-    return this.#out !== undefined;
+    return this.#appendInProgress !== undefined;
   }
 
   get isFetching(): boolean {
@@ -104,7 +104,7 @@ export class SimMember {
     return this.#machine.applied.filter((data) => data !== '');
   }
 
-  /** What was applied at an index; undefined: it came with a state that was received. */
+  /** The data applied at an index; undefined if it came with a snapshot. */
   appliedAt(index: number): string | undefined {
     return index > this.#installed ? this.#machine.applied[index] : undefined;
   }
@@ -118,13 +118,13 @@ export class SimMember {
     return { data, metadata: { index, term, confState: this.#machine.confState } };
   }
 
-  /** Takes what the core hands out; a write stays out until {@link finishWrite}. */
+  /** Processes every Ready; a write stays in progress until {@link finishWrite}. */
   pump(): void {
     while (this.#raft.hasReady()) {
       const { append, messages, committed, readStates } = this.#raft.ready();
-      this.outbox.push(...messages.map(copyOf));
+      this.outbox.push(...messages.map(cloneMessage));
       for (const { context, index } of readStates) this.reads.push({ context, index });
-      if (append !== undefined) this.#out = append;
+      if (append !== undefined) this.#appendInProgress = append;
       for (const entry of committed) {
         this.#invariants.committed(this.id, entry);
         this.#toApply.push(entry);
@@ -134,14 +134,14 @@ export class SimMember {
   }
 
   finishWrite(): void {
-    const append = this.#out;
+    const append = this.#appendInProgress;
     if (append === undefined) return;
-    this.#out = undefined;
+    this.#appendInProgress = undefined;
     this.#persist(append, append.entries.length);
     if (append.snapshot !== undefined) this.#install(append.snapshot);
     if (append.hardState !== undefined) this.#hardState = append.hardState;
     this.#raft.appended(append);
-    this.outbox.push(...append.messages.map(copyOf));
+    this.outbox.push(...append.messages.map(cloneMessage));
     this.pump();
   }
 
@@ -160,7 +160,7 @@ export class SimMember {
     this.#toApply.length = 0;
   }
 
-  /** The read from the disk that is under way ends. */
+  /** Completes the pending fetch. */
   finishFetch(): void {
     if (!this.#storage.isFetching) return;
     this.#storage.fetched();
@@ -168,7 +168,7 @@ export class SimMember {
     this.pump();
   }
 
-  /** What is applied leaves the memory. */
+  /** Evicts the applied entries from memory. */
   evict(): void {
     this.#storage.evict(this.#raft.status.applied);
   }
@@ -191,7 +191,7 @@ export class SimMember {
     this.pump();
   }
 
-  /** The state machine's own disk catches up, and the log is cut off behind it; a snapshot stands in for the rest. */
+  /** Flushes the state machine, and compacts the log up to the applied index. */
   compact(): void {
     this.#flushed = this.#machine;
     const index = this.#machine.applied.length - 1;
@@ -202,8 +202,8 @@ export class SimMember {
 
   /** Loses everything that wasn't durable, and what it was about to send. */
   crash(torn: Torn): void {
-    const append = this.#out;
-    this.#out = undefined;
+    const append = this.#appendInProgress;
+    this.#appendInProgress = undefined;
     this.alive = false;
     this.outbox.length = 0;
     this.#toApply.length = 0;
@@ -228,6 +228,6 @@ export class SimMember {
 }
 
 /** Through the wire format, so that members share no memory. */
-function copyOf(message: Message): Message {
+function cloneMessage(message: Message): Message {
   return Message.decode(Message.encode(message).finish());
 }

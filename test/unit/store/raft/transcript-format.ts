@@ -10,18 +10,18 @@ import {
 import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
 import type { SimMember } from './sim-member.js';
 
-/** What entries hold of which one fills a message; it isn't shown. Small ones after it don't fit. */
+/** The data of an entry that fills a message by itself. Transcripts don't show it. */
 export const LARGE = 'large entry';
 
 /** `index@term`, as everywhere in transcripts, and what is proposed in it. */
 export function entryText({ index, term, type, data }: Entry): string {
-  const place = `${index}@${term}`;
+  const position = `${index}@${term}`;
   if (type === EntryType.CONF_CHANGE) {
     const change = ConfChange.decode(data);
-    return `${place} (${CHANGES[change.type]} ${change.nodeId})`;
+    return `${position} (${CHANGES[change.type]} ${change.nodeId})`;
   }
   const text = data.toString();
-  return text === '' || text === LARGE ? place : `${place} ${text}`;
+  return text === '' || text === LARGE ? position : `${position} ${text}`;
 }
 
 const CHANGES: { readonly [type: number]: string } = {
@@ -37,15 +37,15 @@ export function confText({ voters, learners }: ConfState): string {
 }
 
 const candidateLog = ({ index, logTerm }: Message) => `, log ends ${index}@${logTerm}`;
-const answer = ({ reject }: Message) => (reject ? ', no' : ', yes');
+const verdict = ({ reject }: Message) => (reject ? ', no' : ', yes');
 const round = ({ context }: Message) => (context.length === 0 ? '' : `, round ${context.readBigUInt64BE()}`);
 
 /** What matters of a message, by its type. */
 const DETAILS: { readonly [Type in MessageType]?: (message: Message) => string } = {
   [MessageType.VOTE]: candidateLog,
   [MessageType.PRE_VOTE]: candidateLog,
-  [MessageType.VOTE_RESP]: answer,
-  [MessageType.PRE_VOTE_RESP]: answer,
+  [MessageType.VOTE_RESP]: verdict,
+  [MessageType.PRE_VOTE_RESP]: verdict,
   [MessageType.APP]: ({ index, logTerm, entries, commit }) => {
     const list = entries.length === 0 ? 'nothing' : entries.map(entryText).join(', ');
     return `, after ${index}@${logTerm}: ${list}; commit ${commit}`;
@@ -54,7 +54,8 @@ const DETAILS: { readonly [Type in MessageType]?: (message: Message) => string }
     reject ? `, not after ${index}; maybe after ${rejectHint}@${logTerm}` : `, has up to ${index}`,
   [MessageType.HEARTBEAT]: (message) => `, commit ${message.commit}${round(message)}`,
   [MessageType.HEARTBEAT_RESP]: round,
-  [MessageType.SNAP]: ({ snapshot }) => `, state at ${snapshot?.metadata?.index}@${snapshot?.metadata?.term}`,
+  [MessageType.SNAP]: ({ snapshot }) =>
+    `, snapshot at ${snapshot?.metadata?.index}@${snapshot?.metadata?.term}`,
   [MessageType.READ_INDEX]: ({ context }) => `, ${context.toString()}`,
   [MessageType.READ_INDEX_RESP]: ({ context, index }) => `, ${context.toString()} at ${index}`,
 };
@@ -65,7 +66,7 @@ export function messageText(message: Message): string {
   return `${from}>${to} ${MessageType[type]} term ${term}${DETAILS[type]?.(message) ?? ''}`;
 }
 
-/** What a change of a member's role, term or leader looks like. */
+/** Formats a member's role, term and leader. */
 export function roleText({ id, role, term, leader }: RaftStatus): string {
   if (role === 'leader') return `${id} leads term ${term}`;
   if (role !== 'follower') return `${id} is ${role} in term ${term}`;
@@ -85,11 +86,12 @@ export function statusText(member: SimMember): string[] {
   const lines = [
     `${roleText(status)}${vote}; log ${log.join(' ') || `empty after ${storage.lastIndex()}`}; commit ${status.commit}; ${confText(status.confState)}`,
   ];
-  for (const one of status.progress) {
-    if (one.id === status.id) continue;
-    const pending = one.pendingSnapshot > 0 ? `, state at ${one.pendingSnapshot} on its way` : '';
+  for (const follower of status.progress) {
+    if (follower.id === status.id) continue;
+    const pending =
+      follower.pendingSnapshot > 0 ? `, snapshot at ${follower.pendingSnapshot} on its way` : '';
     lines.push(
-      `  ${one.id}${one.isLearner ? ' (learner)' : ''}: ${one.state}, match ${one.match}, next ${one.next}${pending}`,
+      `  ${follower.id}${follower.isLearner ? ' (learner)' : ''}: ${follower.state}, match ${follower.match}, next ${follower.next}${pending}`,
     );
   }
   return lines;

@@ -1,118 +1,118 @@
+import { ADD, ADD_LEARNER, bytes, confChange, confState, REMOVE } from './harness.js';
 import type { SimMember } from './sim-member.js';
-import { ADD, ADD_LEARNER, bytes, confChange, confState, REMOVE } from './support.js';
 import { messageText, statusText } from './transcript-format.js';
-import { Scene } from './transcript-scene.js';
+import { Scenario } from './transcript-scenario.js';
 
-type Command = (scene: Scene, words: string[]) => void;
+type Command = (scenario: Scenario, words: string[]) => void;
 
 const CHANGES = { add: ADD, promote: ADD, 'add-learner': ADD_LEARNER, remove: REMOVE } as const;
 
 /** See transcripts/README.md. */
 const COMMANDS: { readonly [name: string]: Command } = {
-  cluster: (scene, [size]) => scene.cluster(Number(size)),
-  joiner: (scene, [id]) => scene.add(BigInt(id as string), { voters: [], learners: [] }),
-  disk: (scene, [id, ...fields]) => {
+  cluster: (scenario, [size]) => scenario.cluster(Number(size)),
+  joiner: (scenario, [id]) => scenario.add(BigInt(id as string), { voters: [], learners: [] }),
+  disk: (scenario, [id, ...fields]) => {
     const field = (name: string) =>
-      fields.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
+      fields.find((text) => text.startsWith(`${name}=`))?.slice(name.length + 1);
     const number = (name: string) => Number(field(name) ?? 0);
     const terms = (field('terms') ?? '').split(',').filter(Boolean).map(Number);
-    const { confState: conf } = scene.member(id as string).raft.status;
+    const { confState: conf } = scenario.member(id as string).raft.status;
     const large = fields.includes('large');
     const image = { terms, large, term: number('term'), vote: number('vote'), commit: number('commit') };
-    scene.add(BigInt(id as string), conf, image);
+    scenario.add(BigInt(id as string), conf, image);
   },
-  founded: (scene, [size]) => {
-    for (const id of confState(Number(size)).voters) scene.addFounder(id, Number(size));
+  bootstrap: (scenario, [size]) => {
+    for (const id of confState(Number(size)).voters) scenario.addFounder(id, Number(size));
   },
-  wipe: (scene, [id]) => scene.add(BigInt(id as string), confState(scene.members.size)),
+  wipe: (scenario, [id]) => scenario.add(BigInt(id as string), confState(scenario.members.size)),
 
-  campaign: (scene, [id]) => scene.act(id as string, ({ raft }) => raft.campaign()),
-  tick: (scene, [id, times = '1']) => {
-    for (let time = 0; time < Number(times); time++) scene.act(id as string, ({ raft }) => raft.tick());
+  campaign: (scenario, [id]) => scenario.act(id as string, ({ raft }) => raft.campaign()),
+  tick: (scenario, [id, times = '1']) => {
+    for (let time = 0; time < Number(times); time++) scenario.act(id as string, ({ raft }) => raft.tick());
   },
-  propose: (scene, [id, ...data]) =>
-    scene.act(id as string, ({ raft }) => note(scene, raft.propose(data.map(bytes)))),
-  change: (scene, [id, what, target]) =>
-    scene.act(id as string, ({ raft }) => {
+  propose: (scenario, [id, ...data]) =>
+    scenario.act(id as string, ({ raft }) => note(scenario, raft.propose(data.map(bytes)))),
+  change: (scenario, [id, what, target]) =>
+    scenario.act(id as string, ({ raft }) => {
       const type = CHANGES[what as keyof typeof CHANGES];
-      note(scene, raft.proposeConfChange(confChange(type, BigInt(target as string))));
+      note(scenario, raft.proposeConfChange(confChange(type, BigInt(target as string))));
     }),
-  read: (scene, [id, name]) =>
-    scene.act(id as string, ({ raft }) => {
-      if (!raft.readIndex(bytes(name as string))) note(scene, 'no leader is known');
+  read: (scenario, [id, name]) =>
+    scenario.act(id as string, ({ raft }) => {
+      if (!raft.readIndex(bytes(name as string))) note(scenario, 'no leader is known');
     }),
-  transfer: (scene, [from, to]) =>
-    scene.act(from as string, ({ raft }) => {
-      if (!raft.transferLeadership(BigInt(to as string))) note(scene, 'not possible');
+  transfer: (scenario, [from, to]) =>
+    scenario.act(from as string, ({ raft }) => {
+      if (!raft.transferLeadership(BigInt(to as string))) note(scenario, 'not possible');
     }),
 
-  deliver: (scene, words) => {
+  deliver: (scenario, words) => {
     const newer = words.includes('newer');
     const [link] = words.filter((word) => word !== 'newer');
-    scene.deliver(scene.take(link), { show: true, newer });
+    scenario.deliver(scenario.take(link), { show: true, newer });
   },
-  settle: (scene) => scene.settle(),
-  drop: (scene, [link]) => {
-    for (const message of scene.take(link)) scene.lines.push(`lost: ${messageText(message)}`);
+  stabilize: (scenario) => scenario.stabilize(),
+  drop: (scenario, [link]) => {
+    for (const message of scenario.take(link)) scenario.lines.push(`lost: ${messageText(message)}`);
   },
-  hold: (scene, [link]) => {
-    scene.held.push(...scene.take(link));
+  hold: (scenario, [link]) => {
+    scenario.held.push(...scenario.take(link));
   },
-  copy: (scene, [link]) => {
-    scene.held.push(...scene.network.filter(({ from, to }) => link === `${from}>${to}`));
+  copy: (scenario, [link]) => {
+    scenario.held.push(...scenario.network.filter(({ from, to }) => link === `${from}>${to}`));
   },
-  'let-go': (scene) => {
-    scene.deliver(scene.held.splice(0), { show: true });
+  release: (scenario) => {
+    scenario.deliver(scenario.held.splice(0), { show: true });
   },
-  repeat: (scene, [link]) => {
-    const matches = scene.take(link);
-    scene.network.push(...matches, ...matches);
+  repeat: (scenario, [link]) => {
+    const matches = scenario.take(link);
+    scenario.network.push(...matches, ...matches);
   },
-  network: (scene) => {
-    for (const message of scene.network) scene.lines.push(messageText(message));
+  network: (scenario) => {
+    for (const message of scenario.network) scenario.lines.push(messageText(message));
   },
-  cut: (scene, ids) => {
-    scene.isolated = new Set(ids.map(BigInt));
+  isolate: (scenario, ids) => {
+    scenario.isolated = new Set(ids.map(BigInt));
   },
-  heal: (scene) => scene.isolated.clear(),
-  unreachable: (scene, [link]) => {
+  heal: (scenario) => scenario.isolated.clear(),
+  unreachable: (scenario, [link]) => {
     const [from, to] = (link as string).split('>') as [string, string];
-    scene.act(from, ({ raft }) => raft.reportUnreachable(BigInt(to)));
+    scenario.act(from, ({ raft }) => raft.reportUnreachable(BigInt(to)));
   },
-  'state-sent': (scene, [link, how]) => {
+  'report-snapshot': (scenario, [link, how]) => {
     const [from, to] = (link as string).split('>') as [string, string];
-    scene.report(from, to, how !== 'failed');
+    scenario.report(from, to, how !== 'failed');
   },
 
-  'slow-disk': (scene, [id]) => void scene.slow.add(BigInt(id as string)),
-  'fast-disk': (scene, [id]) => void scene.slow.delete(BigInt(id as string)),
-  write: (scene, [id]) => scene.act(id as string, (member) => member.finishWrite()),
-  'slow-reads': (scene, [id]) => void scene.slowReads.add(BigInt(id as string)),
-  fetched: (scene, [id]) => scene.act(id as string, (member) => member.finishFetch()),
-  evict: (scene, [id]) => scene.member(id as string).evict(),
-  compact: (scene, [id]) => scene.member(id as string).compact(),
-  crash: (scene, [id, keep = 'nothing']) => {
+  'slow-disk': (scenario, [id]) => void scenario.slow.add(BigInt(id as string)),
+  'fast-disk': (scenario, [id]) => void scenario.slow.delete(BigInt(id as string)),
+  write: (scenario, [id]) => scenario.act(id as string, (member) => member.finishWrite()),
+  'slow-reads': (scenario, [id]) => void scenario.slowReads.add(BigInt(id as string)),
+  fetched: (scenario, [id]) => scenario.act(id as string, (member) => member.finishFetch()),
+  evict: (scenario, [id]) => scenario.member(id as string).evict(),
+  compact: (scenario, [id]) => scenario.member(id as string).compact(),
+  crash: (scenario, [id, keep = 'nothing']) => {
     const torn = keep === 'nothing' || keep === 'everything' ? keep : { entries: Number(keep) };
-    scene.member(id as string).crash(torn);
+    scenario.member(id as string).crash(torn);
   },
-  restart: (scene, [id]) => scene.restart(id as string),
+  restart: (scenario, [id]) => scenario.restart(id as string),
 
-  status: (scene, ids) => {
+  status: (scenario, ids) => {
     const members: SimMember[] =
-      ids.length === 0 ? [...scene.members.values()] : ids.map((id) => scene.member(id));
-    for (const member of members) scene.lines.push(...statusText(member));
+      ids.length === 0 ? [...scenario.members.values()] : ids.map((id) => scenario.member(id));
+    for (const member of members) scenario.lines.push(...statusText(member));
   },
 };
 
-function note(scene: Scene, refusal: string | undefined): void {
-  if (refusal !== undefined) scene.lines.push(`refused: ${refusal}`);
+function note(scenario: Scenario, rejection: string | undefined): void {
+  if (rejection !== undefined) scenario.lines.push(`rejected: ${rejection}`);
 }
 
 const RULER = '----';
 
 /** Carries out a transcript's commands; the same transcript with the output they have now. */
 export function replay(text: string): string {
-  const scene = new Scene();
+  const scenario = new Scenario();
   const output: string[] = [];
   let inOutput = false;
   for (const line of text.trimEnd().split('\n')) {
@@ -122,13 +122,13 @@ export function replay(text: string): string {
     }
     output.push(line);
     if (line === RULER) {
-      output.push(...scene.lines.splice(0));
+      output.push(...scenario.lines.splice(0));
       inOutput = true;
     } else if (line !== '' && !line.startsWith('#')) {
       const [name = '', ...words] = line.split(/\s+/);
       const command = COMMANDS[name];
       if (command === undefined) throw new Error(`unknown command: ${line}`);
-      command(scene, words);
+      command(scenario, words);
     }
   }
   return `${output.join('\n')}\n`;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Unstable } from '../../../../src/store/raft/unstable.js';
-import { entries, entry } from './support.js';
+import { entries, entry } from './harness.js';
 
-function holding(first: number, ...terms: number[]): Unstable {
+function createUnstable(first: number, ...terms: number[]): Unstable {
   const unstable = new Unstable(first);
-  for (const one of entries(first, ...terms)) unstable.push(one);
+  for (const next of entries(first, ...terms)) unstable.push(next);
   return unstable;
 }
 
@@ -19,8 +19,8 @@ const termsOf = (unstable: Unstable) =>
   );
 
 describe('Unstable', () => {
-  it('hands out what waits, and gathers what comes meanwhile for the next write', () => {
-    const unstable = holding(5, 1, 1);
+  it('returns the waiting entries, and collects later ones for the next write', () => {
+    const unstable = createUnstable(5, 1, 1);
     expect(unstable.take().entries).toEqual(entries(5, 1, 1));
     expect(unstable.hasWaiting).toBe(false);
     unstable.push(entry(7, 1));
@@ -30,8 +30,8 @@ describe('Unstable', () => {
     expect(unstable.take().entries).toEqual(entries(7, 1));
   });
 
-  it('has one write out at a time', () => {
-    const unstable = holding(1, 1);
+  it('allows one write at a time', () => {
+    const unstable = createUnstable(1, 1);
     unstable.take();
     unstable.push(entry(2, 1));
     expect(() => unstable.take()).toThrow('two writes');
@@ -45,7 +45,7 @@ describe('Unstable', () => {
   });
 
   it('an entry overwritten while it is written does not become durable with that write', () => {
-    const unstable = holding(5, 1, 1, 1);
+    const unstable = createUnstable(5, 1, 1, 1);
     const { entries: out } = unstable.take();
     unstable.truncate(6);
     unstable.push(entry(6, 2));
@@ -57,7 +57,7 @@ describe('Unstable', () => {
   });
 
   it('overwriting durable entries while others are written makes nothing of that write durable', () => {
-    const unstable = holding(5, 1, 1);
+    const unstable = createUnstable(5, 1, 1);
     unstable.take();
     unstable.truncate(3);
     unstable.push(entry(3, 2));
@@ -66,8 +66,8 @@ describe('Unstable', () => {
     expect(unstable.take().entries).toEqual([entry(3, 2)]);
   });
 
-  it('truncates what waits without touching what is written', () => {
-    const unstable = holding(5, 1, 1);
+  it('truncates waiting entries without affecting those being written', () => {
+    const unstable = createUnstable(5, 1, 1);
     unstable.take();
     unstable.push(entry(7, 1));
     unstable.push(entry(8, 1));
@@ -78,7 +78,7 @@ describe('Unstable', () => {
   });
 
   it('a snapshot replaces everything, and is written before what follows it', () => {
-    const unstable = holding(5, 1, 1);
+    const unstable = createUnstable(5, 1, 1);
     unstable.take();
     const received = snapshot(20);
     unstable.restore(received, 20);
@@ -90,7 +90,7 @@ describe('Unstable', () => {
     expect([unstable.snapshot, unstable.offset]).toEqual([undefined, 22]);
   });
 
-  it('a newer snapshot is not taken for written when the older one is', () => {
+  it('a newer snapshot does not become durable with the write of an older one', () => {
     const unstable = new Unstable(1);
     unstable.restore(snapshot(10), 10);
     unstable.take();

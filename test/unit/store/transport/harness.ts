@@ -16,7 +16,7 @@ import { createMessage } from '../../../../src/store/raft/message.js';
 import type { PeerLimits } from '../../../../src/store/transport/limits.js';
 import type { OutgoingSnapshot, PeerHost, Transport } from '../../../../src/store/transport/types.js';
 
-/** Short waits, so that what is lost is noticed within a test. */
+/** Short timeouts, so that a lost connection is detected within a test. */
 export const QUICK: Partial<PeerLimits> = {
   handshakeMs: 2_000,
   pingAfterMs: 50,
@@ -25,7 +25,7 @@ export const QUICK: Partial<PeerLimits> = {
   reconnectBackoff: { initialMs: 5, maxMs: 40 },
 };
 
-export function helloOf(memberId: bigint, peerUrls: string[] = []): Hello {
+export function createHello(memberId: bigint, peerUrls: string[] = []): Hello {
   return {
     clusterId: 9n,
     memberId,
@@ -52,20 +52,20 @@ export function append(from: bigint, to: bigint, index: number, bytes: number): 
   return message(from, to, { index: index - 1, entries: [entry(index, Buffer.alloc(bytes, index))] });
 }
 
-/** A member that remembers what reached it. */
+/** A member that records everything that it receives. */
 export class FakeHost implements PeerHost {
   readonly hello: Hello;
   readonly received: Message[] = [];
   readonly batches: number[] = [];
   readonly unreachables: bigint[] = [];
-  readonly refusals: [bigint, Refusal][] = [];
+  readonly rejections: [bigint, Refusal][] = [];
   readonly sent: [bigint, boolean][] = [];
   readonly requests: PeerRequest[] = [];
   admission: (hello: Hello) => Refusal | Promise<Refusal> = () => Refusal.ADMITTED;
   reply: (request: PeerRequest) => Promise<PeerResponse> = () =>
     Promise.resolve({ refusal: Refusal.ADMITTED, error: undefined, kind: undefined });
   snapshot: () => Promise<OutgoingSnapshot> = () => Promise.reject(new Error('no snapshot here'));
-  take: (message: Message, chunks: AsyncIterable<Buffer>) => Promise<void> = () => Promise.resolve();
+  onSnapshot: (message: Message, chunks: AsyncIterable<Buffer>) => Promise<void> = () => Promise.resolve();
   onReceive: (messages: readonly Message[]) => void = () => {};
   #waiting: { done: () => boolean; resolve: () => void }[] = [];
 
@@ -82,25 +82,25 @@ export class FakeHost implements PeerHost {
   }
 
   onRejected(by: bigint, refusal: Refusal): void {
-    this.refusals.push([by, refusal]);
-    this.#look();
+    this.rejections.push([by, refusal]);
+    this.#checkWaiters();
   }
 
   receive(messages: readonly Message[]): void {
     this.received.push(...messages);
     this.batches.push(messages.length);
     this.onReceive(messages);
-    this.#look();
+    this.#checkWaiters();
   }
 
   unreachable(id: bigint): void {
     this.unreachables.push(id);
-    this.#look();
+    this.#checkWaiters();
   }
 
   snapshotSent(to: bigint, succeeded: boolean): void {
     this.sent.push([to, succeeded]);
-    this.#look();
+    this.#checkWaiters();
   }
 
   openSnapshot(): Promise<OutgoingSnapshot> {
@@ -108,7 +108,7 @@ export class FakeHost implements PeerHost {
   }
 
   receiveSnapshot(announced: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
-    return this.take(announced, chunks);
+    return this.onSnapshot(announced, chunks);
   }
 
   async handleCall(request: PeerRequest): Promise<PeerResponse> {
@@ -116,7 +116,7 @@ export class FakeHost implements PeerHost {
     return await this.reply(request);
   }
 
-  /** Resolves once something was told to this host that makes it true. */
+  /** Resolves once `done` is true; it is evaluated after each callback of the transport. */
   until(done: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       if (done()) resolve();
@@ -124,7 +124,7 @@ export class FakeHost implements PeerHost {
     });
   }
 
-  #look(): void {
+  #checkWaiters(): void {
     this.#waiting = this.#waiting.filter(({ done, resolve }) => {
       if (!done()) return true;
       resolve();
@@ -133,7 +133,7 @@ export class FakeHost implements PeerHost {
   }
 }
 
-/** A listener whose connections can be cut. */
+/** A listener whose connections can be destroyed. */
 export class Port {
   readonly port: number;
   readonly #server: net.Server;
@@ -170,12 +170,12 @@ export class Port {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Cuts only the connection that was opened last. */
+  /** Destroys only the connection that was opened last. */
   cutLast(): void {
     [...this.#sockets].at(-1)?.destroy();
   }
 
-  /** Nothing arrives any more on the connection that was opened last, and nobody is told. */
+  /** Stops reading from the connection that was opened last, without closing it. */
   silenceLast(): void {
     [...this.#sockets].at(-1)?.pause();
   }
@@ -191,7 +191,7 @@ export interface NodeOptions {
   readonly log?: Log;
   /** Whether only HTTP/2 reaches it. */
   readonly http2Only?: boolean;
-  /** Otherwise its own. */
+  /** Replaces the default hello. */
   readonly hello?: Hello;
 }
 
@@ -202,7 +202,7 @@ export class PeerNode {
   readonly network: GrpcNetwork;
   readonly host: FakeHost;
   port: Port;
-  readonly #take: (socket: Socket) => void;
+  readonly #accept: (socket: Socket) => void;
   #transport: Transport | undefined;
 
   private constructor(
@@ -215,7 +215,7 @@ export class PeerNode {
     this.id = id;
     this.network = network;
     this.port = port;
-    this.#take = take;
+    this.#accept = take;
     this.host = new FakeHost(hello);
   }
 
@@ -238,7 +238,7 @@ export class PeerNode {
         else http1.emit('connection', socket);
       });
     const port = await Port.open(take);
-    return new PeerNode(id, network, port, take, hello ?? helloOf(id, [port.url]));
+    return new PeerNode(id, network, port, take, hello ?? createHello(id, [port.url]));
   }
 
   static async start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
@@ -257,9 +257,9 @@ export class PeerNode {
     return this.#transport;
   }
 
-  /** Opens the port again that was closed. */
+  /** Listens on the same port again. */
   async reopen(): Promise<void> {
-    this.port = await Port.open(this.#take, this.port.port);
+    this.port = await Port.open(this.#accept, this.port.port);
   }
 
   async close(): Promise<void> {
@@ -268,7 +268,7 @@ export class PeerNode {
   }
 }
 
-/** Resolves once `done` holds; looks every few milliseconds, for what no event tells. */
+/** Polls until `done` is true, for conditions without an event. */
 export async function eventually(done: () => boolean, withinMs = 30_000): Promise<void> {
   const untilMs = performance.now() + withinMs;
   while (!done()) {

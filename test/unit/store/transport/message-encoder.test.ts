@@ -10,7 +10,7 @@ const count = fc.oneof(
   fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
 );
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
-const bytes = fc.uint8Array({ maxLength: 300 }).map((each) => Buffer.from(each));
+const bytes = fc.uint8Array({ maxLength: 300 }).map((array) => Buffer.from(array));
 const entry = fc.record({ type: fc.constantFrom(0, 1), term: count, index: count, data: bytes });
 const snapshot = fc.record({
   data: bytes,
@@ -44,7 +44,7 @@ function decoded(encoder: MessageEncoder, messages: readonly Message[]): readonl
 }
 
 describe('batches', () => {
-  it('have all fields of their messages', () => {
+  it('preserve all fields of their messages', () => {
     const encoder = new MessageEncoder();
     fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 6 }), (messages) => {
@@ -54,16 +54,16 @@ describe('batches', () => {
     );
   });
 
-  it('are so for several followers, whichever part of a log each of them gets', () => {
+  it('are correct when consecutive messages carry different parts of one log', () => {
     const parts = fc.array(fc.tuple(fc.nat(9), fc.nat(9)), { maxLength: 20 });
     fc.assert(
       fc.property(
         anyMessage,
         fc.array(entry, { minLength: 10, maxLength: 10 }),
         parts,
-        (message, log, cuts) => {
+        (message, log, ranges) => {
           const encoder = new MessageEncoder();
-          for (const [from, to] of cuts) {
+          for (const [from, to] of ranges) {
             const messages = [{ ...message, entries: log.slice(from, to) }];
             expect(decoded(encoder, messages)).toEqual(messages);
           }

@@ -3,15 +3,15 @@ import { describe, expect, it } from 'vitest';
 import type { SnapshotPart } from '../../../../src/proto/generated/peer.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { snapshotChunks, snapshotParts } from '../../../../src/store/transport/snapshots/snapshot-stream.js';
-import { helloOf, message } from './harness.js';
+import { createHello, message } from './harness.js';
 
-const HEAD = { hello: helloOf(1n), to: 2n, message: message(1n, 2n, { type: MessageType.SNAP }) };
+const HEAD = { hello: createHello(1n), to: 2n, message: message(1n, 2n, { type: MessageType.SNAP }) };
 
 async function* from<T>(list: readonly T[]): AsyncGenerator<T> {
-  for (const each of list) yield each;
+  for (const item of list) yield item;
 }
 
-async function partsOf(chunks: readonly Buffer[], partBytes: number): Promise<SnapshotPart[]> {
+async function collectParts(chunks: readonly Buffer[], partBytes: number): Promise<SnapshotPart[]> {
   const parts: SnapshotPart[] = [];
   for await (const part of snapshotParts(HEAD, from(chunks), partBytes)) parts.push(part);
   return parts;
@@ -26,10 +26,10 @@ async function read(parts: readonly SnapshotPart[]): Promise<Buffer> {
 const chunkLists = fc.array(fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)));
 
 describe("a snapshot's parts", () => {
-  it('give the data back, however it was cut into chunks and parts', async () => {
+  it('reproduce the data for any size of chunks and parts', async () => {
     await fc.assert(
       fc.asyncProperty(chunkLists, fc.integer({ min: 1, max: 50 }), async (chunks, partBytes) => {
-        const parts = await partsOf(chunks, partBytes);
+        const parts = await collectParts(chunks, partBytes);
         expect(parts[0]).toMatchObject(HEAD);
         expect(parts.every(({ data }) => data.length <= partBytes)).toBe(true);
         expect(await read(parts)).toEqual(Buffer.concat(chunks));
@@ -37,7 +37,7 @@ describe("a snapshot's parts", () => {
     );
   });
 
-  it('are refused when any is lost, repeated, swapped or damaged', async () => {
+  it('are rejected if any is lost, repeated, swapped or damaged', async () => {
     await fc.assert(
       fc.asyncProperty(
         chunkLists,
@@ -45,7 +45,7 @@ describe("a snapshot's parts", () => {
         fc.nat(),
         fc.integer({ min: 0, max: 3 }),
         async (chunks, a, b, how) => {
-          const parts = await partsOf(chunks, 7);
+          const parts = await collectParts(chunks, 7);
           const at = 1 + (a % (parts.length - 1));
           const other = 1 + (b % (parts.length - 1));
           const before = Buffer.concat(parts.map(({ data }) => data));
@@ -59,8 +59,8 @@ describe("a snapshot's parts", () => {
           } else {
             const field = chosen.data.length > 0 ? 'data' : 'digest';
             const bytes = Buffer.from(chosen[field]);
-            const place = b % bytes.length;
-            bytes.writeUInt8(bytes.readUInt8(place) ^ 1, place);
+            const offset = b % bytes.length;
+            bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
             damaged[at] = { ...chosen, [field]: bytes };
           }
           const isSame =
@@ -74,7 +74,7 @@ describe("a snapshot's parts", () => {
     );
   });
 
-  it('let go of the copy where reading stops early', async () => {
+  it('release the copy if reading stops early', async () => {
     let released = false;
     async function* copy(): AsyncGenerator<Buffer> {
       try {

@@ -38,14 +38,14 @@ class Copy implements OutgoingSnapshot {
     return hash.digest('hex');
   }
 
-  close(_rest?: Delay): Promise<void> {
+  close(_pause?: Delay): Promise<void> {
     this.closed++;
     return Promise.resolve();
   }
 }
 
-/** Reads a transfer to its end and keeps how it went. */
-class Intake {
+/** Reads a transfer to its end and records the result. */
+class Receiver {
   bytes = 0;
   digest: string | undefined;
   error: unknown;
@@ -59,7 +59,7 @@ class Intake {
       for await (const chunk of chunks) {
         hash.update(chunk);
         this.bytes += chunk.length;
-        await this.each();
+        await this.afterChunk();
       }
       this.digest = hash.digest('hex');
     } catch (error) {
@@ -70,7 +70,7 @@ class Intake {
     }
   };
 
-  each = (): Promise<void> => Promise.resolve();
+  afterChunk = (): Promise<void> => Promise.resolve();
 }
 
 async function start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
@@ -83,11 +83,11 @@ async function start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
 async function pair(
   options: NodeOptions = {},
   tamper?: (chunk: Buffer, socket: net.Socket) => Buffer | undefined,
-): Promise<{ one: PeerNode; two: PeerNode; intake: Intake }> {
+): Promise<{ one: PeerNode; two: PeerNode; receiver: Receiver }> {
   const one = await start(1n, options);
   const two = await start(2n, options);
-  const intake = new Intake();
-  two.host.take = intake.take;
+  const receiver = new Receiver();
+  two.host.onSnapshot = receiver.take;
   let url = two.port.url;
   if (tamper !== undefined) {
     const wire = await Port.open((socket) => {
@@ -108,37 +108,37 @@ async function pair(
     url = wire.url;
   }
   one.transport.setPeers([{ id: 2n, peerUrls: [url] }]);
-  return { one, two, intake };
+  return { one, two, receiver };
 }
 
 describe('a snapshot', () => {
-  it('arrives whole, beside the messages, and is reported once', async () => {
-    const { one, two, intake } = await pair();
+  it('arrives intact, alongside the messages, and is reported once', async () => {
+    const { one, two, receiver } = await pair();
     const copy = new Copy(40, 150_000);
     one.host.snapshot = () => Promise.resolve(copy);
     one.transport.send([SNAP, message(1n, 2n, { type: MessageType.HEARTBEAT })]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, true]]);
-    expect(intake).toMatchObject({ bytes: copy.bytes, digest: copy.digest, error: undefined });
-    expect(intake.announced).toEqual(SNAP);
+    expect(receiver).toMatchObject({ bytes: copy.bytes, digest: copy.digest, error: undefined });
+    expect(receiver.announced).toEqual(SNAP);
     expect(copy.closed).toBe(1);
     expect(two.host.received.map(({ type }) => type)).toEqual([MessageType.HEARTBEAT]);
   });
 
-  it('of nothing arrives', async () => {
-    const { one, intake } = await pair();
+  it('may be empty', async () => {
+    const { one, receiver } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(0, 0));
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, true]]);
-    expect(intake).toMatchObject({ bytes: 0, ended: true, error: undefined });
+    expect(receiver).toMatchObject({ bytes: 0, ended: true, error: undefined });
   });
 
   it.each([0, 9, 1_000, 60_000, 250_000, 599_000])(
-    'cut off after %i bytes fails on both sides',
+    'fails on both sides if the connection breaks after %i bytes',
     async (at) => {
       let passed = 0;
-      const { one, intake } = await pair({}, (chunk, socket) => {
+      const { one, receiver } = await pair({}, (chunk, socket) => {
         passed += chunk.length;
         if (passed <= at) return chunk;
         socket.destroy();
@@ -150,34 +150,34 @@ describe('a snapshot', () => {
       await one.host.until(() => one.host.sent.length > 0);
       expect(one.host.sent).toEqual([[2n, false]]);
       expect(copy.closed).toBe(1);
-      await eventually(() => intake.announced === undefined || intake.ended);
-      if (intake.announced !== undefined) expect(intake.error).toMatchObject({ code: 'data_loss' });
+      await eventually(() => receiver.announced === undefined || receiver.ended);
+      if (receiver.announced !== undefined) expect(receiver.error).toMatchObject({ code: 'data_loss' });
     },
   );
 
-  it('with a flipped bit is not taken', async () => {
+  it('is rejected if a bit is flipped', async () => {
     let passed = 0;
-    const { one, intake } = await pair({}, (chunk) => {
+    const { one, receiver } = await pair({}, (chunk) => {
       const at = 300_000 - passed;
       passed += chunk.length;
       if (at >= 0 && at < chunk.length) chunk.writeUInt8(chunk.readUInt8(at) ^ 4, at);
       return chunk;
     });
-    // Only data in that place: the messages' stream is shorter by far.
+    // Only snapshot data reaches that offset: the stream of messages is much shorter.
     one.host.snapshot = () => Promise.resolve(new Copy(1, 600_000));
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, false]]);
-    await eventually(() => intake.ended);
-    expect(intake.error).toMatchObject({
+    await eventually(() => receiver.ended);
+    expect(receiver.error).toMatchObject({
       code: 'data_loss',
       message: expect.stringContaining('digest') as string,
     });
   });
 
-  it('that its receiver stalls is given up', async () => {
-    const { one, intake } = await pair({ limits: { snapshotStallMs: 100, closeAfterMs: 10_000 } });
-    intake.each = () => new Promise(() => {});
+  it('times out if the receiver stalls', async () => {
+    const { one, receiver } = await pair({ limits: { snapshotStallMs: 100, closeAfterMs: 10_000 } });
+    receiver.afterChunk = () => new Promise(() => {});
     const copy = new Copy(100, 200_000);
     one.host.snapshot = () => Promise.resolve(copy);
     one.transport.send([SNAP]);
@@ -186,17 +186,17 @@ describe('a snapshot', () => {
     expect(copy.closed).toBe(1);
   });
 
-  it('that its receiver never confirms is given up', async () => {
-    const { one, intake } = await pair({ limits: { snapshotReceiptMs: 50 } });
-    intake.each = () => new Promise(() => {});
+  it('times out if the receiver never confirms it', async () => {
+    const { one, receiver } = await pair({ limits: { snapshotReceiptMs: 50 } });
+    receiver.afterChunk = () => new Promise(() => {});
     one.host.snapshot = () => Promise.resolve(new Copy(1, 10));
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, false]]);
   });
 
-  it('that its sender stalls is given up by the receiver', async () => {
-    const { one, intake } = await pair({ limits: { snapshotStallMs: 50 } });
+  it('times out at the receiver if the sender stalls', async () => {
+    const { one, receiver } = await pair({ limits: { snapshotStallMs: 50 } });
     one.host.snapshot = () =>
       Promise.resolve({
         bytes: 1,
@@ -208,24 +208,24 @@ describe('a snapshot', () => {
         close: () => Promise.resolve(),
       });
     one.transport.send([SNAP]);
-    await eventually(() => intake.ended);
-    expect(intake.error).toMatchObject({ code: 'unavailable' });
+    await eventually(() => receiver.ended);
+    expect(receiver.error).toMatchObject({ code: 'unavailable' });
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, false]]);
   });
 
-  it('is superseded by a newer one, which waits until the former has let go', async () => {
+  it('is superseded by a newer one, which waits until the first has been aborted', async () => {
     const { one, two } = await pair();
     const three = await start(3n);
     three.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
     const events: string[] = [];
-    two.host.take = async ({ from }, chunks) => {
+    two.host.onSnapshot = async ({ from }, chunks) => {
       events.push(`${from} begins`);
       try {
         for await (const _ of chunks) if (from === 1n) await new Promise((resolve) => setTimeout(resolve, 5));
-        events.push(`${from} is whole`);
+        events.push(`${from} is complete`);
       } catch {
-        events.push(`${from} is cut off`);
+        events.push(`${from} is aborted`);
         throw new Error('cut off');
       }
     };
@@ -235,7 +235,7 @@ describe('a snapshot', () => {
     await eventually(() => events.length === 1);
     three.transport.send([message(3n, 2n, { type: MessageType.SNAP })]);
     await Promise.all([one, three].map(({ host }) => host.until(() => host.sent.length > 0)));
-    expect(events).toEqual(['1 begins', '1 is cut off', '3 begins', '3 is whole']);
+    expect(events).toEqual(['1 begins', '1 is aborted', '3 begins', '3 is complete']);
     expect([one.host.sent, three.host.sent]).toEqual([[[2n, false]], [[2n, true]]]);
   });
 
@@ -243,29 +243,29 @@ describe('a snapshot', () => {
     const { one } = await pair();
     const copy = new Copy(2, 1_000);
     let free = (): void => {};
-    let rested = false;
-    copy.close = async (rest) => {
-      await rest?.(600_000);
-      rested = true;
+    let paused = false;
+    copy.close = async (pause) => {
+      await pause?.(600_000);
+      paused = true;
       await new Promise<void>((resolve) => (free = resolve));
     };
     one.host.snapshot = () => Promise.resolve(copy);
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, true]]);
-    expect(rested).toBe(false);
+    expect(paused).toBe(false);
     let closed = false;
     const closing = one.transport.close().then(() => {
       closed = true;
     });
     await new Promise((resolve) => setTimeout(resolve, 20));
-    // Closing ends its rest at once, and waits for the freeing.
-    expect([rested, closed]).toEqual([true, false]);
+    // Closing cuts the pause short, and waits until the copy is freed.
+    expect([paused, closed]).toEqual([true, false]);
     free();
     await closing;
   });
 
-  it('asked for twice goes once, and both are reported', async () => {
+  it('is sent once if it is requested twice, and both requests are reported', async () => {
     const { one } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(2, 1_000));
     one.transport.send([SNAP, SNAP]);
@@ -276,7 +276,7 @@ describe('a snapshot', () => {
   it.each([
     ['no copy can be made', false],
     ['the copy can not be read', true],
-  ])('fails where %s', async (_why, broken) => {
+  ])('fails if %s', async (_why, broken) => {
     const { one, two } = await pair();
     let closed = false;
     if (broken) {
@@ -300,12 +300,12 @@ describe('a snapshot', () => {
     expect(two.host.sent).toEqual([]);
   });
 
-  it('is not sent to a member that is unknown, gone, refuses, or means another', async () => {
+  it('is not sent to a member that is unknown, rejects the sender, or is down', async () => {
     const { one, two } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(20, 1_000_000));
-    let taken = 0;
-    two.host.take = () => {
-      taken++;
+    let received = 0;
+    two.host.onSnapshot = () => {
+      received++;
       return Promise.resolve();
     };
     one.transport.send([message(1n, 8n, { type: MessageType.SNAP })]);
@@ -317,31 +317,31 @@ describe('a snapshot', () => {
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length === 3);
     expect(one.host.sent.every(([, succeeded]) => !succeeded)).toBe(true);
-    expect(taken).toBe(0);
+    expect(received).toBe(0);
   });
 
-  it('ends, and is reported, when the member stops', async () => {
-    const { one, intake } = await pair();
-    intake.each = () => new Promise(() => {});
+  it('is aborted and reported when the member stops', async () => {
+    const { one, receiver } = await pair();
+    receiver.afterChunk = () => new Promise(() => {});
     const copy = new Copy(100, 200_000);
     one.host.snapshot = () => Promise.resolve(copy);
     one.transport.send([SNAP]);
-    await eventually(() => intake.bytes > 0);
+    await eventually(() => receiver.bytes > 0);
     await one.transport.close();
     expect(one.host.sent).toEqual([[2n, false]]);
     expect(copy.closed).toBe(1);
   });
 
-  it('is no faster than its rate', async () => {
+  it('respects the rate limit', async () => {
     const bytesPerSecond = 4_000_000;
-    const { one, intake } = await pair({ limits: { snapshotBytesPerSecond: bytesPerSecond } });
+    const { one, receiver } = await pair({ limits: { snapshotBytesPerSecond: bytesPerSecond } });
     const copy = new Copy(30, 100_000);
     one.host.snapshot = () => Promise.resolve(copy);
     const beganMs = performance.now();
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     const seconds = (performance.now() - beganMs) / 1000;
-    expect(intake.bytes).toBe(copy.bytes);
+    expect(receiver.bytes).toBe(copy.bytes);
     const expected = copy.bytes / bytesPerSecond;
     expect(seconds).toBeGreaterThan(expected * 0.8);
   });

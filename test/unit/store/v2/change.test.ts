@@ -28,7 +28,7 @@ test('a replaced file is one PUT of a new key to v3, an updated file keeps its c
   expect(showKey(v2, '/a')).toBe('/a=4 3/5/3');
 });
 
-test('conditions hold or say what they found', async () => {
+test('a failed condition reports the actual value or index', async () => {
   const v2 = new V2Store();
   await v2.put('/foo', { value: 'one' });
   expect(await v2.put('/foo', { value: 'x', prevExist: false })).toBe('105 /foo @2');
@@ -108,7 +108,7 @@ test('removing an empty directory leaves keys that the v2 API can’t show', asy
   expect(currentPair(v2.store, '/d//x')).toBeDefined();
 });
 
-test('a refused change creates neither a revision nor parents', async () => {
+test('a rejected change creates neither a revision nor parents', async () => {
   const v2 = new V2Store();
   const path = `/new/${'x'.repeat(1_900)}`;
   await expect(v2.put(path, { value: '1' })).rejects.toThrow('key is too long');
@@ -127,7 +127,7 @@ test('refresh keeps the value and creates a revision', async () => {
   expect(await v2.put('/b', { ttl: 50, refresh: true })).toBe('100 /b @4');
 });
 
-test('a recursive delete in slices is one revision that nobody sees in part', async () => {
+test('a recursive delete in slices is one atomic revision', async () => {
   const v2 = new V2Store({ sliceRows: 3 });
   for (let at = 0; at < 20; at++) await v2.put(`/d/${at}/x`, { value: '1', ttl: 9 });
   const deleted = v2.delete('/d', { recursive: true });

@@ -6,7 +6,7 @@ import { expireNode } from '../../../../src/store/v2/delete.js';
 import { entry } from '../mvcc/harness.js';
 import { V2Store } from './harness.js';
 
-test('a TTL whose path etcd has dropped from the database still ends', async () => {
+test('a TTL still expires after etcd has dropped its path from the database', async () => {
   const v2 = new V2Store();
   await v2.put('/a', { value: '1', ttl: 60 });
   const id = ttlLease(2);

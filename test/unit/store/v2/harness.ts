@@ -42,7 +42,7 @@ export function toRequest(
   });
 }
 
-/** A store with leases, and what its v2 API answers, in one line each. */
+/** A store with leases, and a v2 API that formats each response as one line. */
 export class V2Store {
   readonly store: Store;
   readonly lessor: Lessor;
@@ -70,13 +70,13 @@ export class V2Store {
   }
 
   async get(path: string, recursive = false): Promise<string> {
-    return await this.#answer(
+    return await this.#format(
       this.store.withReadView((view) => readNode(view, utf8ToByteString(path), recursive)),
     );
   }
 
   change(request: V2Request): Promise<string> {
-    return this.#answer(this.apply((context) => applyChange(context, request)));
+    return this.#format(this.apply((context) => applyChange(context, request)));
   }
 
   /** Applies an entry as a member does. */
@@ -94,7 +94,7 @@ export class V2Store {
     return result.value;
   }
 
-  async #answer(event: Promise<V2Event>): Promise<string> {
+  async #format(event: Promise<V2Event>): Promise<string> {
     try {
       return showEvent(await event);
     } catch (error) {

@@ -30,7 +30,9 @@ const options = fc
     prevIndex: rarely(fc.integer({ min: 0, max: 20 })),
     ttl: rarely(fc.integer({ min: 0, max: 9 })),
   })
-  .map((all) => Object.fromEntries(Object.entries(all).filter(([, one]) => one !== undefined)) as Options);
+  .map(
+    (all) => Object.fromEntries(Object.entries(all).filter(([, option]) => option !== undefined)) as Options,
+  );
 
 const step = fc.oneof(
   { weight: 6, arbitrary: fc.record({ do: fc.constantFrom('put', 'post', 'delete'), path, options }) },
@@ -54,7 +56,7 @@ class Reopened {
   }
 
   #open(): V2Store {
-    const { sliceRows } = { sliceRows: this.#sliceRows };
+    const sliceRows = this.#sliceRows;
     return new V2Store({ backend: this.#backend, ...(sliceRows === undefined ? {} : { sliceRows }) });
   }
 
@@ -100,20 +102,24 @@ function runOnModel(model: V2Model, step: Step, lease: bigint | undefined): stri
   return '';
 }
 
-test('random changes through both APIs give what the model says, in slices and after restarts', async () => {
+test('random changes through both APIs match the model, in slices and after restarts', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       const model = new V2Model();
       const plain = new Reopened();
       const sliced = new Reopened(1);
-      for (const one of steps) {
-        const expected = runOnModel(model, one, 'which' in one ? plain.lease(one.which) : undefined);
-        if (one.do !== 'reopen') expect(await plain.run(one)).toBe(expected);
-        expect(await sliced.run(one)).toBe(expected);
+      for (const current of steps) {
+        const expected = runOnModel(
+          model,
+          current,
+          'which' in current ? plain.lease(current.which) : undefined,
+        );
+        if (current.do !== 'reopen') expect(await plain.run(current)).toBe(expected);
+        expect(await sliced.run(current)).toBe(expected);
         for (const { v2 } of [plain, sliced]) {
           expect(v2.store.revision).toBe(model.revision);
           expect(await v2.get('/', true)).toBe(model.get('/'));
-          if ('path' in one) expect(await v2.get(one.path, true)).toBe(model.get(one.path));
+          if ('path' in current) expect(await v2.get(current.path, true)).toBe(model.get(current.path));
         }
         const { kvs } = await plain.v2.store.range(query('', '\0'));
         const pairs = kvs.map(

@@ -20,12 +20,12 @@ interface Directory {
 
 type Node = ({ readonly dir: true } & Directory) | ({ readonly dir: false } & File);
 
-class Refusal extends Error {}
+class ModelError extends Error {}
 
 /** Elements that are neither empty nor `.` or `..`. */
 const CLEAN = /^(\/(?!\.{0,2}(\/|$))[^/]+)+$/;
 
-/** What the v2 API should answer, worked out from all keys for every question. */
+/** A naive model of the v2 API, which computes every response from all keys. */
 export class V2Model {
   readonly #files = new Map<string, File>();
   readonly #directories = new Map<string, Directory>();
@@ -50,7 +50,7 @@ export class V2Model {
     for (const key of keys) this.#files.delete(key);
   }
 
-  /** Ends the TTL that this revision set. */
+  /** Expires the TTL that this revision set. */
   expire(set: number): void {
     const hasEnded = ([, { ttl }]: [string, { ttl?: Ttl | undefined }]) => ttl?.set === set;
     const directory = [...this.#directories].find(hasEnded);
@@ -62,7 +62,7 @@ export class V2Model {
   }
 
   get(path: string): string {
-    return this.#answer(() => {
+    return this.#respond(() => {
       const nodes = this.#nodes();
       const node = this.#require(nodes, path);
       return `get ${show(path, node)}${node.dir ? ` [${list(nodes, path)}]` : ''}`;
@@ -71,19 +71,19 @@ export class V2Model {
 
   put(path: string, { value = '', dir = false, refresh = false, ...options }: Options): string {
     const { prevExist, prevValue, prevIndex = 0, ttl } = options;
-    return this.#answer(() => {
+    return this.#respond(() => {
       const nodes = this.#nodes();
-      if (path === '/') throw new Refusal('107 /');
+      if (path === '/') throw new ModelError('107 /');
       const compares = prevExist !== false && (prevValue !== undefined || prevIndex > 0);
       const changes = compares || prevExist === true;
       const node = changes || (refresh && prevExist !== false) ? this.#require(nodes, path) : nodes.get(path);
       if (compares) compare(path, node, options);
-      if (prevExist === true && node?.dir === true && value !== '') throw new Refusal(`102 ${path}`);
+      if (prevExist === true && node?.dir === true && value !== '') throw new ModelError(`102 ${path}`);
       for (const parent of parents(path)) {
-        if (nodes.get(parent)?.dir === false) throw new Refusal(`104 ${parent}`);
+        if (nodes.get(parent)?.dir === false) throw new ModelError(`104 ${parent}`);
       }
-      if (prevExist === false && node !== undefined) throw new Refusal(`105 ${path}`);
-      if (!changes && node?.dir === true) throw new Refusal(`102 ${path}`);
+      if (prevExist === false && node !== undefined) throw new ModelError(`105 ${path}`);
+      if (!changes && node?.dir === true) throw new ModelError(`102 ${path}`);
 
       const at = ++this.revision;
       for (const parent of parents(path)) {
@@ -114,15 +114,16 @@ export class V2Model {
   }
 
   delete(path: string, { dir = false, recursive = false, ...options }: Options): string {
-    return this.#answer(() => {
+    return this.#respond(() => {
       const nodes = this.#nodes();
       const compares = options.prevValue !== undefined || (options.prevIndex ?? 0) > 0;
-      if (path === '/' && !compares) throw new Refusal('107 /');
+      if (path === '/' && !compares) throw new ModelError('107 /');
       const node = this.#require(nodes, path);
       if (compares) compare(path, node, options);
       if (node.dir && !recursive) {
-        if (!dir) throw new Refusal(`102 ${path}`);
-        if ([...nodes.keys()].some((other) => other.startsWith(`${path}/`))) throw new Refusal(`108 ${path}`);
+        if (!dir) throw new ModelError(`102 ${path}`);
+        if ([...nodes.keys()].some((other) => other.startsWith(`${path}/`)))
+          throw new ModelError(`108 ${path}`);
       }
       this.#remove(path, recursive);
       const name = node.dir ? `${path}/` : path;
@@ -156,30 +157,30 @@ export class V2Model {
   #require(nodes: ReadonlyMap<string, Node>, path: string): Node {
     for (const parent of parents(path)) {
       const node = nodes.get(parent);
-      if (node === undefined) throw new Refusal(`100 ${parent}`);
-      if (!node.dir) throw new Refusal(`104 ${parent}`);
+      if (node === undefined) throw new ModelError(`100 ${parent}`);
+      if (!node.dir) throw new ModelError(`104 ${parent}`);
     }
     const node = nodes.get(path);
-    if (node === undefined) throw new Refusal(`100 ${path}`);
+    if (node === undefined) throw new ModelError(`100 ${path}`);
     return node;
   }
 
-  #answer(work: () => string): string {
+  #respond(work: () => string): string {
     try {
       return `${work()} @${this.revision}`;
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof ModelError)) throw error;
       return `${error.message} @${this.revision}`;
     }
   }
 }
 
 function compare(path: string, node: Node | undefined, { prevValue, prevIndex = 0 }: Options): void {
-  if (node === undefined || node.dir) throw new Refusal(`102 ${path}`);
+  if (node === undefined || node.dir) throw new ModelError(`102 ${path}`);
   const causes: string[] = [];
   if (prevValue !== undefined && prevValue !== node.value) causes.push(`[${prevValue} != ${node.value}]`);
   if (prevIndex > 0 && prevIndex !== node.modified) causes.push(`[${prevIndex} != ${node.modified}]`);
-  if (causes.length > 0) throw new Refusal(`101 ${causes.join(' ')}`);
+  if (causes.length > 0) throw new ModelError(`101 ${causes.join(' ')}`);
 }
 
 function parents(path: string): string[] {

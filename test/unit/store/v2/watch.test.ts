@@ -43,7 +43,7 @@ function watch({ store }: V2Store, path: string, recursive = false, startIndex =
   return Object.assign(sink, { watcher });
 }
 
-/** The same from history. */
+/** Returns the first events that a watcher receives from history. */
 async function replay(v2: V2Store, path: string, recursive: boolean, events: number): Promise<string[]> {
   const sink = watch(v2, path, recursive, 1);
   await sink.until(() => sink.seen.length >= events);
@@ -112,10 +112,10 @@ test('changes through v3 are events of their keys', async () => {
 
 test('a watcher sees its path, and below it only if it is recursive', async () => {
   const v2 = new V2Store();
-  const one = watch(v2, '/foo');
+  const single = watch(v2, '/foo');
   const all = watch(v2, '/foo', true);
   for (const path of ['/foobar', '/foo/a', '/fo']) await v2.put(path);
-  expect(one.seen).toEqual([]);
+  expect(single.seen).toEqual([]);
   expect(all.seen).toEqual(['set /foo/a= 3/3 @3']);
 });
 

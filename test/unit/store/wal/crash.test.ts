@@ -5,10 +5,10 @@ import type { WalContents } from '../../../../src/store/wal/types.js';
 import type { Wal } from '../../../../src/store/wal/wal.js';
 import type { SimDisk } from '../../../sim/disk.js';
 import { repeats } from '../../../support/nightly.js';
-import { createLog, entries, machine, openLog, state } from './log.js';
+import { createLog, entries, machine, openLog, state } from './harness.js';
 
-/** What a log may hold: the entries after a base (0, or an installed snapshot's index), and the hard state. */
-interface Held {
+/** Possible contents of a log: the entries after a base (0, or an installed snapshot's index), and the hard state. */
+interface LogState {
   readonly base: number;
   readonly log: readonly Entry[];
   readonly hardState: HardState | undefined;
@@ -19,7 +19,7 @@ type Action =
   | { readonly kind: 'snapshot'; readonly snapshot: SnapshotMetadata; readonly hardState: HardState }
   | { readonly kind: 'release'; readonly index: number };
 
-/** A workload with everything a log does: cuts, overwritten entries, commits alone, releases, an installed snapshot. */
+/** A workload that covers segment rotation, overwritten entries, commit-only writes, releases and a snapshot. */
 function script(): Action[] {
   const actions: Action[] = [];
   const append = (list: readonly Entry[], hardState?: HardState) =>
@@ -39,7 +39,7 @@ function script(): Action[] {
   actions.push({ kind: 'release', index: index - 8 });
   index -= 3;
   some(5, 2, 300, state(2, index, 2n));
-  // Commits alone just before a cut: the next segment must not outlive them.
+  // Commit-only writes just before a rotation: the next segment must not be durable without them.
   for (let commit = index - 5; commit <= index; commit++) append([], state(2, commit, 2n));
   some(1, 2, 3900);
   append([], state(2, index, 2n));
@@ -57,18 +57,18 @@ function script(): Action[] {
   return actions;
 }
 
-/** What the log holds after each frame of an action that reached the disk. */
-function statesOf(held: Held, action: Action): Held[] {
-  const found: Held[] = [];
-  let now = held;
+/** The log's contents after each frame of an action has reached the disk. */
+function intermediateStates(initial: LogState, action: Action): LogState[] {
+  const found: LogState[] = [];
+  let now = initial;
   const hardState = (next: HardState | undefined) => {
     if (next === undefined) return;
     now = { ...now, hardState: next };
     found.push(now);
   };
   if (action.kind === 'append') {
-    for (const each of action.entries) {
-      now = { ...now, log: [...now.log.filter(({ index }) => index < each.index), each] };
+    for (const entry of action.entries) {
+      now = { ...now, log: [...now.log.filter(({ index }) => index < entry.index), entry] };
       found.push(now);
     }
     hardState(action.hardState);
@@ -80,11 +80,11 @@ function statesOf(held: Held, action: Action): Held[] {
   return found;
 }
 
-/** Runs the workload and keeps account of what the log may hold if the machine ends now. */
-class Account {
-  /** The last one is what was asked for last; a durable action leaves it alone. */
-  possible: Held[] = [{ base: 0, log: [], hardState: undefined }];
-  /** What the state has durably applied, from which a start goes on. */
+/** Runs the workload and tracks what the log may contain if the machine crashes now. */
+class Oracle {
+  /** The last element includes the latest action; once that is durable, it is the only one. */
+  possible: LogState[] = [{ base: 0, log: [], hardState: undefined }];
+  /** The index that the state has durably applied, from which a restart continues. */
   applied = 0;
   created = false;
 
@@ -96,8 +96,8 @@ class Account {
   }
 
   async act(wal: Wal, action: Action): Promise<void> {
-    const before = this.possible.at(-1) as Held;
-    this.possible.push(...statesOf(before, action));
+    const before = this.possible.at(-1) as LogState;
+    this.possible.push(...intermediateStates(before, action));
     if (action.kind === 'append') {
       await wal.append(action.entries, action.hardState);
     } else if (action.kind === 'snapshot') {
@@ -110,7 +110,7 @@ class Account {
     this.possible = this.possible.slice(-1);
   }
 
-  /** Fails unless the contents are one of what the log may hold; then it is known to be that. */
+  /** Fails unless the contents are among the possible ones, and narrows those to the match. */
   check(contents: WalContents): void {
     const match = this.possible.find(
       ({ base, log, hardState }) =>
@@ -133,7 +133,7 @@ class Account {
           entries: log.map(({ index, term }) => `${term}/${index}`),
         })),
       );
-      throw new Error('the log holds something else than what was written');
+      throw new Error('the log contains something other than what was written');
     }
     this.possible = [match];
   }
@@ -153,24 +153,27 @@ function sameState(a: HardState | undefined, b: HardState | undefined): boolean 
   return a?.term === b?.term && a?.vote === b?.vote && a?.commit === b?.commit;
 }
 
-/** Runs to the step, ends there as told, and opens the log again, ending the start too at a step of its own. */
+/**
+ * Crashes the workload at a step, crashes the recovery too, then reopens the log. Returns false if the workload ended
+ * first.
+ */
 async function crashAndRecover(seed: number, step: number, kind: 'power' | 'process'): Promise<boolean> {
   const prng = new Prng(seed * 1_000_003 + step);
   const end = (disk: SimDisk) => (kind === 'power' ? disk.losePower() : disk.crashProcess());
   let disk = await machine(prng.uint32());
-  const account = new Account();
+  const oracle = new Oracle();
   const crash = disk.crashAtStep(disk.steps + step).then(() => true);
-  const crashed = await Promise.race([crash, account.run(disk, script()).then(() => false)]);
+  const crashed = await Promise.race([crash, oracle.run(disk, script()).then(() => false)]);
   if (!crashed) return false;
   disk = end(disk);
-  // A start that ends as well, at one of its first steps.
+  // The recovery crashes as well, at one of its first steps.
   const again = disk.crashAtStep(disk.steps + 1 + prng.below(4)).then(() => undefined);
-  await Promise.race([again, openLog(disk, account.applied).catch(() => undefined)]);
+  await Promise.race([again, openLog(disk, oracle.applied).catch(() => undefined)]);
   disk = end(disk);
 
-  const opened = await openLog(disk, account.applied).catch((error: unknown) => {
-    // A log whose making was cut off isn't there, and can be made anew.
-    if (!account.created && !(error instanceof Error && error.message.includes('bad record')))
+  const opened = await openLog(disk, oracle.applied).catch((error: unknown) => {
+    // A log whose creation was interrupted doesn't exist, and can be created again.
+    if (!oracle.created && !(error instanceof Error && error.message.includes('bad record')))
       return undefined;
     throw error;
   });
@@ -178,26 +181,26 @@ async function crashAndRecover(seed: number, step: number, kind: 'power' | 'proc
     await (await createLog(disk)).close();
     return true;
   }
-  account.check(opened.contents);
-  // What a start has shown is durable from then on, and the log goes on: more work or none, then a loss of power.
+  oracle.check(opened.contents);
+  // What recovery has returned must be durable: optionally append more, then lose power.
   const { wal } = opened;
   const next = wal.lastIndex + 1;
   const more = prng.below(2) * 12;
   for (let at = 0; at < more; at++) {
-    await account.act(wal, {
+    await oracle.act(wal, {
       kind: 'append',
       entries: entries(next + at, next + at, 9, 600),
       hardState: state(9, next, 1n),
     });
   }
   disk = disk.losePower();
-  account.check((await openLog(disk, account.applied)).contents);
+  oracle.check((await openLog(disk, oracle.applied)).contents);
   return true;
 }
 
 for (const kind of ['power', 'process'] as const) {
   describe(`a log after the ${kind} was lost`, () => {
-    it('at any disk operation holds all that was acknowledged, in order, and nothing that was never written', async () => {
+    it('at any disk operation contains everything that was acknowledged, in order, and nothing that was never written', async () => {
       const rounds = repeats(kind === 'power' ? 4 : 2);
       for (let seed = 1; seed <= rounds; seed++) {
         let step = 1;

@@ -8,7 +8,7 @@ import { RecordType, readRecord, readSnapshot } from '../../../../src/store/wal/
 
 const safe = fc.maxSafeNat();
 const u64 = fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn });
-const entryOf = fc.record({
+const anyEntry = fc.record({
   type: fc.constantFrom(0, 1),
   term: safe,
   index: safe,
@@ -37,16 +37,16 @@ function records(batch: Buffer, crc: number): Record[] {
 }
 
 describe('Encoder', () => {
-  it('writes entries that the generated codec reads back, within the bytes reckoned for them', () => {
+  it('writes entries that the generated codec reads back, within their estimated size', () => {
     fc.assert(
-      fc.property(fc.array(entryOf, { maxLength: 20 }), fc.nat(0xffff_ffff), (entries, crc) => {
+      fc.property(fc.array(anyEntry, { maxLength: 20 }), fc.nat(0xffff_ffff), (entries, crc) => {
         const encoder = new Encoder(crc);
         for (const entry of entries) encoder.addEntry(entry);
         const found = records(encoder.batch, crc);
         expect(found.map((record) => record.type)).toEqual(entries.map(() => RecordType.entry));
         expect(found.map((record) => Entry.decode(record.data))).toEqual(entries);
-        const reckoned = entries.reduce((sum, entry) => sum + entry.data.length + FRAME_OVERHEAD, 0);
-        expect(encoder.batch.length).toBeLessThanOrEqual(reckoned);
+        const estimated = entries.reduce((sum, entry) => sum + entry.data.length + FRAME_OVERHEAD, 0);
+        expect(encoder.batch.length).toBeLessThanOrEqual(estimated);
       }),
     );
   });
@@ -93,7 +93,7 @@ describe('Encoder', () => {
 
   it('its records are read back by the readers of recovery', () => {
     fc.assert(
-      fc.property(entryOf, safe, safe, fc.array(u64, { maxLength: 5 }), (entry, index, term, voters) => {
+      fc.property(anyEntry, safe, safe, fc.array(u64, { maxLength: 5 }), (entry, index, term, voters) => {
         const encoder = new Encoder(0);
         encoder.addEntry(entry);
         const [record] = records(encoder.batch, 0);
@@ -112,7 +112,7 @@ describe('Encoder', () => {
     );
   });
 
-  it('one buffer serves all batches: a batch of many megabytes leaves the next ones right', () => {
+  it('encodes correctly after a batch of many megabytes has grown the buffer', () => {
     const encoder = new Encoder(0);
     encoder.addEntry({ type: 0, term: 1, index: 1, data: Buffer.alloc(9 * 1024 * 1024, 3) });
     const first = records(encoder.batch, 0);

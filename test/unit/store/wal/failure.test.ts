@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Wal } from '../../../../src/store/wal/wal.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT } from './log.js';
+import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT } from './harness.js';
 
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('a Wal on a bad disk', () => {
   for (const operation of ['write', 'sync'] as const) {
-    it(`a failed ${operation} is final: every later call rejects with the same error`, async () => {
+    it(`a failed ${operation} is permanent: every later call rejects with the same error`, async () => {
       const disk = await machine();
       const wal = await createLog(disk);
       await wal.append([entry(1)], undefined);
@@ -26,7 +26,7 @@ describe('a Wal on a bad disk', () => {
     });
   }
 
-  it('a full disk in a batch is as final as any other failure', async () => {
+  it('ENOSPC while writing a batch is permanent too', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     disk.failWhen((step) => (step.operation === 'write' ? 'ENOSPC' : undefined));
@@ -35,16 +35,16 @@ describe('a Wal on a bad disk', () => {
     await expect(wal.append([entry(1)], undefined)).rejects.toMatchObject({ code: 'disk' });
   });
 
-  it('an error other than a full disk while the next segment is made is final', async () => {
+  it('an error other than ENOSPC while preallocating is permanent', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     disk.failWhen((step) => (step.operation === 'create' ? 'EIO' : undefined));
     await wal.append(entries(1, 1, 1, SEGMENT / 2), undefined);
-    await turn();
+    await nextIteration();
     await expect(wal.append([entry(2)], undefined)).rejects.toMatchObject({ code: 'disk' });
   });
 
-  it('a log is not made on a full disk', async () => {
+  it('a log is not created on a full disk', async () => {
     const disk = await machine();
     disk.setCapacity(SEGMENT / 2);
     await expect(createLog(disk)).rejects.toMatchObject({ code: 'disk' });
@@ -53,20 +53,20 @@ describe('a Wal on a bad disk', () => {
 });
 
 describe('a Wal on a full disk', () => {
-  it('goes on in the segment it has, holds the batch that needs the next one, and writes it once there is room', async () => {
+  it('continues in its current segment, and delays a batch that needs the next one until there is space', async () => {
     const disk = await machine();
     const clock = new VirtualClock();
-    const told: [boolean, string][] = [];
+    const reports: [boolean, string][] = [];
     const wal = await Wal.create(disk, DIRECTORY, METADATA, {
       clock,
       segmentBytes: SEGMENT,
-      onDiskFull: (...full) => told.push(full),
+      onDiskFull: (...full) => reports.push(full),
     });
     disk.setCapacity(SEGMENT + 1000);
     await wal.append(entries(1, 1, 1, 2500), undefined);
-    await turn();
-    expect(told).toEqual([[true, DIRECTORY]]);
-    // What half of a segment would take is given back.
+    await nextIteration();
+    expect(reports).toEqual([[true, DIRECTORY]]);
+    // The partly allocated segment was removed.
     expect(disk.used).toBe(SEGMENT);
     await wal.append([entry(2)], undefined);
 
@@ -79,7 +79,7 @@ describe('a Wal on a full disk', () => {
     disk.setCapacity(3 * SEGMENT);
     await clock.advance(5_000);
     await waiting;
-    expect(told).toEqual([
+    expect(reports).toEqual([
       [true, DIRECTORY],
       [false, DIRECTORY],
     ]);
@@ -89,7 +89,7 @@ describe('a Wal on a full disk', () => {
     expect(contents.entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
-  it('tries again less and less often, at most every five seconds', async () => {
+  it('retries with exponential backoff, up to five seconds', async () => {
     const disk = await machine();
     const clock = new VirtualClock();
     const wal = await createLog(disk, clock);
@@ -113,7 +113,7 @@ describe('a Wal on a full disk', () => {
     disk.setCapacity(SEGMENT + 1000);
     await wal.append(entries(1, 1, 1, 2500), undefined);
     const waiting = wal.append(entries(2, 2, 1, 2500), undefined);
-    await turn();
+    await nextIteration();
     const closing = wal.close();
     await expect(waiting).rejects.toMatchObject({ code: 'cancelled' });
     await closing;

@@ -10,13 +10,23 @@ import { segmentName } from '../../../../src/store/wal/segment.js';
 import { WAL_FORMAT } from '../../../../src/store/wal/types.js';
 import { Wal } from '../../../../src/store/wal/wal.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT, state } from './log.js';
+import {
+  createLog,
+  DIRECTORY,
+  entries,
+  entry,
+  METADATA,
+  machine,
+  openLog,
+  SEGMENT,
+  state,
+} from './harness.js';
 
-/** Every promise chain that can go on has gone on. */
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+/** Resolves after all pending microtasks have run. */
+const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('Wal', () => {
-  it('gives back what was appended, after any index', async () => {
+  it('returns the appended entries after any index', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 3), state(1, 0));
@@ -37,31 +47,31 @@ describe('Wal', () => {
     }
   });
 
-  it('encodes a large batch in slices, between which others have their turn; a close in between lets it end', async () => {
+  it('encodes a large batch in slices that yield to the event loop, and completes it if closed meanwhile', async () => {
     const disk = await machine();
-    let breaths = 0;
-    let breathe = (): void => {};
-    const held = new Promise<void>((resolve) => (breathe = resolve));
-    const yielding = { yield: () => (breaths++ === 2 ? held : Promise.resolve()) };
+    let yields = 0;
+    let resume = (): void => {};
+    const paused = new Promise<void>((resolve) => (resume = resolve));
+    const yielding = { yield: () => (yields++ === 2 ? paused : Promise.resolve()) };
     const wal = await createLog(disk, Object.assign(new VirtualClock(), yielding), 4 * 1024 * 1024);
     await wal.append(entries(1, 100, 1, 1000), state(1, 0));
-    expect(breaths).toBe(0);
+    expect(yields).toBe(0);
     const appending = wal.append(entries(101, 1000, 1, 1000), state(1, 100));
-    await turn();
-    expect(breaths).toBe(3);
+    await nextIteration();
+    expect(yields).toBe(3);
     expect(wal.lastIndex).toBe(100);
     const closing = wal.close();
-    breathe();
+    resume();
     await appending;
     await closing;
-    expect(breaths).toBe(7);
+    expect(yields).toBe(7);
     const { contents } = await openLog(disk);
     // Quicker than toEqual, which compares a megabyte in detail.
     expect(isDeepStrictEqual(contents.entries, entries(1, 1000, 1, 1000))).toBe(true);
     expect(contents.hardState).toEqual(state(1, 100));
   });
 
-  it('goes on where it ended: appends after a reopen continue the chain', async () => {
+  it('continues the CRC chain after it is reopened', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     for (let index = 1; index <= 300; index++) {
@@ -130,20 +140,20 @@ describe('Wal', () => {
     expect(contents.entries).toEqual(batches.flat());
   });
 
-  it('makes the next segment ready before it is needed', async () => {
+  it('preallocates the next segment', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 1, 1, SEGMENT / 2), undefined);
-    await turn();
+    await nextIteration();
     expect(await disk.list(DIRECTORY)).toContain('0000000000000001.tmp');
     await wal.close();
     await openLog(disk);
-    await turn();
-    // The stage left behind was removed, and made again since the segment is half full.
+    await nextIteration();
+    // The leftover file was removed, and preallocated again because the segment is half full.
     expect(await disk.list(DIRECTORY)).toContain('0000000000000001.tmp');
   });
 
-  it('every batch is durable when it resolves, a commit alone too; nothing to write costs nothing', async () => {
+  it('every batch is durable when it resolves, even with only a commit index; an empty one is not written', async () => {
     const disk = await machine();
     const synced: number[] = [];
     const clock = new VirtualClock();
@@ -165,7 +175,7 @@ describe('Wal', () => {
     expect(contents).toMatchObject({ hardState: state(1, 5, 2n), entries: [entry(1)] });
   });
 
-  it('takes one write at a time, in order', async () => {
+  it('accepts one write at a time, with consecutive indexes', async () => {
     const wal = await createLog(await machine());
     const first = wal.append([entry(1)], undefined);
     expect(() => wal.append([entry(2)], undefined)).toThrow(AssertionError);
@@ -175,13 +185,13 @@ describe('Wal', () => {
     await wal.append([entry(2)], undefined);
   });
 
-  it('refuses to make a log where there is one', async () => {
+  it('does not create a log over an existing one', async () => {
     const disk = await machine();
     await (await createLog(disk)).close();
     await expect(createLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
   });
 
-  it('refuses a directory without a log, and a newer format', async () => {
+  it('rejects a directory without a log, and a newer format', async () => {
     const disk = await machine();
     await disk.makeDirectory(DIRECTORY);
     await expect(openLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
@@ -205,7 +215,7 @@ describe('Wal.saveSnapshot', () => {
     confState: { voters: [1n, 2n], learners: [] },
   });
 
-  it('an installed snapshot: the log goes on after it, and what it held is void', async () => {
+  it('the log continues after an installed snapshot, and drops its earlier entries', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 5), state(1, 2));
@@ -220,7 +230,7 @@ describe('Wal.saveSnapshot', () => {
     }
   });
 
-  it('one below the end of a log of another history voids the rest of that log', async () => {
+  it('a snapshot that conflicts with the log discards the entries after it', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 9, 1), undefined);
@@ -234,7 +244,7 @@ describe('Wal.saveSnapshot', () => {
     expect((await openLog(disk, 5)).contents.entries).toEqual(entries(6, 6, 2));
   });
 
-  it('one of the log itself leaves the entries after it', async () => {
+  it('a snapshot that matches the log keeps the entries after it', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 9, 1), undefined);
@@ -262,7 +272,7 @@ describe('Wal.release', () => {
     const last = Number.parseInt((wal.segments[0] as string).slice(17, 33), 16);
     const { contents } = await openLog(disk, last - 1);
     expect(contents.entries).toEqual(entries(last, 201));
-    // A state behind what was deleted is told so, rather than given a log with a hole.
+    // A state that is older than the retained log gets an error instead of a log with a gap.
     await expect(openLog(disk, last - 2)).rejects.toMatchObject({ code: 'wal_corrupt' });
   });
 
@@ -282,7 +292,7 @@ describe('Wal.release', () => {
 });
 
 describe('a Wal of random batches', () => {
-  it('gives back exactly the log that the batches make', async () => {
+  it('matches a model of the log', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),
@@ -302,17 +312,17 @@ describe('a Wal of random batches', () => {
         let hardState: HardState | undefined;
         let term = 1;
         let applied = 0;
-        for (const each of steps) {
-          if (each.kind === 'append') {
-            const from = Math.max(log.length - each.back, applied) + 1;
+        for (const action of steps) {
+          if (action.kind === 'append') {
+            const from = Math.max(log.length - action.back, applied) + 1;
             if (from <= log.length) term++;
-            const added = entries(from, from + each.count - 1, term, each.bytes);
-            const next = each.commit ? state(term, log.length) : undefined;
+            const added = entries(from, from + action.count - 1, term, action.bytes);
+            const next = action.commit ? state(term, log.length) : undefined;
             await wal.append(added, next);
             if (added.length > 0) log = [...log.slice(0, from - 1), ...added];
             hardState = next ?? hardState;
-          } else if (each.kind === 'release') {
-            applied = Math.max(applied, log.length - each.behind);
+          } else if (action.kind === 'release') {
+            applied = Math.max(applied, log.length - action.behind);
             await wal.release(applied);
           } else {
             await wal.close();

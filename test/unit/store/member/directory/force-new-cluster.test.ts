@@ -13,7 +13,7 @@ import { toConfChange } from '../../../../../src/store/member/log/entry-codec.js
 import type { Store } from '../../../../../src/store/mvcc/store.js';
 import { nextConfState } from '../../../../../src/store/raft/confchange.js';
 import { openStore } from '../../mvcc/harness.js';
-import { createLog, machine, openLog, state } from '../../wal/log.js';
+import { createLog, machine, openLog, state } from '../../wal/harness.js';
 
 const member = (id: bigint, isLearner = false): Member => ({
   id,

@@ -4,7 +4,7 @@ import type { Entry } from '../../../../../src/proto/generated/raft.js';
 import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/store/raft/memory-storage.js';
 import type { Wal } from '../../../../../src/store/wal/wal.js';
-import { createLog, entries, entry, machine, openLog, state } from '../../wal/log.js';
+import { createLog, entries, entry, machine, openLog, state } from '../../wal/harness.js';
 
 const ALL = Number.MAX_SAFE_INTEGER;
 const ENTRY_BYTES = 40 + ENTRY_OVERHEAD_BYTES;

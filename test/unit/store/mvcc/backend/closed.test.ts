@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { BACKENDS, makePlace, removePlace } from '../backends.js';
+import { BACKENDS, createTempDir, removeTempDir } from '../backends.js';
 
-test('a closed database refuses reads, also while it is closing, and causes no error afterwards', async () => {
-  const place = await makePlace();
-  const backend = await BACKENDS.find(({ name }) => name === 'LMDB')?.open(place);
+test('a closing or closed database rejects reads, and causes no error afterwards', async () => {
+  const tempDir = await createTempDir();
+  const backend = await BACKENDS.find(({ name }) => name === 'LMDB')?.open(tempDir);
   if (backend === undefined) throw new Error('no LMDB');
   await backend.write([{ table: 'latest', key: 'a', value: Buffer.from('1') }]);
   const reads = [
@@ -12,12 +12,12 @@ test('a closed database refuses reads, also while it is closing, and causes no e
     () => backend.range('latest', { start: '', end: undefined, limit: 1 }),
     () => backend.size(),
   ];
-  const refused = expect.objectContaining({ code: 'unavailable' });
+  const unavailable = expect.objectContaining({ code: 'unavailable' });
   const closed = backend.close();
-  for (const read of reads) expect(read).toThrow(refused);
+  for (const read of reads) expect(read).toThrow(unavailable);
   await closed;
-  for (const read of reads) expect(read).toThrow(refused);
+  for (const read of reads) expect(read).toThrow(unavailable);
   // lmdb ends its read transactions in a timer. An exception there fails the test run.
   await setTimeout(50);
-  await removePlace(place);
+  await removeTempDir(tempDir);
 });

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { Backend, BackendCopy, Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { BACKENDS, makePlace, type Place, removePlace } from '../backends.js';
+import { BACKENDS, createTempDir, removeTempDir, type TempDir } from '../backends.js';
 
 const put = (key: string, value: string | Buffer = key): Write => ({
   table: 'latest',
@@ -14,17 +14,17 @@ const remove = (key: string): Write => ({ table: 'latest', key, value: undefined
 const all = { start: '', end: undefined, limit: 1_000_000 };
 
 describe.each(BACKENDS)('backend: $name', (kind) => {
-  let place: Place;
+  let tempDir: TempDir;
   let backend: Backend;
 
   beforeEach(async () => {
-    place = await makePlace();
-    backend = await kind.open(place);
+    tempDir = await createTempDir();
+    backend = await kind.open(tempDir);
   });
 
   afterEach(async () => {
     await backend.close();
-    await removePlace(place);
+    await removeTempDir(tempDir);
   });
 
   const keys = (range: Parameters<Backend['range']>[1]): string[] =>
@@ -49,7 +49,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(backend.range('latest', all)).toEqual([{ key: 'a', value: Buffer.from('2') }]);
   });
 
-  it('keeps values of every size whole', async () => {
+  it('stores values of every size intact', async () => {
     const sizes = [1, 33, 4_000, 40_000, 1_500_000];
     await backend.write(sizes.map((size) => put(`v${size}`, Buffer.alloc(size, size % 251))));
     for (const size of sizes) {
@@ -60,7 +60,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
-  it('takes a long batch over several turns, and shows all of it or nothing', async () => {
+  it('consumes a long batch over several event loop iterations, and makes it visible atomically', async () => {
     await backend.write([put('old', '1'), put('other', '1')]);
     const count = 20_000;
     function* many(): Generator<Write> {
@@ -75,34 +75,34 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     });
     let copy: BackendCopy | undefined;
     const seen = new Set<string>();
-    for (let turns = 0; !isWritten; turns++) {
+    for (let iterations = 0; !isWritten; iterations++) {
       const found = keys({ ...all, limit: 3 }).join();
       seen.add(`${found} ${backend.get('latest', 'other')?.toString()}`);
       await setImmediate();
-      if (turns === 3) copy = await backend.copy();
+      if (iterations === 3) copy = await backend.copy();
     }
     await written;
     seen.delete('k000000,k000001,k000002 2');
     expect([...seen]).toEqual(['old,other 1']);
     expect(keys(all)).toHaveLength(count + 1);
     if (copy !== undefined) {
-      const restored = await kind.restore(place, copy);
+      const restored = await kind.restore(tempDir, copy);
       expect([1, count + 1]).toContain(
         restored.range('latest', all).length - (restored.get('latest', 'old') ? 1 : 0),
       );
       await restored.close();
       await copy.close();
     }
-    // Again, with another between.
+    // The same batch again, after another write.
     await backend.write([put('old', '3')]);
     await backend.write(source);
     expect(keys(all)).toHaveLength(count + 1);
-    backend = await kind.reopen(place, backend);
+    backend = await kind.reopen(tempDir, backend);
     expect(keys(all)).toHaveLength(count + 1);
     expect(backend.get('latest', 'k019999')?.toString()).toBe('v19999');
   });
 
-  it('hands out values that later reads do not change', async () => {
+  it('returns values that later reads do not overwrite', async () => {
     await backend.write([put('a', 'aaaa'), put('b', 'bbbb')]);
     const a = backend.get('latest', 'a');
     const rows = backend.range('latest', all);
@@ -137,13 +137,23 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     },
   );
 
-  it('answers ranges as a sorted list does', async () => {
+  it('returns the same ranges as a sorted list', async () => {
     const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), minLength: 1, maxLength: 4 });
     const bound = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), maxLength: 4 });
-    const held = ['\0', '\0\0', 'a', 'a\0', 'aa', 'ab', 'b', 'ba', 'b\u00ff', '\u00ff', '\u00ff\u00ff'].sort(
-      (a, b) => (a < b ? -1 : 1),
-    );
-    await backend.write(held.map((name) => put(name)));
+    const stored = [
+      '\0',
+      '\0\0',
+      'a',
+      'a\0',
+      'aa',
+      'ab',
+      'b',
+      'ba',
+      'b\u00ff',
+      '\u00ff',
+      '\u00ff\u00ff',
+    ].sort((a, b) => (a < b ? -1 : 1));
+    await backend.write(stored.map((name) => put(name)));
     fc.assert(
       fc.property(
         bound,
@@ -153,7 +163,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
         fc.boolean(),
         (start, end, limit, reverse, keysOnly) => {
           fc.pre(end === undefined || start < end);
-          const expected = held.filter((name) => name >= start && (end === undefined || name < end));
+          const expected = stored.filter((name) => name >= start && (end === undefined || name < end));
           if (reverse) expected.reverse();
           const rows = backend.range('latest', { start, end, limit, reverse, keysOnly });
           expect(rows.map((row) => row.key)).toEqual(expected.slice(0, limit));
@@ -164,45 +174,45 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     );
   });
 
-  it('keeps everything over a restart', async () => {
+  it('keeps all rows across a restart', async () => {
     await backend.write([put('a', '1'), { table: 'meta', key: 'applied', value: Buffer.from('7') }]);
-    backend = await kind.reopen(place, backend);
+    backend = await kind.reopen(tempDir, backend);
     expect(backend.get('latest', 'a')?.toString()).toBe('1');
     expect(backend.get('meta', 'applied')?.toString()).toBe('7');
   });
 
-  it('copies the state of one moment, and opens a copy', async () => {
+  it('copies a consistent state, and opens the copy', async () => {
     const rows = Array.from({ length: 3_000 }, (_, at) => put(`key${at}`, `value${at}`.repeat(20)));
     await backend.write(rows);
     const copy = await backend.copy();
     await backend.write([put('later'), remove('key1')]);
-    const restored = await kind.restore(place, copy);
+    const restored = await kind.restore(tempDir, copy);
     await copy.close();
     expect(restored.range('latest', all).length).toBe(3_000);
     expect(restored.get('latest', 'later')).toBeUndefined();
     expect(restored.get('latest', 'key1')?.toString()).toBe('value1'.repeat(20));
-    await restored.write([put('goes on')]);
-    expect(restored.get('latest', 'goes on')).toBeDefined();
+    await restored.write([put('new')]);
+    expect(restored.get('latest', 'new')).toBeDefined();
     await restored.close();
   });
 
-  it('is closed after the copies that are being made of it', async () => {
+  it('waits for copies in progress before it closes', async () => {
     const rows = Array.from({ length: 3_000 }, (_, at) => put(`key${at}`, 'x'.repeat(1_000)));
     await backend.write(rows);
-    const making = Promise.allSettled([1, 2, 3].map(() => backend.copy()));
+    const copies = Promise.allSettled([1, 2, 3].map(() => backend.copy()));
     await backend.close();
-    for (const made of await making) {
-      if (made.status === 'rejected') continue;
+    for (const result of await copies) {
+      if (result.status === 'rejected') continue;
       let bytes = 0;
-      for await (const chunk of made.value.chunks()) bytes += chunk.length;
-      expect(bytes).toBe(made.value.bytes);
-      await made.value.close();
+      for await (const chunk of result.value.chunks()) bytes += chunk.length;
+      expect(bytes).toBe(result.value.bytes);
+      await result.value.close();
     }
-    backend = await kind.reopen(place, backend);
+    backend = await kind.reopen(tempDir, backend);
     expect(keys(all)).toHaveLength(3_000);
   });
 
-  it('refuses a copy that was cut off', async () => {
+  it('rejects a truncated copy', async () => {
     const damaged = {
       bytes: 5,
       async *chunks() {
@@ -210,12 +220,12 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
       },
       async close() {},
     };
-    await expect(kind.restore(place, damaged)).rejects.toSatisfy(
+    await expect(kind.restore(tempDir, damaged)).rejects.toSatisfy(
       (error) => error instanceof ConfetdError && error.code === 'data_loss',
     );
   });
 
-  it('tells its size', async () => {
+  it('reports its size', async () => {
     const before = backend.size();
     await backend.write(Array.from({ length: 500 }, (_, at) => put(`key${at}`, 'x'.repeat(1_000))));
     const after = backend.size();

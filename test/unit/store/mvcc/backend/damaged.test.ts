@@ -14,24 +14,27 @@ afterEach(() => rm(directory, { recursive: true }));
 const open = () =>
   LmdbBackend.open({ directory: join(directory, 'db'), quotaBytes: 2 ** 30, disk: new NodeDisk() });
 
-test.each([0.5, 0.001])('a database of which a part was copied says so: %f of it', async (part) => {
-  const backend = await open();
-  for (let row = 0; row < 20; row++) {
-    await backend.write([{ table: 'latest', key: `key-${row}`, value: Buffer.alloc(1_000_000) }]);
-  }
-  await backend.close();
-  const file = join(directory, 'db/data.mdb');
-  const { size } = await stat(file);
-  await truncate(file, Math.floor(size * part));
-  await expect(open()).rejects.toMatchObject({
-    code: 'data_dir',
-    message: expect.stringMatching(
-      /was probably copied while confetd was running.*`confetctl snapshot save`/,
-    ),
-  });
-});
+test.each([0.5, 0.001])(
+  'a database that is truncated to %f of its size is reported as a partial copy',
+  async (part) => {
+    const backend = await open();
+    for (let row = 0; row < 20; row++) {
+      await backend.write([{ table: 'latest', key: `key-${row}`, value: Buffer.alloc(1_000_000) }]);
+    }
+    await backend.close();
+    const file = join(directory, 'db/data.mdb');
+    const { size } = await stat(file);
+    await truncate(file, Math.floor(size * part));
+    await expect(open()).rejects.toMatchObject({
+      code: 'data_dir',
+      message: expect.stringMatching(
+        /was probably copied while confetd was running.*`confetctl snapshot save`/,
+      ),
+    });
+  },
+);
 
-test('etcd’s data directory says what it is', async () => {
+test('etcd’s data directory is recognized', async () => {
   await writeFile(join(directory, 'db'), 'etcd keeps a file here');
   await expect(open()).rejects.toMatchObject({
     code: 'data_dir',

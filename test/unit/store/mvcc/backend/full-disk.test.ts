@@ -11,7 +11,7 @@ import { Store } from '../../../../../src/store/mvcc/store.js';
 import { currentPair } from '../../../../support/current-pair.js';
 import { entry, query } from '../harness.js';
 
-/** A directory of its own size, so that it can be full; undefined where none can be made. */
+/** Mounts a small tmpfs that a test can fill; undefined if that isn't permitted. */
 function smallDisk(): string | undefined {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-full-'));
   try {
@@ -40,40 +40,40 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     execFileSync('umount', ['-l', directory]);
   });
 
-  /** A store whose changes of room can be awaited. */
+  /** Opens a store; `next` resolves with the argument of the next `onDiskFull`. */
   async function openStore() {
     const backend = await LmdbBackend.open({
       directory: join(directory, 'state'),
       quotaBytes: 2 ** 30,
       disk: new NodeDisk(),
     });
-    let told: (full: boolean) => void = () => {};
+    let onChange: (full: boolean) => void = () => {};
     const store = Store.open({
       backend,
       clock: new NodeClock(),
       onFailure: (error) => {
         throw error;
       },
-      onDiskFull: (full) => told(full),
+      onDiskFull: (full) => onChange(full),
     });
-    return { store, next: () => new Promise<boolean>((resolve) => (told = resolve)) };
+    return { store, next: () => new Promise<boolean>((resolve) => (onChange = resolve)) };
   }
 
-  it('goes on with what it kept, again and again, and loses nothing over a restart', {
+  it('resumes writing each time space is freed, and loses nothing across a restart', {
     timeout: 30_000,
   }, async () => {
     let { store, next } = await openStore();
     const expected = new Map<string, number>();
-    let turn = 0;
+    let round = 0;
     const put = (): void => {
       entry(store, (txn) => {
         for (let at = 0; at < 40; at++) {
-          const key = `k${(turn * 7 + at) % 300}`;
-          expected.set(key, turn % 251);
-          txn.put(key, Buffer.alloc(500 + 40 * turn, turn % 251), 0n);
+          const key = `k${(round * 7 + at) % 300}`;
+          expected.set(key, round % 251);
+          txn.put(key, Buffer.alloc(500 + 40 * round, round % 251), 0n);
         }
       });
-      turn++;
+      round++;
     };
     const check = (): void => {
       for (const [key, byte] of expected)
@@ -83,7 +83,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
       put();
       await store.flush();
       fill();
-      // Room for a part of what LMDB writes at once, which it tells as an I/O error.
+      // Leaves space for part of a write, which LMDB reports as an I/O error.
       if (cycle === 2) truncateSync(filler, statSync(filler).size - 5 * 4_096);
       const full = next();
       put();
@@ -93,18 +93,19 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
       const { flushedIndex } = store;
       expect(flushedIndex).toBeLessThan(store.applied.index);
       if (cycle === 1) {
-        // Stopped while it is full: what has no room is the log's, and the state is whole without it.
+        // Closed while the disk is full: the unwritten entries remain in the log, and the state is consistent without
+        // them.
         const { index } = store.applied;
         const kept = store.flushedIndex;
         await store.close();
         ({ store, next } = await openStore());
         expect(store.applied.index).toBe(kept);
-        for (turn -= index - kept; store.applied.index < index; ) put();
+        for (round -= index - kept; store.applied.index < index; ) put();
         rmSync(filler);
       } else {
-        const room = next();
+        const recovered = next();
         rmSync(filler);
-        expect(await room).toBe(false);
+        expect(await recovered).toBe(false);
       }
       await store.flush();
       expect(store.flushedIndex).toBe(store.applied.index);
@@ -116,7 +117,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     await store.close();
   });
 
-  it('keeps a long batch, of which it has written nothing, until there is room', {
+  it('writes nothing of a long batch until there is space for all of it', {
     timeout: 30_000,
   }, async () => {
     const { store, next } = await openStore();
@@ -132,9 +133,9 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     expect(await full).toBe(true);
     expect(store.flushedIndex).toBe(flushedIndex);
     expect(currentPair(store, 'long/00000')).toBeUndefined();
-    const room = next();
+    const recovered = next();
     rmSync(filler);
-    expect(await room).toBe(false);
+    expect(await recovered).toBe(false);
     await store.flush();
     expect(store.flushedIndex).toBe(flushedIndex + 1);
     await store.close();
@@ -148,14 +149,14 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     await again.close();
   });
 
-  it('is opened, or refuses with a sentence, and never ends the process', async () => {
+  it('opens or fails with a clear error, and never crashes the process', async () => {
     const disk = new NodeDisk();
     const { store } = await openStore();
     await store.close();
     const open = (name: string) =>
       LmdbBackend.open({ directory: join(directory, name), quotaBytes: 2 ** 30, disk });
     fill();
-    // As after a start that was killed: with its lock file. Then as a staged copy: without.
+    // First with a lock file, as after a killed process. Then without one, like a staged copy.
     await (await open('state')).close();
     rmSync(join(directory, 'state', 'lock.mdb'));
     fill();
@@ -169,7 +170,7 @@ describe.skipIf(mounted === undefined)('LMDB on a full disk', () => {
     for (const name of ['state', 'new']) await (await open(name)).close();
   });
 
-  it('says that there is no room for a copy, and leaves nothing of it', async () => {
+  it('fails a copy for which there is no space, and leaves no partial copy', async () => {
     const { store } = await openStore();
     entry(store, (txn) => txn.put('large', Buffer.alloc(1_000_000), 0n));
     await store.flush();

@@ -13,15 +13,15 @@ import {
   WriterGate,
 } from '../../../../../src/store/mvcc/backend/lmdb-internals.js';
 
-import { makePlace, removePlace } from '../backends.js';
+import { createTempDir, removeTempDir } from '../backends.js';
 
 const VALUE = Buffer.from('value');
 
 async function open() {
-  const place = await makePlace();
-  onTestFinished(() => removePlace(place));
+  const tempDir = await createTempDir();
+  onTestFinished(() => removeTempDir(tempDir));
   const encodings = { encoding: 'binary', keyEncoding: 'binary' } as const;
-  const path = `${place.directory}/state`;
+  const path = `${tempDir.directory}/state`;
   const root = (await loadLmdb()).open<Buffer, Buffer>({
     path,
     eventTurnBatching: false,

@@ -6,52 +6,52 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
-import { makePlace, type Place, removePlace } from '../backends.js';
+import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-let place: Place;
+let tempDir: TempDir;
 
 beforeEach(async () => {
-  place = await makePlace();
+  tempDir = await createTempDir();
 });
 
-afterEach(() => removePlace(place));
+afterEach(() => removeTempDir(tempDir));
 
 const open = (): Promise<LmdbBackend> =>
-  LmdbBackend.open({ directory: `${place.directory}/state`, quotaBytes: 2 ** 30, disk: new NodeDisk() });
+  LmdbBackend.open({ directory: `${tempDir.directory}/state`, quotaBytes: 2 ** 30, disk: new NodeDisk() });
 
 const row = (at: number): Write => ({ table: 'latest', key: `k${at}`, value: Buffer.from(`v${at}`) });
 
-it('LMDB is handed a long batch slice by slice: no turn takes more than a few', async () => {
+it('a long batch is passed to LMDB in slices, a bounded number of rows per event loop iteration', async () => {
   const backend = await open();
-  let taken = 0;
-  const perTurn: number[] = [];
+  let consumed = 0;
+  const perIteration: number[] = [];
   function* many(): Generator<Write> {
     for (let at = 0; at < 10_000; at++) {
-      taken++;
+      consumed++;
       yield row(at);
     }
   }
-  let isOver = false;
+  let isDone = false;
   const written = backend.write({ [Symbol.iterator]: many }).then(() => {
-    isOver = true;
+    isDone = true;
   });
-  for (let before = 0; !isOver; before = taken) {
+  for (let before = 0; !isDone; before = consumed) {
     await setImmediate();
-    // The free space is looked at first.
-    if (taken > 0) perTurn.push(taken - before);
+    // The write checks the free space first.
+    if (consumed > 0) perIteration.push(consumed - before);
   }
   await written;
-  expect(taken).toBe(10_000);
-  // It begins with as many as are handed over as a whole.
-  expect(perTurn[0]).toBeLessThan(5_000);
-  expect(Math.max(...perTurn.slice(1))).toBeLessThanOrEqual(1_000);
+  expect(consumed).toBe(10_000);
+  // The first slice is larger than the others.
+  expect(perIteration[0]).toBeLessThan(5_000);
+  expect(Math.max(...perIteration.slice(1))).toBeLessThanOrEqual(1_000);
   await backend.close();
 });
 
-it('LMDB has written nothing of a long batch whose listing failed, now and after a restart', async () => {
+it('nothing of a long batch is written if iterating over it fails', async () => {
   const backend = await open();
   await backend.write([row(1)]);
   function* broken(): Generator<Write> {
@@ -59,7 +59,7 @@ it('LMDB has written nothing of a long batch whose listing failed, now and after
     throw new Error('no more');
   }
   await expect(backend.write({ [Symbol.iterator]: broken })).rejects.toThrow('no more');
-  for (let turns = 0; turns < 50; turns++) await setImmediate();
+  for (let iterations = 0; iterations < 50; iterations++) await setImmediate();
   expect(backend.range('latest', { start: '', end: undefined, limit: 10 }).map(({ key }) => key)).toEqual([
     'k1',
   ]);
@@ -81,12 +81,12 @@ it('the memory in which a batch is queued is kept until LMDB has written the bat
     if (queued++ % 100 === 0) queue.push(new WeakRef(target.buffer));
     return writeKey(key, target, start);
   };
-  let isOver = false;
+  let isDone = false;
   const written = backend.write(Array.from({ length: 20_000 }, (_, at) => row(at))).finally(() => {
-    isOver = true;
+    isDone = true;
   });
   let collections = 0;
-  while (!isOver) {
+  while (!isDone) {
     collectGarbage();
     if (queued === 20_000) collections++;
     expect(queue.filter((buffer) => buffer.deref() === undefined)).toHaveLength(0);

@@ -5,9 +5,9 @@ import { modRevisionOf, visibleAt } from '../../../../../src/store/mvcc/record.j
 import { openStore, put, remove } from '../harness.js';
 
 const key = fc.constantFrom('a', 'a\0', 'a\0\u00ff', 'b', 'c', '\0', '\u00ff');
-const change = fc.record({ key, gone: fc.boolean() });
+const change = fc.record({ key, isDelete: fc.boolean() });
 
-it('tells every version of a revision once and in order, in slices of any size, whatever is written meanwhile', () => {
+it('returns every version once and in order, in slices of any size, despite concurrent writes', () => {
   fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 40 }),
@@ -17,8 +17,8 @@ it('tells every version of a revision once and in order, in slices of any size, 
       (before, meanwhile, limit, back) => {
         const store = openStore();
         const apply = (changes: typeof before): void => {
-          for (const { key: name, gone } of changes) {
-            if (gone) remove(store, name);
+          for (const { key: name, isDelete } of changes) {
+            if (isDelete) remove(store, name);
             else put(store, name, `${name}${store.revision}`);
           }
         };
@@ -29,15 +29,15 @@ it('tells every version of a revision once and in order, in slices of any size, 
         expect(all.done).toBe(true);
 
         const scan = new VersionScan(store.tables, { start: '', end: undefined });
-        const told: typeof expected = [];
+        const scanned: typeof expected = [];
         for (let at = 0; !scan.done; at++) {
-          told.push(...scan.slice(limit).filter(({ record }) => modRevisionOf(record) <= revision));
+          scanned.push(...scan.slice(limit).filter(({ record }) => modRevisionOf(record) <= revision));
           apply(meanwhile.slice(at, at + 1));
         }
-        const name = (version: (typeof told)[number]): string =>
+        const name = (version: (typeof scanned)[number]): string =>
           `${version.key}@${modRevisionOf(version.record)}`;
-        expect(told.map(name)).toEqual(expected.map(name));
-        expect(told.filter(({ record }) => visibleAt(record, revision)).map(name)).toEqual(
+        expect(scanned.map(name)).toEqual(expected.map(name));
+        expect(scanned.filter(({ record }) => visibleAt(record, revision)).map(name)).toEqual(
           expected.filter(({ record }) => visibleAt(record, revision)).map(name),
         );
       },

@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../../../../src/store/mvcc/store.js';
 import type { WatchBatch, Watcher, WatchSpec } from '../../../../../src/store/mvcc/types.js';
@@ -7,17 +7,17 @@ import { entry, openStore, put, Recorder } from '../harness.js';
 
 const KEYS = 60;
 const SLICE = 5;
-const spec = (more: Partial<WatchSpec> = {}): WatchSpec => ({
+const spec = (options: Partial<WatchSpec> = {}): WatchSpec => ({
   key: 'k',
   end: 'l',
   startRevision: 0,
   noPut: false,
   noDelete: false,
-  ...more,
+  ...options,
 });
 
-/** One revision of sixty events; here it takes a dozen turns to tell. */
-function long(store: Store, value = 'v'): void {
+/** Commits one revision of sixty events, which takes a dozen slices to deliver. */
+function commitLarge(store: Store, value = 'v'): void {
   entry(store, (txn) => {
     for (let at = 0; at < KEYS; at++) txn.put(`k${at + 10}`, Buffer.from(value), 0n);
   });
@@ -25,17 +25,17 @@ function long(store: Store, value = 'v'): void {
 
 const open = (): Store => openStore(undefined, undefined, SLICE);
 
-async function turns(count: number): Promise<void> {
-  for (let at = 0; at < count; at++) await turn();
+async function yieldTimes(count: number): Promise<void> {
+  for (let at = 0; at < count; at++) await setImmediate();
 }
 
 describe('a revision of very many events', () => {
-  it('is told over several turns, whole and once, with the time of its commit', async () => {
+  it('is processed in slices and delivered once, completely, with its commit time', async () => {
     const store = open();
     const sink = new Recorder();
     const watcher = store.watch(spec(), sink);
-    long(store);
-    await turns(3);
+    commitLarge(store);
+    await yieldTimes(3);
     expect(sink.batches).toEqual([]);
     expect([watcher.synced, watcher.position]).toEqual([false, 2]);
     await sink.has(1);
@@ -44,22 +44,22 @@ describe('a revision of very many events', () => {
     expect([watcher.synced, watcher.position]).toEqual([true, 3]);
   });
 
-  it('comes before what was committed after it, and nothing is told twice', async () => {
+  it('is delivered before later revisions, and nothing is delivered twice', async () => {
     const store = open();
     const [wide, narrow] = [new Recorder(), new Recorder()];
     store.watch(spec(), wide);
     store.watch(spec({ key: 'k11', end: '' }), narrow);
-    long(store);
+    commitLarge(store);
     put(store, 'k11', 'second');
-    await turns(2);
+    await yieldTimes(2);
     put(store, 'k12', 'third');
-    long(store, 'fourth');
+    commitLarge(store, 'fourth');
     put(store, 'other');
     await wide.has(4);
     await narrow.has(3);
-    await turns(3);
+    await yieldTimes(3);
     put(store, 'k11', 'last');
-    // All was told by now: this one in its own turn.
+    // The watchers are synced again, so the last put was delivered synchronously.
     expect(wide.revisions).toEqual([2, 3, 4, 5, 7]);
     expect(wide.batches.map(({ events }) => events.length)).toEqual([KEYS, 1, 1, KEYS, 1]);
     expect(narrow.revisions).toEqual([2, 3, 5, 7]);
@@ -69,52 +69,52 @@ describe('a revision of very many events', () => {
       'put k11=fourth 2/5/3',
       'put k11=last 2/7/4',
     ]);
-    await turns(30);
+    await yieldTimes(30);
     expect(wide.batches).toHaveLength(5);
   });
 
-  it('reaches those who register meanwhile, from where they ask', async () => {
+  it('reaches watchers that are created meanwhile, according to their start revision', async () => {
     const store = open();
     store.watch(spec(), new Recorder());
-    long(store);
-    await turns(4);
+    commitLarge(store);
+    await yieldTimes(4);
     const sinks = [0, 1, 2, 3, 4].map((startRevision) => {
       const sink = new Recorder();
       return { sink, watcher: store.watch(spec({ startRevision }), sink) };
     });
-    await turns(2);
+    await yieldTimes(2);
     put(store, 'k11', 'after');
     put(store, 'k11', 'again');
-    await turns(120);
+    await yieldTimes(120);
     expect(sinks.map(({ sink }) => sink.revisions)).toEqual([[3, 4], [2, 3, 4], [2, 3, 4], [3, 4], [4]]);
     expect(sinks.every(({ watcher }) => watcher.synced)).toBe(true);
     put(store, 'k11', 'live');
     expect(sinks.every(({ sink }) => sink.revisions.at(-1) === 5)).toBe(true);
   });
 
-  it('isn’t told to those who leave meanwhile', async () => {
+  it('is not delivered to watchers that are cancelled meanwhile', async () => {
     const store = open();
-    const [gone, replaying, stays] = [new Recorder(), new Recorder(), new Recorder()];
-    const first = store.watch(spec(), gone);
+    const [cancelled, replaying, stays] = [new Recorder(), new Recorder(), new Recorder()];
+    const first = store.watch(spec(), cancelled);
     store.watch(spec(), stays);
-    long(store);
+    commitLarge(store);
     const second = store.watch(spec({ startRevision: 1 }), replaying);
-    await turns(5);
+    await yieldTimes(5);
     first.cancel();
     second.cancel();
     await stays.has(1);
-    await turns(40);
-    expect([gone.batches, replaying.batches]).toEqual([[], []]);
+    await yieldTimes(40);
+    expect([cancelled.batches, replaying.batches]).toEqual([[], []]);
   });
 
-  it('stops at a watcher that is full, which goes on from there', async () => {
+  it('pauses a watcher that signals backpressure, which later resumes at its position', async () => {
     const store = open();
     const sink = new Recorder(1);
     const watcher = store.watch(spec(), sink);
-    long(store);
+    commitLarge(store);
     put(store, 'k11', 'more');
     await sink.has(1);
-    await turns(20);
+    await yieldTimes(20);
     expect(sink.revisions).toEqual([2]);
     sink.credit = 100;
     watcher.resume();
@@ -122,15 +122,15 @@ describe('a revision of very many events', () => {
     expect(sink.revisions).toEqual([2, 3]);
   });
 
-  it('is told even where it is compacted while it is told, to those who were up to date', async () => {
+  it('is delivered to synced watchers even if it is compacted meanwhile', async () => {
     const store = open();
     const [sink, old] = [new Recorder(), new Recorder()];
     store.watch(spec(), sink);
-    long(store);
-    long(store, 'second');
+    commitLarge(store);
+    commitLarge(store, 'second');
     put(store, 'k11', 'third');
     store.watch(spec({ startRevision: 1 }), old);
-    await turns(2);
+    await yieldTimes(2);
     let compacted: Promise<void> = Promise.resolve();
     entry(store, (txn) => {
       compacted = txn.compact(4);
@@ -139,14 +139,14 @@ describe('a revision of very many events', () => {
     expect(sink.batches.map(({ events }) => events.length)).toEqual([KEYS, KEYS, 1]);
     await old.ended();
     expect(old.compactedAt).toBe(4);
-    // And the compaction goes on when they have been told.
+    // The compaction continues after the delivery.
     await compacted;
     expect(store.tables.range('past', { start: '', end: undefined, limit: 1_000 })).toEqual([]);
   });
 
-  it('is told from the history of the state that takes the place of the one it began in', async () => {
+  it('is delivered from the new state’s history if a snapshot replaces the state meanwhile', async () => {
     const leader = openStore();
-    long(leader);
+    commitLarge(leader);
     put(leader, 'k11', 'second');
     const copy = await leader.copy();
     const store = open();
@@ -154,33 +154,33 @@ describe('a revision of very many events', () => {
     const watchers: Watcher[] = [store.watch(spec(), sink)];
     const later = new Recorder();
     store.watch(spec({ startRevision: 4 }), later);
-    long(store);
+    commitLarge(store);
     watchers.push(store.watch(spec({ startRevision: 1 }), replaying));
-    await turns(4);
+    await yieldTimes(4);
     await store.restore(await MemoryBackend.import(copy.chunks()));
     await Promise.all([sink.has(2), replaying.has(2)]);
-    for (const each of [sink, replaying]) {
-      expect(each.batches.map(({ revision, events }: WatchBatch) => [revision, events.length])).toEqual([
+    for (const recorder of [sink, replaying]) {
+      expect(recorder.batches.map(({ revision, events }: WatchBatch) => [revision, events.length])).toEqual([
         [2, KEYS],
         [3, 1],
       ]);
     }
-    await turns(20);
+    await yieldTimes(20);
     expect(watchers.every(({ synced }) => synced)).toBe(true);
     put(store, 'k11', 'live');
     expect(sink.revisions).toEqual([2, 3, 4]);
     expect(later.batches.map(({ revision, events }) => [revision, events.length])).toEqual([[4, 1]]);
   });
 
-  it('isn’t told any more once the store is closed', async () => {
+  it('is not delivered after the store has halted', async () => {
     const store = open();
     const [sink, replaying] = [new Recorder(), new Recorder()];
     store.watch(spec(), sink);
-    long(store);
+    commitLarge(store);
     store.watch(spec({ startRevision: 1 }), replaying);
-    await turns(4);
+    await yieldTimes(4);
     await store.halt();
-    await turns(40);
+    await yieldTimes(40);
     expect([sink.batches, replaying.batches]).toEqual([[], []]);
   });
 });

@@ -1,20 +1,20 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { runToCompletion } from '../../../../../src/lib/sliced.js';
 import type { WatchSpec } from '../../../../../src/store/mvcc/types.js';
 import { entry, openStore, put, Recorder, remove, show } from '../harness.js';
 
-const spec = (key: string, end = '', more: Partial<WatchSpec> = {}): WatchSpec => ({
+const spec = (key: string, end = '', options: Partial<WatchSpec> = {}): WatchSpec => ({
   key,
   end,
   startRevision: 0,
   noPut: false,
   noDelete: false,
-  ...more,
+  ...options,
 });
 
 describe('watch hub', () => {
-  it('tells a synced watcher in the turn of the commit, with the time of it', () => {
+  it('delivers to a synced watcher synchronously, with the commit time', () => {
     const store = openStore();
     const sink = new Recorder();
     store.watch(spec('a'), sink);
@@ -24,7 +24,7 @@ describe('watch hub', () => {
     expect(sink.batches[0]?.committedAtMs).toBeTypeOf('number');
   });
 
-  it('tells all events of one revision together, in order', () => {
+  it('delivers all events of one revision together, in order', () => {
     const store = openStore();
     const sink = new Recorder();
     store.watch(spec('', '\0'), sink);
@@ -58,14 +58,14 @@ describe('watch hub', () => {
       }),
     );
     for (const key of ['a', 'a/x', 'b', 'a/w', '\u00ff\u00ff']) put(store, key);
-    const told = Object.fromEntries(
+    const delivered = Object.fromEntries(
       [...sinks].map(([name, sink]) => [
         name,
         sink.batches.flatMap(({ events }) => events.map(({ kv }) => kv.key)),
       ]),
     );
     const all = ['a', 'a/x', 'b', 'a/w', '\u00ff\u00ff'];
-    expect(told).toEqual({
+    expect(delivered).toEqual({
       'a..': ['a'],
       'a..b': ['a', 'a/x', 'a/w'],
       'a/..a0': ['a/x', 'a/w'],
@@ -95,7 +95,7 @@ describe('watch hub', () => {
     }
   });
 
-  it('knows the pair before, live and from history, unless it is compacted', async () => {
+  it('provides the previous pair, live and from history, unless it is compacted', async () => {
     const store = openStore();
     const live = new Recorder();
     store.watch(spec('a'), live);
@@ -120,24 +120,24 @@ describe('watch hub', () => {
     expect(replaced(past)).toEqual([undefined, undefined, 'a=2 2/3/2', undefined]);
   });
 
-  it('tells nothing before the caller has the watcher', async () => {
+  it('delivers nothing before watch() has returned', async () => {
     const store = openStore();
     put(store, 'a');
     await entry(store, (txn) => txn.compact(2));
     put(store, 'a');
     const sink = new Recorder();
-    const gone = new Recorder();
+    const compacted = new Recorder();
     store.watch(spec('a', '', { startRevision: 2 }), sink);
-    store.watch(spec('a', '', { startRevision: 1 }), gone);
+    store.watch(spec('a', '', { startRevision: 1 }), compacted);
     expect(sink.batches).toEqual([]);
-    expect(gone.compactedAt).toBeUndefined();
+    expect(compacted.compactedAt).toBeUndefined();
     await sink.has(2);
-    await gone.ended();
-    expect(gone.compactedAt).toBe(2);
-    expect(gone.batches).toEqual([]);
+    await compacted.ended();
+    expect(compacted.compactedAt).toBe(2);
+    expect(compacted.batches).toEqual([]);
   });
 
-  it('ends a watcher that compaction overtakes, and tells it nothing after', async () => {
+  it('ends a watcher whose position is compacted, and delivers nothing afterwards', async () => {
     const store = openStore();
     const sink = new Recorder(1);
     const watcher = store.watch(spec('a'), sink);
@@ -150,12 +150,12 @@ describe('watch hub', () => {
     expect(sink.compactedAt).toBe(8);
     put(store, 'a');
     watcher.resume();
-    await turn();
+    await setImmediate();
     expect(sink.revisions).toEqual([2]);
     expect(watcher.synced).toBe(false);
   });
 
-  it('tells nothing once cancelled, even in the middle of a commit', async () => {
+  it('delivers nothing after a cancellation, even in the middle of a commit', async () => {
     const store = openStore();
     const second = new Recorder();
     const first = new Recorder();
@@ -172,8 +172,8 @@ describe('watch hub', () => {
     expect(second.batches).toEqual([]);
     const replaying = new Recorder();
     store.watch(spec('a', '', { startRevision: 2 }), replaying).cancel();
-    await turn();
-    await turn();
+    await setImmediate();
+    await setImmediate();
     expect(replaying.batches).toEqual([]);
   });
 
@@ -198,7 +198,7 @@ describe('watch hub', () => {
     expect(long.revisions).toEqual(Array.from({ length: 20_000 }, (_, at) => at + 2));
   });
 
-  it('tells a revision larger than a slice whole', async () => {
+  it('delivers a revision that is larger than a slice as one batch', async () => {
     const store = openStore();
     put(store, 'before');
     entry(store, (txn) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../sim/clock.js';
 import { withFiles } from '../../../sim/planted/disk-files.js';
-import { createLog, entries, entry, machine, openLog } from './log.js';
+import { createLog, entries, entry, machine, openLog } from './harness.js';
 
 /** A log on a disk whose writes take as long as the test says. */
 async function started() {
@@ -26,7 +26,7 @@ async function started() {
   return { time, disk, wal, append };
 }
 
-test('on a fast disk, a small batch is durable when append returns, and a large one is left to other threads', async () => {
+test('on a fast disk, a small batch is durable when append returns, and a large one goes to the thread pool', async () => {
   const { disk, wal, append } = await started();
   await append();
   expect(append()).toBeUndefined();
@@ -46,7 +46,7 @@ test('a disk that becomes slow blocks the event loop once', async () => {
   time.writeMs = 20;
   for (let count = 0; count < 500; count++) await append();
   expect(time.blocked).toBe(10);
-  // Fast again: not at once, because it may be slow again soon.
+  // The disk is fast again, but blocking writes resume only after a pooled write has shown that.
   time.writeMs = 0.05;
   await append();
   expect(append()).toBeUndefined();

@@ -43,7 +43,7 @@ export const REMOVE = ConfChangeType.REMOVE_NODE;
 
 export const NO_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 
-export function config(over: Partial<RaftConfig> = {}): RaftConfig {
+export function config(overrides: Partial<RaftConfig> = {}): RaftConfig {
   const prng = new Prng(1);
   return {
     id: 1n,
@@ -59,24 +59,24 @@ export function config(over: Partial<RaftConfig> = {}): RaftConfig {
     maxUncommittedBytes: 1 << 24,
     maxCommittedBytes: 1 << 20,
     random: () => prng.uint32(),
-    ...over,
+    ...overrides,
   };
 }
 
-/** One member of which the test plays the rest of the cluster. */
-export class Solo {
+/** One member; the test plays the rest of the cluster. */
+export class SingleNode {
   readonly raft: RawNode;
   readonly storage: TestStorage;
   readonly readies: Ready[] = [];
 
-  constructor(over: Partial<RaftConfig> & { log?: readonly Entry[] } = {}) {
-    const { log = [], ...rest } = over;
+  constructor(overrides: Partial<RaftConfig> & { log?: readonly Entry[] } = {}) {
+    const { log = [], ...rest } = overrides;
     this.storage = new TestStorage();
     this.storage.append(log);
     this.raft = new RawNode(config({ storage: this.storage, ...rest }));
   }
 
-  /** Does all there is to do, at once; what was sent. */
+  /** Processes every Ready synchronously and returns the messages that were sent. */
   run(): Message[] {
     const sent: Message[] = [];
     while (this.raft.hasReady()) {
@@ -105,15 +105,15 @@ export class Solo {
     return this.run();
   }
 
-  /** By the votes of all other voters; what it sent once it led. */
+  /** Wins an election with the votes of all other voters, and returns the messages sent as leader. */
   becomeLeader(): Message[] {
     this.raft.campaign();
     this.run();
     const others = this.raft.status.confState.voters.filter((id) => id !== 1n);
-    const asked = this.raft.status.term + 1;
-    for (const id of others) this.step(MessageType.PRE_VOTE_RESP, Number(id), { term: asked });
+    const nextTerm = this.raft.status.term + 1;
+    for (const id of others) this.step(MessageType.PRE_VOTE_RESP, Number(id), { term: nextTerm });
     const sent: Message[] = [];
-    for (const id of others) sent.push(...this.step(MessageType.VOTE_RESP, Number(id), { term: asked }));
+    for (const id of others) sent.push(...this.step(MessageType.VOTE_RESP, Number(id), { term: nextTerm }));
     return sent;
   }
 

@@ -16,7 +16,7 @@ import {
 } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { framed } from '../../../../src/proto/grpc-framing.js';
-import { append, entry, eventually, helloOf, message, type NodeOptions, PeerNode } from './harness.js';
+import { append, createHello, entry, eventually, message, type NodeOptions, PeerNode } from './harness.js';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -29,8 +29,8 @@ async function start(id: bigint, options?: NodeOptions): Promise<PeerNode> {
   return node;
 }
 
-/** Whether it still takes messages from a member as if nothing had been. */
-async function works(node: PeerNode): Promise<void> {
+/** Checks that the node still accepts messages from a member. */
+async function expectHealthy(node: PeerNode): Promise<void> {
   const other = await start(2n);
   const before = node.host.received.length;
   other.transport.setPeers([{ id: node.id, peerUrls: [node.port.url] }]);
@@ -38,7 +38,7 @@ async function works(node: PeerNode): Promise<void> {
   await node.host.until(() => node.host.received.length > before);
 }
 
-/** A hand-made call: frames as they are; answers with the gRPC status. */
+/** Makes a call that sends these frames verbatim; resolves with the gRPC status. */
 function rawCall(
   node: PeerNode,
   path: string,
@@ -56,15 +56,15 @@ function rawCall(
     });
     let grpcStatus: string | undefined;
     let welcomed = false;
-    const read = (each: http2.IncomingHttpHeaders): void => {
-      const value = each['grpc-status'];
+    const read = (received: http2.IncomingHttpHeaders): void => {
+      const value = received['grpc-status'];
       if (typeof value === 'string') grpcStatus = value;
     };
-    const rest = [...frames];
+    const remaining = [...frames];
     const next = (): void => {
-      const frame = rest.shift();
+      const frame = remaining.shift();
       if (frame !== undefined && !stream.destroyed) stream.write(frame);
-      if (rest.length === 0) stream.end();
+      if (remaining.length === 0) stream.end();
     };
     stream.on('response', read);
     stream.on('trailers', read);
@@ -82,13 +82,13 @@ function rawCall(
   });
 }
 
-const HELLO = framed(MessageBatch.encode({ hello: helloOf(5n), to: 1n, messages: [] }).finish());
+const HELLO = framed(MessageBatch.encode({ hello: createHello(5n), to: 1n, messages: [] }).finish());
 const batchOf = (messages: Message[]): Buffer =>
   framed(MessageBatch.encode({ hello: undefined, to: 0n, messages }).finish());
 const { path } = PeerService.messages;
 
-describe('garbage on the peer port', () => {
-  it('as bytes of any kind ends its own connection only', async () => {
+describe('invalid input on the peer port', () => {
+  it('random bytes close only their own connection', async () => {
     const node = await start(1n);
     const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
     for (let round = 0; round < 60; round++) {
@@ -103,25 +103,25 @@ describe('garbage on the peer port', () => {
         setTimeout(() => (round % 3 === 0 ? socket.resetAndDestroy() : socket.destroy()), 3);
       });
     }
-    await works(node);
+    await expectHealthy(node);
   });
 
-  const longAgo = message(5n, 1n, {
+  const withGap = message(5n, 1n, {
     index: 4,
     entries: [entry(5, Buffer.from('x')), entry(7, Buffer.from('y'))],
   });
   it.each<[string, Buffer]>([
     ['a payload that is no message', framed(Buffer.from([0x1a, 0x05, 0xff]))],
     ['a batch without messages', framed(Buffer.alloc(0))],
-    ['a payload of fields that nobody knows', framed(Buffer.alloc(500, 0x78))],
+    ['a payload of unknown fields', framed(Buffer.alloc(500, 0x78))],
     ['a number beyond 2^53', framed(Buffer.from([0x1a, 10, 0x20, ...Array(8).fill(0xff), 0x7f]))],
     ['a message of another member', batchOf([append(6n, 1n, 1, 3)])],
     ['a message to another member', batchOf([append(5n, 3n, 1, 3)])],
-    ['a message that never leaves a member', batchOf([message(5n, 1n, { type: MessageType.HUP })])],
-    ['an announced state without one', batchOf([message(5n, 1n, { type: MessageType.SNAP })])],
+    ['a local-only message', batchOf([message(5n, 1n, { type: MessageType.HUP })])],
+    ['a SNAP message without a snapshot', batchOf([message(5n, 1n, { type: MessageType.SNAP })])],
     ['a message of an unknown type', batchOf([message(5n, 1n, { type: 99 as MessageType })])],
-    ['entries with a gap', batchOf([longAgo])],
-  ])('in a stream that was let in (%s) ends it with a line that names its sender', async (_what, frame) => {
+    ['entries with a gap', batchOf([withGap])],
+  ])('an invalid batch (%s) ends an admitted stream and logs its sender', async (_what, frame) => {
     const lines: [object, string][] = [];
     const log = {
       debug() {},
@@ -130,8 +130,8 @@ describe('garbage on the peer port', () => {
       warn: (...line: [object, string]) => void lines.push(line),
     };
     const node = await start(1n, { log });
-    const outcome = await rawCall(node, path, [HELLO, frame]);
-    expect(outcome).toEqual({ status: String(status.INVALID_ARGUMENT), welcomed: true });
+    const result = await rawCall(node, path, [HELLO, frame]);
+    expect(result).toEqual({ status: String(status.INVALID_ARGUMENT), welcomed: true });
     expect(lines).toEqual([
       [
         expect.objectContaining({ peer: 'm5' }) as object,
@@ -139,42 +139,46 @@ describe('garbage on the peer port', () => {
       ],
     ]);
     expect(node.host.received).toEqual([]);
-    await works(node);
+    await expectHealthy(node);
   });
 
   it.each<[string, Buffer, number]>([
-    ['a frame that says it is huge', Buffer.from([0, 255, 255, 255, 255]), status.RESOURCE_EXHAUSTED],
+    ['a frame with a huge length', Buffer.from([0, 255, 255, 255, 255]), status.RESOURCE_EXHAUSTED],
     ['a compressed frame', Buffer.from([1, 0, 0, 0, 1, 0]), status.INTERNAL],
-  ])('that is not even a message (%s) ends its stream', async (_what, frame, code) => {
+  ])('an invalid frame (%s) ends its stream', async (_what, frame, code) => {
     const node = await start(1n);
     expect(await rawCall(node, path, [HELLO, frame])).toEqual({ status: String(code), welcomed: true });
     expect(node.host.received).toEqual([]);
-    await works(node);
+    await expectHealthy(node);
   });
 
   it.each<[string, Buffer[]]>([
     ['nothing', []],
     [
       'messages with the hello',
-      [framed(MessageBatch.encode({ hello: helloOf(5n), to: 1n, messages: [longAgo] }).finish())],
+      [framed(MessageBatch.encode({ hello: createHello(5n), to: 1n, messages: [withGap] }).finish())],
     ],
     ['messages before the welcome', [Buffer.concat([HELLO, batchOf([append(5n, 1n, 1, 1)])])]],
     [
       'a hello of 100 KB',
       [
         framed(
-          MessageBatch.encode({ hello: helloOf(5n, ['x'.repeat(100_000)]), to: 1n, messages: [] }).finish(),
+          MessageBatch.encode({
+            hello: createHello(5n, ['x'.repeat(100_000)]),
+            to: 1n,
+            messages: [],
+          }).finish(),
         ),
       ],
     ],
-  ])('instead of a hello (%s) is not let in', async (_what, frames) => {
+  ])('a stream without a valid hello (%s) is not admitted', async (_what, frames) => {
     const node = await start(1n);
     await rawCall(node, path, frames);
     expect(node.host.received).toEqual([]);
-    await works(node);
+    await expectHealthy(node);
   });
 
-  it.each([path, PeerService.call.path])('that never comes (%s) is not waited for', async (called) => {
+  it.each([path, PeerService.call.path])('a call without a request (%s) times out', async (called) => {
     const node = await start(1n, { limits: { handshakeMs: 50 } });
     const session = http2.connect(node.port.url);
     closing.push(async () => session.destroy());
@@ -186,7 +190,7 @@ describe('garbage on the peer port', () => {
     expect(headers['grpc-status']).toBe(String(status.DEADLINE_EXCEEDED));
   });
 
-  it('as any sequence of bytes after a hello never gets beyond its stream', async () => {
+  it('random bytes after a hello affect only their stream', async () => {
     const node = await start(1n);
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 200 }), async (bytes) => {
@@ -194,10 +198,10 @@ describe('garbage on the peer port', () => {
       }),
       { numRuns: 40 },
     );
-    await works(node);
+    await expectHealthy(node);
   });
 
-  it('as calls is answered with a status', async () => {
+  it('invalid calls fail with a gRPC status', async () => {
     const node = await start(1n);
     const unimplemented = { status: String(status.UNIMPLEMENTED), welcomed: false };
     expect(await rawCall(node, '/peerpb.Peer/Nonsense', [HELLO])).toEqual(unimplemented);
@@ -209,28 +213,28 @@ describe('garbage on the peer port', () => {
     expect(await rawCall(node, install, [])).toEqual(internal);
     expect(await rawCall(node, install, [framed(Buffer.alloc(50, 0xff))])).toEqual(internal);
     const part = {
-      hello: helloOf(5n),
+      hello: createHello(5n),
       to: 1n,
       message: append(5n, 1n, 1, 1),
       data: Buffer.alloc(0),
       digest: Buffer.alloc(0),
     };
     expect(await rawCall(node, install, [framed(SnapshotPart.encode(part).finish())])).toEqual(internal);
-    await works(node);
+    await expectHealthy(node);
   });
 
-  it('from whom a member calls is no answer', async () => {
+  it('an invalid response fails the call and the handshake', async () => {
     const one = await start(1n);
-    const nonsense = http2.createServer();
-    nonsense.on('sessionError', () => {});
-    nonsense.on('stream', (stream, headers) => {
+    const badServer = http2.createServer();
+    badServer.on('sessionError', () => {});
+    badServer.on('stream', (stream, headers) => {
       stream.on('error', () => {});
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
       stream.end(headers[':path'] === path ? Buffer.from([0, 0, 0, 0, 2, 255, 255]) : randomBytes(100));
     });
-    await new Promise<void>((resolve) => nonsense.listen(0, '127.0.0.1', resolve));
-    closing.push(() => new Promise((resolve) => nonsense.close(() => resolve())));
-    const url = `http://127.0.0.1:${(nonsense.address() as net.AddressInfo).port}`;
+    await new Promise<void>((resolve) => badServer.listen(0, '127.0.0.1', resolve));
+    closing.push(() => new Promise((resolve) => badServer.close(() => resolve())));
+    const url = `http://127.0.0.1:${(badServer.address() as net.AddressInfo).port}`;
     const request: PeerRequest = {
       hello: undefined,
       to: 0n,
@@ -244,14 +248,14 @@ describe('garbage on the peer port', () => {
   });
 });
 
-describe('gRPC as others speak it', () => {
+describe('interoperability with grpc-js', () => {
   it('serves a client of grpc-js', async () => {
     const node = await start(1n);
     const client = new Client(`127.0.0.1:${node.port.port}`, credentials.createInsecure());
     closing.push(async () => client.close());
     const { messages, call } = PeerService;
-    const answer = await new Promise<PeerResponse | undefined>((resolve, reject) => {
-      const request: PeerRequest = { hello: helloOf(5n), to: 1n, kind: undefined };
+    const reply = await new Promise<PeerResponse | undefined>((resolve, reject) => {
+      const request: PeerRequest = { hello: createHello(5n), to: 1n, kind: undefined };
       client.makeUnaryRequest(
         call.path,
         call.requestSerialize,
@@ -260,7 +264,7 @@ describe('gRPC as others speak it', () => {
         (error, response) => (error === null ? resolve(response) : reject(error)),
       );
     });
-    expect(answer?.refusal).toBe(Refusal.ADMITTED);
+    expect(reply?.refusal).toBe(Refusal.ADMITTED);
     const stream = client.makeBidiStreamRequest(
       messages.path,
       messages.requestSerialize,
@@ -270,7 +274,7 @@ describe('gRPC as others speak it', () => {
       expect(welcome).toMatchObject({ refusal: Refusal.ADMITTED, hello: node.host.hello });
       stream.write({ hello: undefined, to: 0n, messages: [append(5n, 1n, 1, 10)] });
     });
-    stream.write({ hello: helloOf(5n), to: 1n, messages: [] });
+    stream.write({ hello: createHello(5n), to: 1n, messages: [] });
     await node.host.until(() => node.host.received.length === 1);
     const ended = new Promise((resolve) => stream.on('status', resolve));
     stream.end();
@@ -285,7 +289,7 @@ describe('gRPC as others speak it', () => {
         stream.on('data', ({ hello, messages }: MessageBatch) => {
           received.push(...messages);
           if (hello !== undefined)
-            stream.write({ refusal: Refusal.ADMITTED, hello: helloOf(2n), ticket: '' });
+            stream.write({ refusal: Refusal.ADMITTED, hello: createHello(2n), ticket: '' });
         });
         stream.on('end', () => stream.end());
       },

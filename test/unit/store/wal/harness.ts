@@ -9,7 +9,7 @@ import { SimDisk } from '../../../sim/disk.js';
 export const DIRECTORY = '/data/wal';
 export const METADATA = { nodeId: 0xfeed_0000_0000_0001n, clusterId: 0xbeef_0000_0000_0002n };
 
-/** An entry whose data tells what it is. */
+/** An entry whose data encodes its term and index. */
 export function entry(index: number, term = 1, bytes = 40): Entry {
   return { type: 0, term, index, data: Buffer.alloc(bytes, `${term}/${index};`) };
 }
@@ -22,7 +22,7 @@ export function state(term: number, commit: number, vote = 1n): HardState {
   return { term, vote, commit };
 }
 
-/** An empty machine with the data directory made, durably. */
+/** An empty simulated disk on which the data directory exists durably. */
 export async function machine(seed = 1): Promise<SimDisk> {
   const disk = new SimDisk(new Prng(seed));
   await disk.makeDirectory('/data');

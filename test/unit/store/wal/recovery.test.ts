@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readFile } from '../../../../src/lib/io/disk.js';
 import type { SimDisk } from '../../../sim/disk.js';
-import { createLog, DIRECTORY, entries, entry, machine, openLog } from './log.js';
+import { createLog, DIRECTORY, entries, entry, machine, openLog } from './harness.js';
 
 const SECTOR = 512;
 
@@ -33,7 +33,7 @@ async function written(): Promise<{ disk: SimDisk; names: readonly string[] }> {
 }
 
 describe('a damaged log', () => {
-  it('any changed byte in the data of any record is refused, with file and byte, and nothing is changed', async () => {
+  it('any changed byte in a record’s data is reported with file and offset, and the file is not modified', async () => {
     const { disk, names } = await written();
     for (const name of names) {
       const bytes = await readFile(disk, `${DIRECTORY}/${name}`);
@@ -54,7 +54,7 @@ describe('a damaged log', () => {
     expect((await openLog(disk)).contents.entries).toEqual(entries(1, 120));
   });
 
-  it('a damaged length is refused', async () => {
+  it('a damaged length is rejected', async () => {
     const { disk, names } = await written();
     const last = names.at(-1) as string;
     const bytes = await readFile(disk, `${DIRECTORY}/${last}`);
@@ -70,7 +70,7 @@ describe('a damaged log', () => {
     }
   });
 
-  it('an empty length with data after it in its sector is refused', async () => {
+  it('a zero length that is followed by data in its sector is rejected', async () => {
     const { disk, names } = await written();
     const last = names.at(-1) as string;
     const bytes = await readFile(disk, `${DIRECTORY}/${last}`);
@@ -82,13 +82,13 @@ describe('a damaged log', () => {
     });
   });
 
-  it('a zeroed sector before the last segment is no torn tail', async () => {
+  it('a zeroed sector before the last segment is not treated as a torn tail', async () => {
     const { disk, names } = await written();
     await overwrite(disk, names[0] as string, SECTOR, Buffer.alloc(SECTOR));
     await expect(openLog(disk)).rejects.toMatchObject({ code: 'wal_corrupt' });
   });
 
-  it('records missing from the end of a segment that has a next one are noticed', async () => {
+  it('records missing from the end of an earlier segment are detected', async () => {
     const { disk, names } = await written();
     const bytes = await readFile(disk, `${DIRECTORY}/${names[0]}`);
     const last = frames(bytes).at(-1) as number;
@@ -99,7 +99,7 @@ describe('a damaged log', () => {
     });
   });
 
-  it('a missing segment is noticed', async () => {
+  it('a missing segment is detected', async () => {
     const { disk, names } = await written();
     await disk.remove(`${DIRECTORY}/${names[1]}`);
     await expect(openLog(disk)).rejects.toMatchObject({
@@ -127,7 +127,7 @@ describe('a torn tail', () => {
     return { disk, name, from, to };
   }
 
-  it('whichever sectors of the last batch were lost, the entries before it stay, and the log goes on', async () => {
+  it('whichever sectors of the last batch were lost, earlier entries are kept and appending continues', async () => {
     const { from, to } = await withLastBatch();
     const first = Math.floor(from / SECTOR);
     const count = Math.ceil(to / SECTOR) - first;
@@ -153,7 +153,7 @@ describe('a torn tail', () => {
     }
   });
 
-  it('is zeroed and synced: a power loss after the repair brings nothing back', async () => {
+  it('is zeroed and synced, so that it does not reappear after a power loss', async () => {
     for (let seed = 0; seed < 40; seed++) {
       const { disk, name, from } = await withLastBatch();
       await overwrite(disk, name, from, Buffer.alloc(SECTOR - (from % SECTOR)));

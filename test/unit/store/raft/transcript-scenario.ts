@@ -12,13 +12,13 @@ import {
 } from '../../../../src/proto/generated/raft.js';
 import { LogLostError } from '../../../../src/store/raft/log.js';
 import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
+import { confChange, confState } from './harness.js';
 import { Invariants } from './invariants.js';
 import { SimMember } from './sim-member.js';
-import { confChange, confState } from './support.js';
 import { LARGE, messageText, roleText } from './transcript-format.js';
 
 const MAX_ROUNDS = 500;
-/** Of the election timeout's range, 10 to 19 ticks: a member stands for election after 19. */
+/** Selects the longest election timeout of the range from 10 to 19 ticks. */
 const LONGEST_TIMEOUT = 0xffff_ffff;
 
 /** What a member's disk holds at the start: the terms of its entries, and its hard state. */
@@ -31,24 +31,24 @@ export interface DiskImage {
   readonly commit: number;
 }
 
-/** What was known of a member when it was looked at last. */
+/** A member's status when it was last reported. */
 interface Seen {
   readonly status: RaftStatus;
   readonly applied: number;
 }
 
 /**
- * Members, the network between them and what is written down of it. Unless a member's disk was called slow, its writes
- * end at once; messages wait until they are delivered.
+ * The members of a transcript, their network and the output. Writes complete immediately unless a disk is marked slow;
+ * messages wait until they are delivered.
  */
-export class Scene {
+export class Scenario {
   readonly lines: string[] = [];
   readonly #invariants = new Invariants();
   readonly members = new Map<bigint, SimMember>();
   readonly #seen = new Map<bigint, Seen>();
   network: Message[] = [];
   held: Message[] = [];
-  /** Hear only each other; everybody else hears everybody else. */
+  /** The members on one side of the partition. */
   isolated = new Set<bigint>();
   readonly slow = new Set<bigint>();
   readonly slowReads = new Set<bigint>();
@@ -76,8 +76,8 @@ export class Scene {
   #start(id: bigint, conf: ConfState, log: readonly Entry[], hardState: HardState): void {
     this.#invariants.restarted(id);
     const random = () => LONGEST_TIMEOUT;
-    const over = { random, maxMessageBytes: LARGE.length - 1, maxInflightMessages: 8 };
-    const member = new SimMember(id, conf, this.#invariants, over, { log, hardState });
+    const overrides = { random, maxMessageBytes: LARGE.length - 1, maxInflightMessages: 8 };
+    const member = new SimMember(id, conf, this.#invariants, overrides, { log, hardState });
     this.members.set(id, member);
     this.#seen.set(id, { status: member.raft.status, applied: 0 });
   }
@@ -92,7 +92,7 @@ export class Scene {
     return member;
   }
 
-  /** Does something with a member, and all that its disk and state machine make of it. */
+  /** Runs an action on a member, and then its disk and state machine. */
   act(id: string | bigint, action: (member: SimMember) => void): void {
     const member = this.member(id);
     if (!member.alive) return;
@@ -100,7 +100,7 @@ export class Scene {
       action(member);
       this.#run(member);
     } catch (error) {
-      // What the core asserts ends the member; anything else is this test's fault.
+      // A failed assertion of the core halts the member; any other error is a bug in this test.
       if (!(error instanceof AssertionError || error instanceof LogLostError)) throw error;
       this.#report(member);
       this.lines.push(`${member.id} halts: ${messageOf(error)}`);
@@ -122,7 +122,7 @@ export class Scene {
     this.network.push(...member.outbox.splice(0));
   }
 
-  /** Writes down what changed since the member was looked at last. */
+  /** Outputs what has changed since the member was last reported. */
   #report(member: SimMember): void {
     const { id, raft } = member;
     const { status } = raft;
@@ -135,7 +135,7 @@ export class Scene {
     for (let index = (before?.applied ?? 0) + 1; index <= status.applied; index++) {
       const data = member.appliedAt(index);
       if (data === undefined) {
-        this.lines.push(`${id} holds the state at ${status.applied}`);
+        this.lines.push(`${id} installs the snapshot at ${status.applied}`);
         break;
       }
       this.lines.push(`${id} applies ${index}${data === '' || data === LARGE ? '' : ` ${data}`}`);
@@ -154,14 +154,14 @@ export class Scene {
     this.#run(member);
   }
 
-  #hears({ from, to }: Message): boolean {
+  #canDeliver({ from, to }: Message): boolean {
     return this.member(to).alive && this.isolated.has(from) === this.isolated.has(to);
   }
 
   /** Delivers these messages, in order; those that can't arrive are lost. */
   deliver(messages: readonly Message[], how: { readonly show: boolean; readonly newer?: boolean }): void {
     for (const message of messages) {
-      const arrives = this.members.has(message.to) && this.#hears(message);
+      const arrives = this.members.has(message.to) && this.#canDeliver(message);
       if (how.show) this.lines.push(`${arrives ? '' : 'lost: '}${messageText(message)}`);
       const isSnapshot = message.type === MessageType.SNAP;
       if (arrives) {
@@ -173,20 +173,20 @@ export class Scene {
     }
   }
 
-  /** How a transfer ended. */
+  /** Reports the result of a snapshot transfer to its sender. */
   report(from: bigint | string, to: bigint | string, succeeded: boolean): void {
     this.act(from, (member) => member.raft.reportSnapshot(BigInt(to), succeeded));
   }
 
-  /** Delivers everything until nothing is under way. */
-  settle(): void {
+  /** Delivers everything until no message is in flight. */
+  stabilize(): void {
     for (let round = 0; round < MAX_ROUNDS; round++) {
       if (this.network.length === 0) return;
       const messages = this.network;
       this.network = [];
       this.deliver(messages, { show: false });
     }
-    throw new Error('the scene never came to rest');
+    throw new Error('the scenario did not stabilize');
   }
 
   /** Takes messages out of the network: all, or those on one link. */

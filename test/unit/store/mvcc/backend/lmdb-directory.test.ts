@@ -2,20 +2,20 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
 import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { removeDatabase } from '../../../../../src/store/mvcc/backend/lmdb-directory.js';
-import { makePlace, type Place, removePlace } from '../backends.js';
+import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
 
 const MiB = 1024 * 1024;
 
-/** Tells of each cut, and how long the file was when it went. */
-class Watched extends NodeDisk {
-  readonly cuts: number[] = [];
+/** Records each truncation, in MiB, and each removal. */
+class RecordingDisk extends NodeDisk {
+  readonly truncations: number[] = [];
   removed: string[] = [];
 
   override async open(...args: Parameters<Disk['open']>): Promise<DiskFile> {
     const file = await super.open(...args);
     const truncate = file.truncate.bind(file);
     file.truncate = (length) => {
-      this.cuts.push(length / MiB);
+      this.truncations.push(length / MiB);
       return truncate(length);
     };
     return file;
@@ -28,44 +28,44 @@ class Watched extends NodeDisk {
 }
 
 describe('removing a database', () => {
-  let place: Place;
-  let disk: Watched;
+  let tempDir: TempDir;
+  let disk: RecordingDisk;
   let directory: string;
 
   beforeEach(async () => {
-    place = await makePlace();
-    disk = new Watched();
-    directory = `${place.directory}/state`;
+    tempDir = await createTempDir();
+    disk = new RecordingDisk();
+    directory = `${tempDir.directory}/state`;
   });
-  afterEach(() => removePlace(place));
+  afterEach(() => removeTempDir(tempDir));
 
-  async function make(bytes: number): Promise<void> {
+  async function createDatabase(bytes: number): Promise<void> {
     await disk.makeDirectory(directory);
     const file = await disk.open(`${directory}/data.mdb`, 'create');
     await file.truncate(bytes);
     await file.close();
-    disk.cuts.length = 0;
+    disk.truncations.length = 0;
   }
 
-  it('cuts its file off bit by bit, so that no sync beside it waits for all of it', async () => {
-    await make(35 * MiB);
-    let rests = 0;
+  it('truncates the file in steps, so that no concurrent sync waits for all of it', async () => {
+    await createDatabase(35 * MiB);
+    let pauses = 0;
     await removeDatabase(disk, directory, 'data.mdb', async () => {
-      rests++;
+      pauses++;
     });
-    expect(disk.cuts).toEqual([27, 19, 11, 3]);
-    expect(rests).toBe(4);
+    expect(disk.truncations).toEqual([27, 19, 11, 3]);
+    expect(pauses).toBe(4);
     expect(await disk.exists(directory)).toBe(false);
   });
 
-  it.each([0, 8 * MiB])('one of %i bytes goes at once', async (bytes) => {
-    await make(bytes);
+  it.each([0, 8 * MiB])('removes a file of %i bytes without truncating it', async (bytes) => {
+    await createDatabase(bytes);
     await removeDatabase(disk, directory, 'data.mdb');
-    expect(disk.cuts).toEqual([]);
+    expect(disk.truncations).toEqual([]);
     expect(await disk.exists(directory)).toBe(false);
   });
 
-  it('nothing is there: that is fine', async () => {
+  it('succeeds if the directory or the file is missing', async () => {
     await removeDatabase(disk, directory, 'data.mdb');
     await disk.makeDirectory(directory);
     await removeDatabase(disk, directory, 'data.mdb');

@@ -5,11 +5,11 @@ import type { Entry } from '../../../../src/proto/generated/raft.js';
 import type { Wal } from '../../../../src/store/wal/wal.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import type { SimDisk } from '../../../sim/disk.js';
-import { createLog, DIRECTORY, entries, entry, machine, openLog, SEGMENT, state } from './log.js';
+import { createLog, DIRECTORY, entries, entry, machine, openLog, SEGMENT, state } from './harness.js';
 
 const ALL = Number.MAX_SAFE_INTEGER;
 
-/** Reads on until `high`, as a member does; every read brings one entry at least. */
+/** Reads up to `high` page by page, as a member does; every read returns at least one entry. */
 async function readAll(wal: Wal, low: number, high: number, maxBytes: number): Promise<Entry[]> {
   const found: Entry[] = [];
   while (low + found.length < high) {
@@ -27,11 +27,11 @@ async function longLog(disk: SimDisk, count = 200): Promise<Wal> {
 }
 
 describe('Wal.read', () => {
-  it('gives any stretch of the log, over the ends of segments, before and after a restart', async () => {
+  it('returns any range of the log, across segments, before and after a restart', async () => {
     const disk = await machine();
     let wal = await longLog(disk);
     expect(wal.segments.length).toBeGreaterThan(3);
-    for (let life = 0; life < 2; life++) {
+    for (let run = 0; run < 2; run++) {
       expect(await readAll(wal, 1, 201, ALL)).toEqual(entries(1, 200));
       for (const [low, high] of [
         [1, 2],
@@ -53,7 +53,7 @@ describe('Wal.read', () => {
     }
   });
 
-  it('brings at least one entry and otherwise no more bytes of the log than asked for', async () => {
+  it('returns at least one entry, and otherwise respects maxBytes', async () => {
     const wal = await createLog(await machine());
     await wal.append(entries(1, 20, 1, 100), undefined);
     expect(await wal.read(1, 21, 0)).toEqual(entries(1, 1, 1, 100));
@@ -65,11 +65,11 @@ describe('Wal.read', () => {
   it('reads an entry larger than a segment', async () => {
     const wal = await createLog(await machine());
     const log = [entry(1), entry(2, 1, 5 * SEGMENT), entry(3)];
-    for (const one of log) await wal.append([one], undefined);
+    for (const next of log) await wal.append([next], undefined);
     expect(await readAll(wal, 1, 4, 1000)).toEqual(log);
   });
 
-  it('never gives an entry that another has replaced', async () => {
+  it('never returns a replaced entry', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     await wal.append(entries(1, 9, 1, 300), undefined);
@@ -77,7 +77,7 @@ describe('Wal.read', () => {
     await wal.append(entries(4, 12, 2, 200), undefined);
     await wal.append(entries(12, 13, 3), undefined);
     const log = [...entries(1, 3, 1, 300), ...entries(4, 11, 2, 200), ...entries(12, 13, 3)];
-    for (let life = 0; life < 2; life++) {
+    for (let run = 0; run < 2; run++) {
       expect(await readAll(wal, 1, 14, 700)).toEqual(log);
       expect([3, 4, 11, 12].map((index) => wal.term(index))).toEqual([1, 2, 2, 3]);
       await wal.close();
@@ -85,14 +85,14 @@ describe('Wal.read', () => {
     }
   });
 
-  it('an entry that replaces the first of a segment leaves the end of the one before as it was', async () => {
+  it('replacing the first entry of a segment leaves the previous segment readable', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     let last = 0;
     while (wal.segments.length < 3) await wal.append([entry(++last, 1, 600)], undefined);
     const log = [...entries(1, last - 1, 1, 600), entry(last, 2, 600)];
     await wal.append([entry(last, 2, 600)], undefined);
-    for (let life = 0; life < 2; life++) {
+    for (let run = 0; run < 2; run++) {
       expect(await wal.read(last - 1, last, ALL)).toEqual([entry(last - 1, 1, 600)]);
       expect(await readAll(wal, 1, last + 1, 1500)).toEqual(log);
       await wal.close();
@@ -100,12 +100,12 @@ describe('Wal.read', () => {
     }
   });
 
-  it('reaches back to entries that lie in a segment named after a later one', async () => {
+  it('finds entries below the first index in their segment’s name', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     let last = 0;
     while (wal.segments.length < 2) await wal.append([entry(++last, 1, 600)], undefined);
-    // The second segment is named after `last`, and now begins anew before it.
+    // The second segment is named after `last`, and now starts before that index.
     const from = last - 2;
     await wal.append(entries(from, last, 2), undefined);
     await wal.release(last);
@@ -137,13 +137,13 @@ describe('Wal.read', () => {
     expect(bytes).toBeLessThan(1000);
   });
 
-  it('begins behind an installed snapshot, whose term it knows', async () => {
+  it('starts after an installed snapshot, and knows its term', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     await wal.append(entries(1, 5), undefined);
     await wal.saveSnapshot({ index: 100, term: 3, confState: undefined }, state(3, 100));
     await wal.append(entries(101, 103, 3), undefined);
-    for (let life = 0; life < 2; life++) {
+    for (let run = 0; run < 2; run++) {
       expect([wal.firstIndex, wal.term(100), wal.term(99)]).toEqual([101, 3, undefined]);
       expect(await readAll(wal, 101, 104, 100)).toEqual(entries(101, 103, 3));
       await wal.close();
@@ -159,7 +159,7 @@ describe('Wal.read', () => {
     expect((await openLog(disk, 100)).contents.hardState).toEqual(state(3, 100));
   });
 
-  it('gives up with a segment what that held, and knows the term before the rest', async () => {
+  it('drops the entries of a released segment, but keeps the term of the last one', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     for (let index = 1; index <= 200; index++)
@@ -197,7 +197,7 @@ describe('Wal.read', () => {
     expect(wal.segments.length).toBeLessThan(6);
   });
 
-  it('a segment that is being read is deleted once that has ended', async () => {
+  it('a segment that is being read is deleted only after the read', async () => {
     const disk = await machine();
     const wal = await longLog(disk);
     const [oldest] = wal.segments as [string];
@@ -210,7 +210,7 @@ describe('Wal.read', () => {
     expect(await disk.list(DIRECTORY)).not.toContain(oldest);
   });
 
-  it('refuses what was damaged on the disk meanwhile, with file and byte: wal_corrupt', async () => {
+  it('rejects with wal_corrupt, naming the file, if a record was damaged after it was written', async () => {
     const disk = await machine();
     const wal = await longLog(disk, 60);
     const [name] = wal.segments as [string];
@@ -231,29 +231,29 @@ describe('Wal.read', () => {
     expect(await wal.read(1, 1 + count, SEGMENT)).toEqual(entries(1, count));
   });
 
-  it('a frame whose CRC was damaged together with its data is refused by the next one', async () => {
+  it('damage to the preceding frame’s CRC is detected by the next frame', async () => {
     const disk = await machine();
     const wal = await longLog(disk, 20);
     const path = `${DIRECTORY}/${wal.segments[0]}`;
     const bytes = await readFile(disk, path);
-    // The frame before entry 10's is only there to say with which CRC the chain goes on.
+    // The frame before entry 10 is read only for the CRC from which the chain continues.
     const seed = bytes.lastIndexOf('1/9;') - 60;
     const file = await disk.open(path, 'write');
-    let refused = 0;
+    let rejected = 0;
     for (let at = seed; at < seed + 24; at++) {
       await file.write(at, Buffer.from([(bytes[at] as number) ^ 0x01]));
       const found = await wal.read(10, 11, ALL).catch((error: unknown) => error);
       if (Array.isArray(found)) expect(found).toEqual([entry(10)]);
       else {
-        refused++;
+        rejected++;
         expect(found).toMatchObject({ code: 'wal_corrupt' });
       }
       await file.write(at, bytes.subarray(at, at + 1));
     }
-    expect(refused).toBeGreaterThan(5);
+    expect(rejected).toBeGreaterThan(5);
   });
 
-  it('a missing segment, and a closed log, are refused', async () => {
+  it('rejects if a segment is missing or the log is closed', async () => {
     const disk = await machine();
     const wal = await longLog(disk);
     await disk.remove(`${DIRECTORY}/${wal.segments[0]}`);
@@ -265,7 +265,7 @@ describe('Wal.read', () => {
     await expect(wal.read(190, 200, ALL)).rejects.toMatchObject({ code: 'cancelled' });
   });
 
-  it('whatever was appended, replaced, released and reopened, it gives back the log', async () => {
+  it('matches a model after any appends, replacements, releases and restarts', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),
@@ -285,31 +285,31 @@ describe('Wal.read', () => {
         const log: (Entry | undefined)[] = [undefined];
         let term = 1;
         let applied = 0;
-        for (const each of steps) {
+        for (const action of steps) {
           const last = wal.lastIndex;
-          if (each.kind === 'append') {
-            const from = Math.max(last - each.back, applied) + 1;
+          if (action.kind === 'append') {
+            const from = Math.max(last - action.back, applied) + 1;
             if (from <= last) term++;
-            const added = entries(from, from + each.count - 1, term, each.bytes);
+            const added = entries(from, from + action.count - 1, term, action.bytes);
             await wal.append(added, undefined);
             log.length = from;
             log.push(...added);
-          } else if (each.kind === 'release') {
-            applied = Math.max(applied, last - each.behind);
+          } else if (action.kind === 'release') {
+            applied = Math.max(applied, last - action.behind);
             await wal.release(applied);
-          } else if (each.kind === 'snapshot') {
-            applied = last + each.ahead;
+          } else if (action.kind === 'snapshot') {
+            applied = last + action.ahead;
             await wal.saveSnapshot({ index: applied, term: ++term, confState: undefined });
             log.length = applied + 1;
-          } else if (each.kind === 'reopen') {
+          } else if (action.kind === 'reopen') {
             await wal.close();
             ({ wal } = await openLog(disk, applied));
           }
           expect(wal.lastIndex).toBe(log.length - 1);
           expect(wal.firstIndex).toBeLessThanOrEqual(applied + 1);
           const low =
-            each.kind === 'read' ? Math.max(wal.firstIndex, wal.lastIndex - each.from) : wal.firstIndex;
-          const found = await readAll(wal, low, log.length, each.kind === 'read' ? each.maxBytes : 2500);
+            action.kind === 'read' ? Math.max(wal.firstIndex, wal.lastIndex - action.from) : wal.firstIndex;
+          const found = await readAll(wal, low, log.length, action.kind === 'read' ? action.maxBytes : 2500);
           expect(found).toEqual(log.slice(low));
           for (let index = wal.firstIndex; index < log.length; index++) {
             expect(wal.term(index)).toBe(log[index]?.term);
